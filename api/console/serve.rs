@@ -26,7 +26,7 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; i
 
 /// A member of the cluster.
 #[derive(Debug)]
-pub struct Node {
+pub struct ConsoleNode {
     /// Its name.
     pub name: String,
     /// Where its API listens.
@@ -34,7 +34,7 @@ pub struct Node {
 }
 
 /// The routes of the console. They need no credentials.
-pub fn router(nodes: impl Fn() -> Vec<Node> + Clone + Send + Sync + 'static) -> Router {
+pub fn router(nodes: impl Fn() -> Vec<ConsoleNode> + Clone + Send + Sync + 'static) -> Router {
     let page = get(move || async move { page(&nodes()) });
     Router::new()
         .route("/", page.clone())
@@ -44,9 +44,9 @@ pub fn router(nodes: impl Fn() -> Vec<Node> + Clone + Send + Sync + 'static) -> 
         .route("/assets/{name}", get(asset))
 }
 
-fn page(nodes: &[Node]) -> Response {
+fn page(nodes: &[ConsoleNode]) -> Response {
     let (mut policy, mut list) = (POLICY.to_owned(), Vec::new());
-    for Node { name, api } in nodes {
+    for ConsoleNode { name, api } in nodes {
         let name = name.replace(
             |c: char| !c.is_ascii_alphanumeric() && !".-_".contains(c),
             "_",

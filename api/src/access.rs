@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use muster_storage::access::{Denied, Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Denied, Rights, Scope, Verb};
 use muster_storage::journal::{Act, Origin};
 use muster_storage::model::Sha256;
 use muster_storage::{Actor, State, Timestamp};
@@ -58,16 +58,16 @@ impl Sender {
         match needs {
             Needs::Nothing | Needs::Account => Ok(()),
             Needs::Owner(_) if owner == Some(rights.user()) => Ok(()),
-            Needs::Owner(verb) => rights.require(verb, &Target::any(Scope::USERS)),
+            Needs::Owner(verb) => rights.require(verb, &AccessTarget::any(Scope::USERS)),
             Needs::Anywhere(verb) => {
                 let mut stored = Scope::all()
                     .filter(|it| matches!(it, Scope::Objects(_) | Scope::Leases | Scope::Cluster));
-                let scope = stored.find(|it| rights.may(verb, &Target::any(*it)));
-                rights.require(verb, &Target::any(scope.unwrap_or(Scope::MACHINES)))
+                let scope = stored.find(|it| rights.may(verb, &AccessTarget::any(*it)));
+                rights.require(verb, &AccessTarget::any(scope.unwrap_or(Scope::MACHINES)))
             }
             // Only a declaration has it. Its routes have the kind.
-            Needs::OfKind(_) => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
-            Needs::Right(verb, scope) => rights.require(verb, &Target::any(scope)),
+            Needs::OfKind(_) => rights.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
+            Needs::Right(verb, scope) => rights.require(verb, &AccessTarget::any(scope)),
         }
     }
 

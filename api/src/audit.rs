@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use axum::http::Method;
 use muster_site::commit::{WRITE_WAIT, commit, proposal};
-use muster_storage::journal::{Act, Ending, Origin, Proof};
+use muster_storage::journal::{Act, ActEnding, Origin, Proof};
 use muster_storage::listing::some_of;
 use muster_storage::{Actor, Command, Proposal};
 use muster_types::{Code, Problem};
@@ -87,8 +87,8 @@ pub async fn record(app: &App, act: Act) -> Result<(), Problem> {
 /// was no quorum.
 pub fn gather(app: &App, act: Act) {
     let budget = match act.outcome {
-        Ending::Done => Budget::Done,
-        Ending::Refused | Ending::Failed => Budget::Strangers,
+        ActEnding::Done => Budget::Done,
+        ActEnding::Refused | ActEnding::Failed => Budget::Strangers,
     };
     count(app, budget, act);
 }

@@ -25,7 +25,7 @@ use muster_types::{Code, Problem};
 
 /// What a node remembers of recent requests. A restart loses it, and lets nobody else in or out.
 #[derive(Default)]
-pub(crate) struct Memory {
+pub(crate) struct AuthMemory {
     confirmed: revocation_freshness::Confirmed,
     former_tokens: former_tokens::FormerTokens,
     guesses: login_throttle::LoginThrottle,

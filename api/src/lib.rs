@@ -28,11 +28,11 @@ pub struct App {
     /// The cluster, through the node that serves this API.
     pub cluster: Cluster,
     /// What this node remembers of recent sign-ons and tokens.
-    pub(crate) auth: auth::Memory,
+    pub(crate) auth: auth::AuthMemory,
     /// Refusals that are not in the audit record yet.
     pub(crate) gathered: audit::Gathered,
     /// What this node remembers of providers.
-    pub(crate) oidc: oidc::Memory,
+    pub(crate) oidc: oidc::KeyFetches,
     /// The readings of BMCs that this node is taking.
     pub bmc_reader: Arc<BmcReader>,
     /// The serial consoles of machines.
@@ -40,7 +40,7 @@ pub struct App {
     /// Where the audit log has the entries of each key.
     pub audit_index: muster_journal::KeyIndex,
     /// The services beside the API.
-    pub(crate) node: Box<dyn node::Node>,
+    pub(crate) node: Box<dyn node::NodeServices>,
     /// Cancelled when the server stops: ends streams that would never end by themselves.
     pub(crate) stopping: CancellationToken,
     /// Room for backups.
@@ -50,7 +50,7 @@ pub struct App {
 }
 
 /// [`App`], shared by all requests.
-pub type Shared = Arc<App>;
+pub type SharedApp = Arc<App>;
 
 impl App {
     /// Refuses what a witness cannot do, so that a client goes on to another node.
@@ -70,13 +70,17 @@ impl App {
 
     /// The application on `cluster`, beside the services of `node`; `stopping` is cancelled when
     /// the node stops.
-    pub fn new(cluster: Cluster, node: impl node::Node, stopping: CancellationToken) -> Shared {
+    pub fn new(
+        cluster: Cluster,
+        node: impl node::NodeServices,
+        stopping: CancellationToken,
+    ) -> SharedApp {
         Arc::new(Self {
             consoles: Consoles::new(cluster.clone()),
             cluster,
-            auth: auth::Memory::default(),
+            auth: auth::AuthMemory::default(),
             gathered: audit::Gathered::default(),
-            oidc: oidc::Memory::default(),
+            oidc: oidc::KeyFetches::default(),
             bmc_reader: Arc::default(),
             audit_index: muster_journal::KeyIndex::default(),
             node: Box::new(node),
@@ -87,7 +91,7 @@ impl App {
     }
 
     /// Does what no request waits for, until the node stops: keeps the journal, sends it, and fetches providers' keys.
-    pub async fn work(self: Shared) {
+    pub async fn work(self: SharedApp) {
         let endless = async {
             tokio::join!(
                 muster_journal::keep(&self.cluster),
@@ -112,10 +116,10 @@ impl App {
 
     /// Why an order was not carried out. Without a quorum that is for want of one, whatever the
     /// order stumbled over.
-    pub(crate) fn refusal(&self, error: muster_raft::Error) -> Problem {
-        use muster_raft::Error;
+    pub(crate) fn refusal(&self, error: muster_raft::ClusterError) -> Problem {
+        use muster_raft::ClusterError;
         match error {
-            Error::Refused(detail) if !self.cluster.has_quorum() => {
+            ClusterError::Refused(detail) if !self.cluster.has_quorum() => {
                 Problem::new(Code::Unavailable, detail)
             }
             error => cluster_error::problem(error),

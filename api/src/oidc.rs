@@ -8,6 +8,6 @@ mod offer;
 mod sessions;
 mod signature;
 
-pub use keys::{Memory, run};
+pub use keys::{KeyFetches, run};
 pub use offer::check;
 pub use sessions::{sign_off, sign_on};

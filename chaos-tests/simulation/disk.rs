@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use muster_raft::test_support::{Ballot, note};
-use muster_storage::engine::{Engine, Log, MemoryRows, Pair, Rows};
+use muster_storage::engine::{Engine, LogEngine, MemoryRows, Pair, Rows};
 use muster_storage::state::RowWrite;
 use parking_lot::{Mutex, MutexGuard};
 
@@ -166,7 +166,7 @@ impl DiskImage {
 }
 
 /// The disk of one node. It outlives the node's lives.
-pub struct Disk {
+pub struct SimulatedDisk {
     node: u64,
     contents: Mutex<Contents>,
     oracle: Arc<Oracle>,
@@ -177,7 +177,7 @@ fn off() -> io::Error {
     io::Error::other("the host has lost its power")
 }
 
-impl Disk {
+impl SimulatedDisk {
     /// An empty disk.
     pub fn new(node: u64, oracle: Arc<Oracle>, mutant: Option<Mutant>) -> Arc<Self> {
         Arc::new(Self {
@@ -290,7 +290,7 @@ impl Disk {
 /// The stores of one life of a node.
 #[derive(Clone)]
 struct Handle {
-    disk: Arc<Disk>,
+    disk: Arc<SimulatedDisk>,
     life: u64,
 }
 
@@ -312,7 +312,7 @@ impl Handle {
     }
 }
 
-impl Log for Handle {
+impl LogEngine for Handle {
     fn bounds(&self) -> io::Result<Option<RangeInclusive<u64>>> {
         let contents = self.lock()?;
         let entries = &contents.log.visible.entries;

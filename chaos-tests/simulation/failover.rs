@@ -12,8 +12,8 @@ use crate::mutant::Mutant;
 use crate::net::Weather;
 use crate::oracle::Oracle;
 use crate::run::{form_cluster, on_virtual_time};
-use crate::site::Site;
-use crate::work::{self, Work};
+use crate::site::SimulatedSite;
+use crate::work::{self, SimulatedClients};
 use crate::world::World;
 
 /// The longest outage that a slow site may have.
@@ -22,7 +22,7 @@ const PROMISED: Duration = Duration::from_secs(10);
 const CALM: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug)]
-enum Failure {
+enum FailoverFailure {
     LeaderKilled,
     LeaderCutOff,
     FollowerKilled,
@@ -32,7 +32,7 @@ enum Failure {
 /// How long writes stop on three nodes with this sync time and round trip, in milliseconds.
 fn outage(
     (sync, round_trip): (u64, u64),
-    failure: Failure,
+    failure: FailoverFailure,
     mutant: Option<Mutant>,
 ) -> Result<Duration, String> {
     let slowest = Latency {
@@ -40,13 +40,13 @@ fn outage(
         round_trip: Duration::from_millis(round_trip),
     };
     on_virtual_time(1, async move || {
-        let site = Site {
+        let site = SimulatedSite {
             slowest,
-            ..Site::default()
+            ..SimulatedSite::default()
         };
         let world = World::new(Arc::new(Chance::new(1)), Oracle::new(false), mutant, site);
         form_cluster(&world, 3, vec![work::subnet()]).await?;
-        Work::start(&world);
+        SimulatedClients::start(&world);
         let leader = stable_leader(&world).await?;
         let began = world.oracle.now();
         let survivor = fail(&world, leader, failure).await?;
@@ -62,17 +62,17 @@ fn outage(
 }
 
 /// Returns a follower that goes on.
-async fn fail(world: &World, leader: u64, failure: Failure) -> Result<u64, String> {
+async fn fail(world: &World, leader: u64, failure: FailoverFailure) -> Result<u64, String> {
     let followers = world.all_but(leader);
     match failure {
-        Failure::LeaderKilled => world.kill(leader, false),
-        Failure::FollowerKilled => world.kill(followers[1], false),
-        Failure::LeaderCutOff => {
+        FailoverFailure::LeaderKilled => world.kill(leader, false),
+        FailoverFailure::FollowerKilled => world.kill(followers[1], false),
+        FailoverFailure::LeaderCutOff => {
             world.net.cut(&[leader], &followers);
             world.net.cut(&followers, &[leader]);
             world.kill(leader, true);
         }
-        Failure::LeaderDrained => {
+        FailoverFailure::LeaderDrained => {
             let cluster = world.life(leader).ok_or("the leader is dead")?.cluster;
             cluster
                 .drain(cluster.node_id())
@@ -117,10 +117,10 @@ fn writes_resume_within_ten_seconds_on_a_slow_site_and_the_leader_stays() {
     let mut missed = Vec::new();
     for site in [(120, 0), (500, 0), (0, 80), (0, 250), (250, 125)] {
         for failure in [
-            Failure::LeaderKilled,
-            Failure::LeaderCutOff,
-            Failure::FollowerKilled,
-            Failure::LeaderDrained,
+            FailoverFailure::LeaderKilled,
+            FailoverFailure::LeaderCutOff,
+            FailoverFailure::FollowerKilled,
+            FailoverFailure::LeaderDrained,
         ] {
             let outage = outage(site, failure, None);
             println!("{site:?} {failure:?}: {outage:?}");
@@ -134,7 +134,10 @@ fn writes_resume_within_ten_seconds_on_a_slow_site_and_the_leader_stays() {
 
 #[test]
 fn a_fast_site_fails_over_quickly() {
-    for (failure, limit) in [(Failure::LeaderKilled, 100), (Failure::LeaderCutOff, 1200)] {
+    for (failure, limit) in [
+        (FailoverFailure::LeaderKilled, 100),
+        (FailoverFailure::LeaderCutOff, 1200),
+    ] {
         let outage = outage((0, 0), failure, None).unwrap();
         println!("{failure:?}: {outage:?}");
         assert!(
@@ -148,7 +151,7 @@ fn a_fast_site_fails_over_quickly() {
 fn a_slow_site_does_not_fail_over_if_late_answers_are_dropped() {
     let outage = outage(
         (120, 0),
-        Failure::LeaderKilled,
+        FailoverFailure::LeaderKilled,
         Some(Mutant::DropLateAnswers),
     );
     assert_eq!(outage, Err("writes do not resume".to_owned()));
@@ -161,7 +164,7 @@ fn leader_stays(queue_millis: u64, loss: Duration) -> bool {
             Arc::new(Chance::new(1)),
             Oracle::new(false),
             None,
-            Site::default(),
+            SimulatedSite::default(),
         );
         form_cluster(&world, 3, Vec::new()).await.unwrap();
         let leader = stable_leader(&world).await.unwrap();

@@ -17,10 +17,10 @@ const ELECTION: Duration = Duration::from_secs(5);
 /// Nodes of a cluster at most.
 const NODES_MAX: usize = 5;
 
-type Fault = fn(Arc<World>) -> futures::future::BoxFuture<'static, ()>;
+type SimulatedFault = fn(Arc<World>) -> futures::future::BoxFuture<'static, ()>;
 
 /// Kinds of faults, more often those that are named more often.
-const KINDS: [Fault; 23] = [
+const KINDS: [SimulatedFault; 23] = [
     |world| Box::pin(async move { two_at_once(&world).await }),
     |world| Box::pin(async move { two_at_once(&world).await }),
     |world| Box::pin(async move { replace_holders(&world).await }),
@@ -47,7 +47,8 @@ const KINDS: [Fault; 23] = [
 ];
 
 /// The only kind in some seeds. Among the others it would be too rare to meet a lease that was confirmed just before.
-const CUT_AND_CRASH: [Fault; 1] = [|world| Box::pin(async move { cut_and_crash(&world).await })];
+const CUT_AND_CRASH: [SimulatedFault; 1] =
+    [|world| Box::pin(async move { cut_and_crash(&world).await })];
 
 /// Whether all faults of a seed are those of [`cut_and_crash`].
 pub fn only_cuts_and_crashes(seed: u64) -> bool {
@@ -56,7 +57,7 @@ pub fn only_cuts_and_crashes(seed: u64) -> bool {
 
 /// Makes faults until `until`, then mends everything. Returns how many there were.
 pub async fn run(world: &Arc<World>, seed: u64, until: Duration) -> u64 {
-    let kinds: &[Fault] = if only_cuts_and_crashes(seed) {
+    let kinds: &[SimulatedFault] = if only_cuts_and_crashes(seed) {
         &CUT_AND_CRASH
     } else {
         &KINDS

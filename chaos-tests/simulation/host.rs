@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::chance::Chance;
 use crate::mutant::Mutant;
-use crate::net::{Line, Net};
+use crate::net::{Net, SimulatedLine};
 use crate::oracle::Oracle;
 
 /// When the simulated world begins, in milliseconds since 1970.
@@ -79,7 +79,7 @@ impl SimulatedHost for VirtualHost {
     }
 
     fn link_to(&self, peer: u64, gate: &Arc<Gate>) -> Arc<dyn SimulatedLink> {
-        Arc::new(Line {
+        Arc::new(SimulatedLine {
             net: Arc::clone(&self.net),
             from: self.node,
             to: peer,

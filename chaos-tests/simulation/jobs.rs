@@ -16,14 +16,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use muster_storage::model::{Run, StepOutcome};
-use muster_storage::state::Plan;
+use muster_storage::state::JobPlan;
 use muster_storage::{Revision, State};
 use parking_lot::Mutex;
 use tokio::time::sleep;
 use uuid::Uuid;
 
 use self::draw::Drawn;
-use self::judge::Case;
+use self::judge::EndedJob;
 use crate::mutant::Mutant;
 use crate::world::World;
 
@@ -47,7 +47,7 @@ struct Turn {
 
 /// How a script or a reboot has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Ending {
+enum SimulatedEnding {
     Succeeded,
     Failed,
     /// The machine has lost its power while the script ran.
@@ -64,7 +64,7 @@ struct Act {
     /// When, by [`History::tick`].
     began: u64,
     ended: u64,
-    ending: Ending,
+    ending: SimulatedEnding,
     /// Whether a cancel was committed before its end.
     is_called_off: bool,
 }
@@ -83,7 +83,7 @@ struct Cancel {
 struct History {
     moment: u64,
     /// The dry run of each workflow.
-    plans: BTreeMap<String, Plan>,
+    plans: BTreeMap<String, JobPlan>,
     /// By the number of their job.
     cancels: BTreeMap<u64, Cancel>,
     scripts_begun: BTreeSet<Turn>,
@@ -135,7 +135,9 @@ impl Jobs {
     fn has_done_enough(&self) -> bool {
         let history = self.history.lock();
         let acts = history.acts.iter();
-        let succeeded = acts.filter(|it| it.ending == Ending::Succeeded).count();
+        let succeeded = acts
+            .filter(|it| it.ending == SimulatedEnding::Succeeded)
+            .count();
         self.is_over() && succeeded >= SUCCEEDED_MIN
     }
 
@@ -172,7 +174,7 @@ impl Jobs {
         let name = name.ok_or("a job is gone")?;
         let drawn = self.drawn.iter().find(|it| it.order.name == name);
         let history = self.history.lock();
-        let case = Case {
+        let case = EndedJob {
             drawn: drawn.ok_or("nobody has drawn a job")?,
             plan: history.plans.get(&name).ok_or("nobody has ordered a job")?,
             runs: &runs,
@@ -183,7 +185,7 @@ impl Jobs {
     }
 
     /// Runs a script on the machine `worker`.
-    async fn run(&self, turn: Turn, worker: Uuid, start: Revision) -> Ending {
+    async fn run(&self, turn: Turn, worker: Uuid, start: Revision) -> SimulatedEnding {
         let World { oracle, chance, .. } = &*self.world;
         let is_first = self.history.lock().scripts_begun.insert(turn);
         // That mutant shows that the limit is checked, so this must not catch it.
@@ -194,9 +196,9 @@ impl Jobs {
         let is_long = chance.once_in(5) && !self.is_over();
         let takes = chance.millis(10..if is_long { 5000 } else { 500 });
         let ending = match chance.range(0..15) {
-            0 => Ending::PowerLost,
-            1 => Ending::Failed,
-            _ => Ending::Succeeded,
+            0 => SimulatedEnding::PowerLost,
+            1 => SimulatedEnding::Failed,
+            _ => SimulatedEnding::Succeeded,
         };
         self.act((turn, start), worker, takes, ending).await;
         ending
@@ -205,8 +207,13 @@ impl Jobs {
     /// Takes a machine down until it has booted again.
     async fn reboot(&self, turn: Turn, start: Revision) {
         let takes = self.world.chance.millis(100..1000);
-        self.act((turn, start), turn.machine, takes, Ending::Rebooted)
-            .await;
+        self.act(
+            (turn, start),
+            turn.machine,
+            takes,
+            SimulatedEnding::Rebooted,
+        )
+        .await;
     }
 
     async fn act(
@@ -214,7 +221,7 @@ impl Jobs {
         (turn, start): (Turn, Revision),
         worker: Uuid,
         takes: Duration,
-        ending: Ending,
+        ending: SimulatedEnding,
     ) {
         let oracle = &self.world.oracle;
         oracle.note(format!(

@@ -6,7 +6,7 @@
 use muster_raft::test_support::internals::keyring;
 use muster_raft::test_support::internals::tls_authority::Sealer;
 use muster_raft::test_support::{Authority, NewCluster, NodeKey};
-use muster_raft::{Error, Options};
+use muster_raft::{ClusterError, NodeOptions};
 use muster_storage::Timestamp;
 use rcgen::KeyPair;
 use uuid::Uuid;
@@ -27,7 +27,7 @@ pub fn node_key(name: &str) -> NodeKey {
 }
 
 /// The secrets of a new cluster, whose first node has these options.
-pub fn new_cluster(cluster: Uuid, options: &Options) -> Result<NewCluster, Error> {
+pub fn new_cluster(cluster: Uuid, options: &NodeOptions) -> Result<NewCluster, ClusterError> {
     let authority = Authority::with_key("Simulated cluster".to_owned(), key_pair("authority"))?;
     let key = node_key("founder");
     let certificate = authority.sign(&options.names(cluster, 1), &key.0, Timestamp(0))?;

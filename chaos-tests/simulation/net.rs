@@ -16,7 +16,7 @@ use http_body_util::{BodyExt, Full, StreamBody};
 use hyper::body::Frame;
 use muster_raft::test_support::proto::peer_server::PeerServer;
 use muster_raft::test_support::{
-    Ballot, CONNECT_TIMEOUT, Gate, KEEP_ALIVE, Origin, PING_TIMEOUT, PeerCertificate, Service,
+    Ballot, CONNECT_TIMEOUT, Gate, KEEP_ALIVE, Origin, PING_TIMEOUT, PeerCertificate, PeerService,
     SimulatedLink, members_server, proto,
 };
 use parking_lot::{Mutex, MutexGuard};
@@ -69,7 +69,7 @@ impl Weather {
 /// A node as others reach it.
 #[derive(Clone)]
 struct Endpoint {
-    server: PeerServer<Service>,
+    server: PeerServer<PeerService>,
     dead: CancellationToken,
 }
 
@@ -135,7 +135,7 @@ impl Net {
     }
 
     /// A node can be reached.
-    pub fn join(&self, node: u64, service: Service, dead: CancellationToken) {
+    pub fn join(&self, node: u64, service: PeerService, dead: CancellationToken) {
         let server = members_server(service);
         self.lock()
             .endpoints
@@ -241,7 +241,7 @@ impl Net {
 
 /// The way from one life of a node to a peer.
 #[derive(Clone)]
-pub struct Line {
+pub struct SimulatedLine {
     pub net: Arc<Net>,
     pub from: u64,
     pub to: u64,
@@ -254,7 +254,7 @@ pub struct Line {
     pub connection: Arc<Mutex<Option<CancellationToken>>>,
 }
 
-impl Line {
+impl SimulatedLine {
     fn round_trip(&self) -> Duration {
         self.net.delay(self.from, self.to, 0) * 2
     }
@@ -492,7 +492,7 @@ fn is_granted(frame: &[u8]) -> bool {
     message(frame).is_some_and(|reply: proto::VoteReply| reply.granted)
 }
 
-impl SimulatedLink for Line {
+impl SimulatedLink for SimulatedLine {
     fn call(&self, request: Request<Body>) -> BoxFuture<'static, Result<Response<Body>, BoxError>> {
         self.clone().carry(request).boxed()
     }

@@ -12,14 +12,16 @@ use bytes::Bytes;
 use muster_raft::test_support::{Ballot, proto};
 use muster_storage::event::Subject;
 use muster_storage::model::{ClientKey, Lease, LeaseState, PowerOrder};
-use muster_storage::{Command, Entry, NodeId, Outcome, RequestId, Revision, State, schema};
+use muster_storage::{
+    Command, CommandEntry, NodeId, ProposalOutcome, RequestId, Revision, State, schema,
+};
 use parking_lot::{Mutex, MutexGuard};
 use prost::Message;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use crate::disk::Disk;
+use crate::disk::SimulatedDisk;
 
 /// DESIGN invariant 7: between the last committed end of a lease and another holder.
 const MARGIN: u64 = 10_000;
@@ -56,12 +58,12 @@ struct Belief {
 
 #[derive(Default)]
 struct Inner {
-    disks: BTreeMap<u64, Arc<Disk>>,
+    disks: BTreeMap<u64, Arc<SimulatedDisk>>,
     /// Entries as they were first applied.
     history: BTreeMap<u64, Bytes>,
     state: State,
     digests: BTreeMap<u64, Vec<u8>>,
-    outcomes: BTreeMap<Revision, (RequestId, Outcome)>,
+    outcomes: BTreeMap<Revision, (RequestId, ProposalOutcome)>,
     /// How far each node is in its present life.
     applied: BTreeMap<u64, u64>,
     /// How far each node has ever been.
@@ -169,7 +171,7 @@ impl Oracle {
     }
 
     /// A node has a disk.
-    pub fn watch(&self, node: u64, disk: &Arc<Disk>) {
+    pub fn watch(&self, node: u64, disk: &Arc<SimulatedDisk>) {
         self.lock().disks.insert(node, Arc::clone(disk));
     }
 
@@ -278,7 +280,7 @@ impl Oracle {
         self.note_in(inner, what);
     }
 
-    fn commit(&self, inner: &mut Inner, index: u64, entry: &Entry) {
+    fn commit(&self, inner: &mut Inner, index: u64, entry: &CommandEntry) {
         let mut at = inner.state.time().max(entry.at).0;
         let applied = inner.state.apply(Revision::new(index, 0), entry);
         // Rows are the nodes' affair.
@@ -316,7 +318,7 @@ impl Oracle {
     }
 
     /// A client was told what became of its write.
-    pub fn acknowledged(&self, node: u64, request: RequestId, outcome: &Outcome) {
+    pub fn acknowledged(&self, node: u64, request: RequestId, outcome: &ProposalOutcome) {
         let mut inner = self.lock();
         match inner.outcomes.get(&outcome.revision) {
             Some((known, same)) if *known == request && same == outcome => {}

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use muster_bmc::Source;
+use muster_bmc::ImageSource;
 use muster_bmc::order::{Fence, Firmware, NoTurn, Notes, Patience, carry_out, update_firmware};
 use muster_raft::Cluster;
 use muster_storage::command::{Claimant, PowerCommand, PutMode};
@@ -15,13 +15,13 @@ use muster_storage::model::{
     BmcChange, BmcIdentity, ChangeNote, FirmwareUpdate, Mac, Object, Power, PowerAction, PowerStep,
     Turn,
 };
-use muster_storage::{Command, Outcome, State};
+use muster_storage::{Command, ProposalOutcome, State};
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
-use self::controller::{Rack, Session};
+use self::controller::{Rack, SimulatedBmcSession};
 use crate::mutant::Mutant;
 use crate::world::{Life, World};
 
@@ -216,7 +216,7 @@ impl Orders {
             node: cluster.node_id(),
             turn: None,
         };
-        let mut session = Session {
+        let mut session = SimulatedBmcSession {
             rack: Arc::clone(&self.rack),
             by,
         };
@@ -232,7 +232,7 @@ impl Orders {
                     .step
                     .take_if(|_| fence.mutant == Some(Mutant::FlashAgain));
                 // The version stands for the URL of its image.
-                let source = Source {
+                let source = ImageSource {
                     url: update.version.clone(),
                     file: None,
                 };
@@ -283,7 +283,7 @@ fn next_update(state: &State, machine: Uuid) -> Command {
     .into()
 }
 
-async fn propose(cluster: &Cluster, command: impl Into<Command>) -> Option<Outcome> {
+async fn propose(cluster: &Cluster, command: impl Into<Command>) -> Option<ProposalOutcome> {
     cluster
         .propose(cluster.own_proposal(command.into()))
         .await

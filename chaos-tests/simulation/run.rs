@@ -17,8 +17,8 @@ use crate::liveness;
 use crate::mutant::Mutant;
 use crate::oracle::Oracle;
 use crate::power::{self, Orders};
-use crate::site::Site;
-use crate::work::{self, Work};
+use crate::site::SimulatedSite;
+use crate::work::{self, SimulatedClients};
 use crate::world::World;
 use crate::{artifacts, faults, reservations};
 
@@ -36,7 +36,7 @@ const STANDSTILL: Duration = Duration::from_secs(30);
 
 /// What a run came to.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Report {
+pub struct SimulationReport {
     pub seed: u64,
     pub acknowledged: u64,
     pub unknown: u64,
@@ -52,7 +52,7 @@ pub struct Report {
 }
 
 /// Runs a seed.
-pub fn run(seed: u64, mutant: Option<Mutant>, echo: bool) -> Report {
+pub fn run(seed: u64, mutant: Option<Mutant>, echo: bool) -> SimulationReport {
     let steps = Arc::new(AtomicU64::new(0));
     watch_for_spins(seed, Arc::clone(&steps));
     on_virtual_time(seed, async move || live(seed, mutant, echo, &steps).await)
@@ -93,16 +93,21 @@ fn watch_for_spins(seed: u64, steps: Arc<AtomicU64>) {
     });
 }
 
-async fn live(seed: u64, mutant: Option<Mutant>, echo: bool, steps: &AtomicU64) -> Report {
+async fn live(
+    seed: u64,
+    mutant: Option<Mutant>,
+    echo: bool,
+    steps: &AtomicU64,
+) -> SimulationReport {
     let chance = Arc::new(Chance::new(seed));
     let oracle = Oracle::new(echo);
-    let site = Site::draw(seed, &chance);
+    let site = SimulatedSite::draw(seed, &chance);
     let world = World::new(chance, Arc::clone(&oracle), mutant, site);
     let mut faults = 0;
     let mut work = None;
     match settle(&world, seed).await {
         Ok(()) => {
-            let clients = Work::start(&world);
+            let clients = SimulatedClients::start(&world);
             work = Some(Arc::clone(&clients));
             let orders = power::is_in(seed).then(|| Orders::start(&world));
             let jobs = jobs::is_in(seed).then(|| Jobs::start(&world, seed));
@@ -155,7 +160,7 @@ async fn live(seed: u64, mutant: Option<Mutant>, echo: bool, steps: &AtomicU64) 
     oracle.count("log entries", oracle.progress().1);
     let violation = oracle.violation();
     let (trace, last) = oracle.trace();
-    Report {
+    SimulationReport {
         seed,
         acknowledged,
         unknown,
@@ -230,7 +235,8 @@ pub async fn form_cluster(
     size: usize,
     first: Vec<Command>,
 ) -> Result<(), String> {
-    let failed = |error: muster_raft::Error| format!("the cluster cannot be founded: {error}");
+    let failed =
+        |error: muster_raft::ClusterError| format!("the cluster cannot be founded: {error}");
     world.found().await.map_err(failed)?;
     while world.all().len() < size {
         world.join().await.map_err(failed)?;
@@ -248,7 +254,7 @@ pub async fn form_cluster(
 /// With everything mended there is one leader, writes go through, and all nodes come to the same.
 async fn heal(
     world: &Arc<World>,
-    work: &Work,
+    work: &SimulatedClients,
     orders: Option<&Orders>,
     jobs: Option<&Jobs>,
     claims: Option<&Claims>,

@@ -10,7 +10,7 @@ use std::time::Instant;
 use parking_lot::Mutex;
 
 use crate::mutant::Mutant;
-use crate::run::{Report, run};
+use crate::run::{SimulationReport, run};
 use crate::{claims, faults, jobs, reservations};
 
 /// Tells the child which seed to run, and with what broken.
@@ -61,7 +61,7 @@ fn run_here(seed: u64) {
 }
 
 /// The report of a seed; what the child said when it made none.
-fn report(seed: u64, mutant: Option<Mutant>) -> Result<Report, String> {
+fn report(seed: u64, mutant: Option<Mutant>) -> Result<SimulationReport, String> {
     let mut child = Command::new(env::current_exe().expect("this binary"));
     child
         .args([
@@ -98,7 +98,7 @@ fn can_catch(seed: u64, mutant: Mutant) -> bool {
 fn many(
     seeds: Range<u64>,
     mutant: Option<Mutant>,
-    enough: impl Fn(u64, &Result<Report, String>) -> bool + Sync,
+    enough: impl Fn(u64, &Result<SimulationReport, String>) -> bool + Sync,
 ) {
     let next = AtomicU64::new(seeds.start);
     let workers = std::thread::available_parallelism().map_or(2, usize::from);

@@ -24,7 +24,7 @@ impl Hardware {
 
 /// What the nodes of a site are like.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Site {
+pub struct SimulatedSite {
     /// No node is slower.
     pub slowest: Latency,
     /// Whether some nodes are faster.
@@ -33,7 +33,7 @@ pub struct Site {
     pub has_witness: bool,
 }
 
-impl Site {
+impl SimulatedSite {
     /// Every third seed has slow disks, slow links, or some of both. Every fifth has a witness.
     pub fn draw(seed: u64, chance: &Chance) -> Self {
         let has_witness = matches!(seed % 10, 7 | 9);

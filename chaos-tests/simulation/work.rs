@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use muster_linear::{Action, Condition, Operation, Told};
-use muster_raft::{Cluster, Error, VouchedByAll};
+use muster_linear::{ClientAction, Condition, Operation, Told};
+use muster_raft::{Cluster, ClusterError, VouchedByAll};
 use muster_storage::command::{Bind, DhcpClient, PutMode};
 use muster_storage::model::{Lease, Mac, Object, ObjectKind, Profile, Settings, Subnet};
 use muster_storage::state::Claim;
 use muster_storage::{
-    Actor, Command, Effect, NodeId, Outcome, Proposal, Rejection, Remember, RequestId, Revision,
-    State, Timestamp,
+    Actor, Command, Effect, NodeId, Proposal, ProposalOutcome, Rejection, Remember, RequestId,
+    Revision, State, Timestamp,
 };
 use parking_lot::Mutex;
 use serde_json::json;
@@ -49,7 +49,7 @@ pub struct Histories {
 }
 
 /// The clients of a run.
-pub struct Work {
+pub struct SimulatedClients {
     world: Arc<World>,
     histories: Mutex<Histories>,
     /// Numbers starts and ends.
@@ -58,7 +58,7 @@ pub struct Work {
 }
 
 /// What came of asking a node; nothing when it cannot be known.
-type Answer<T> = Option<Result<T, Error>>;
+type SimulatedAnswer<T> = Option<Result<T, ClusterError>>;
 
 fn proposal(client: usize, if_match: Option<Revision>, command: Command) -> Proposal {
     Proposal {
@@ -127,7 +127,7 @@ fn value_of(state: &State, key: &str) -> Option<(Revision, u64)> {
     }
 }
 
-impl Work {
+impl SimulatedClients {
     /// Starts the clients.
     pub fn start(world: &Arc<World>) -> Arc<Self> {
         let work = Arc::new(Self {
@@ -204,7 +204,10 @@ impl Work {
     }
 
     /// Asks a life of a node; when it ends first, nothing is known.
-    async fn ask<T>(life: &Life, asking: impl Future<Output = Result<T, Error>>) -> Answer<T> {
+    async fn ask<T>(
+        life: &Life,
+        asking: impl Future<Output = Result<T, ClusterError>>,
+    ) -> SimulatedAnswer<T> {
         tokio::select! {
             biased;
             () = life.dead.cancelled() => None,
@@ -212,11 +215,16 @@ impl Work {
         }
     }
 
-    async fn propose(&self, node: u64, life: &Life, proposal: Proposal) -> Answer<Outcome> {
+    async fn propose(
+        &self,
+        node: u64,
+        life: &Life,
+        proposal: Proposal,
+    ) -> SimulatedAnswer<ProposalOutcome> {
         let request = proposal.request;
         let mut answer = Self::ask(life, life.cluster.propose(proposal.clone())).await;
         if self.world.mutant == Some(Mutant::RepeatUnknown)
-            && matches!(answer, Some(Err(Error::Timeout)))
+            && matches!(answer, Some(Err(ClusterError::Timeout)))
         {
             answer = Self::ask(life, life.cluster.propose(proposal)).await;
         }
@@ -262,7 +270,7 @@ impl Work {
                 kind: ObjectKind::Profile,
                 key: key.clone(),
             };
-            (Action::Delete(condition), command)
+            (ClientAction::Delete(condition), command)
         } else {
             let profile = Profile {
                 name: key.clone(),
@@ -281,7 +289,7 @@ impl Work {
                 object: Object::Profile(profile),
                 mode,
             };
-            (Action::Write(condition, value), command)
+            (ClientAction::Write(condition, value), command)
         };
         let start = self.tick();
         let answer = self
@@ -331,11 +339,11 @@ impl Work {
         self.world.oracle.read(node, floor, revision);
         self.histories().acknowledged += 1;
         let seen = seen.map(|(_, value)| value);
-        self.record(key, Action::Read(seen), Told::Done, start);
+        self.record(key, ClientAction::Read(seen), Told::Done, start);
         self.note(format!("node {node} {key} reads {seen:?}"));
     }
 
-    fn record(&self, key: &str, action: Action, told: Told, start: u64) {
+    fn record(&self, key: &str, action: ClientAction, told: Told, start: u64) {
         let end = match told {
             Told::Unknown => u64::MAX,
             _ => self.tick(),
@@ -447,7 +455,7 @@ impl Work {
     }
 }
 
-fn brief(answer: &Answer<Outcome>) -> String {
+fn brief(answer: &SimulatedAnswer<ProposalOutcome>) -> String {
     match answer {
         None => "its node is gone".into(),
         Some(Err(error)) => error.to_string(),

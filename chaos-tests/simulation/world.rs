@@ -8,10 +8,10 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use muster_raft::test_support::{
-    Host, Identity, NewCluster, NodeKey, OpenStores, PeerCertificate, Service, Setup, assemble,
-    founding, meet_peers, note, propose_founding, proto,
+    Identity, NewCluster, NodeHost, NodeKey, OpenStores, PeerCertificate, PeerService, Setup,
+    assemble, founding, meet_peers, note, propose_founding, proto,
 };
-use muster_raft::{Cluster, Error, Limits, Options, Start, Timing};
+use muster_raft::{Cluster, ClusterError, Limits, NodeOptions, Start, Timing};
 use muster_storage::blobs::Blobs;
 use muster_storage::model::{Member, Sha256};
 use muster_storage::{Actor, Command, Effect, NodeId, Proposal, RequestId, Timestamp};
@@ -25,17 +25,17 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use crate::chance::Chance;
-use crate::disk::{Disk, DiskImage};
+use crate::disk::{DiskImage, SimulatedDisk};
 use crate::host::VirtualHost;
 use crate::keys;
 use crate::mutant::Mutant;
 use crate::net::Net;
 use crate::oracle::Oracle;
-use crate::site::{Hardware, Site};
+use crate::site::{Hardware, SimulatedSite};
 
 /// A node, through all its lives.
-struct Node {
-    disk: Arc<Disk>,
+struct SimulatedNode {
+    disk: Arc<SimulatedDisk>,
     hardware: Hardware,
     key_pem: String,
     certificate_pem: String,
@@ -69,15 +69,15 @@ pub struct World {
     pub oracle: Arc<Oracle>,
     pub net: Arc<Net>,
     pub mutant: Option<Mutant>,
-    pub site: Site,
+    pub site: SimulatedSite,
     scratch: TempDir,
     new: NewCluster,
     cluster_id: Uuid,
-    nodes: Mutex<BTreeMap<u64, Node>>,
+    nodes: Mutex<BTreeMap<u64, SimulatedNode>>,
 }
 
-fn options(scratch: &Path, node: u64, mutant: Option<Mutant>) -> Options {
-    Options {
+fn options(scratch: &Path, node: u64, mutant: Option<Mutant>) -> NodeOptions {
+    NodeOptions {
         data_dir: scratch.to_owned(),
         node_name: format!("n{node}"),
         advertise: address(node),
@@ -135,7 +135,7 @@ impl World {
         chance: Arc<Chance>,
         oracle: Arc<Oracle>,
         mutant: Option<Mutant>,
-        site: Site,
+        site: SimulatedSite,
     ) -> Arc<Self> {
         let scratch = scratch();
         let cluster_id = Uuid::new_v4();
@@ -153,7 +153,7 @@ impl World {
         })
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Node>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, SimulatedNode>> {
         self.nodes.lock()
     }
 
@@ -220,18 +220,18 @@ impl World {
     }
 
     fn add(&self, id: u64, key_pem: String, certificate_pem: String, is_witness: bool) {
-        let is_in_a = |node: &Node| node.room.as_deref() == Some("a");
+        let is_in_a = |node: &SimulatedNode| node.room.as_deref() == Some("a");
         let room = if self.lock().values().any(is_in_a) {
             "b"
         } else {
             "a"
         };
-        let disk = Disk::new(id, Arc::clone(&self.oracle), self.mutant);
+        let disk = SimulatedDisk::new(id, Arc::clone(&self.oracle), self.mutant);
         self.oracle.watch(id, &disk);
         let hardware = self.site.hardware(&self.chance);
         self.oracle.note(format!("node {id} has {hardware:?}"));
         self.net.plug_in(id, hardware);
-        let node = Node {
+        let node = SimulatedNode {
             hardware,
             disk,
             key_pem,
@@ -249,7 +249,7 @@ impl World {
     }
 
     /// Founds the cluster with node 1.
-    pub async fn found(self: &Arc<Self>) -> Result<(), Error> {
+    pub async fn found(self: &Arc<Self>) -> Result<(), ClusterError> {
         self.add(
             1,
             self.new.key.pem(),
@@ -261,12 +261,12 @@ impl World {
         let founding = founding(&self.new, self.cluster_id, String::new(), &options)?;
         match self.life(1) {
             Some(life) => propose_founding(&life.cluster, founding).await,
-            None => Err(Error::NoLeader),
+            None => Err(ClusterError::NoLeader),
         }
     }
 
     /// Adds a member and starts it. Membership follows by itself.
-    pub async fn join(self: &Arc<Self>) -> Result<u64, Error> {
+    pub async fn join(self: &Arc<Self>) -> Result<u64, ClusterError> {
         let name = format!("joiner-{}", self.oracle.now().as_micros());
         let key = keys::node_key(&name);
         let port = u16::try_from(self.all().len()).unwrap_or(0);
@@ -296,7 +296,7 @@ impl World {
         let outcome = self.propose_as_admin(command).await?;
         let id = match outcome {
             Ok(Effect::Member(id)) => id.0,
-            other => return Err(Error::Refused(format!("{other:?}"))),
+            other => return Err(ClusterError::Refused(format!("{other:?}"))),
         };
         let named = options(self.scratch.path(), id, None);
         let names = named.names(self.cluster_id, id);
@@ -311,24 +311,24 @@ impl World {
     pub async fn propose_as_admin(
         &self,
         command: Command,
-    ) -> Result<Result<Effect, muster_storage::Rejection>, Error> {
+    ) -> Result<Result<Effect, muster_storage::Rejection>, ClusterError> {
         let leader = self.leader().or_else(|| self.alive().first().copied());
         let life = leader.and_then(|leader| self.life(leader));
-        let life = life.ok_or(Error::NoLeader)?;
+        let life = life.ok_or(ClusterError::NoLeader)?;
         let proposal = Proposal::new(RequestId(Uuid::new_v4()), Actor("world".into()), command);
         tokio::select! {
             biased;
-            () = life.dead.cancelled() => Err(Error::Timeout),
+            () = life.dead.cancelled() => Err(ClusterError::Timeout),
             outcome = life.cluster.propose(proposal) => outcome.map(|outcome| outcome.result),
         }
     }
 
     /// Starts a node on what its disk holds.
-    pub async fn start(self: &Arc<Self>, id: u64) -> Result<(), Error> {
+    pub async fn start(self: &Arc<Self>, id: u64) -> Result<(), ClusterError> {
         let dead = CancellationToken::new();
         let setup = {
             let mut nodes = self.lock();
-            let node = nodes.get_mut(&id).ok_or(Error::NoLeader)?;
+            let node = nodes.get_mut(&id).ok_or(ClusterError::NoLeader)?;
             if node.life.is_some() {
                 return Ok(());
             }
@@ -336,7 +336,7 @@ impl World {
         };
         let cluster = assemble(setup, None).await?;
         meet_peers(&cluster);
-        let service = Service::new(&cluster);
+        let service = PeerService::new(&cluster);
         self.net.join(id, service, dead.clone());
         self.watch_terms(id, &cluster, &dead);
         super::work::keep_house(self, id, &cluster, &dead);
@@ -360,10 +360,10 @@ impl World {
     fn setup(
         self: &Arc<Self>,
         id: u64,
-        node: &mut Node,
+        node: &mut SimulatedNode,
         dead: &CancellationToken,
-    ) -> Result<Setup, Error> {
-        let disk_failed = || Error::io("preparing a life");
+    ) -> Result<Setup, ClusterError> {
+        let disk_failed = || ClusterError::io("preparing a life");
         node.lives += 1;
         // Earlier lives may still tidy up in their own directory.
         let snapshots = self.scratch.path().join(format!("{id}-{}", node.lives));
@@ -375,7 +375,7 @@ impl World {
         let applied = node.disk.row_note(note::APPLIED).unwrap_or_default();
         self.oracle.started(id, &applied);
         let certificate = CertificateDer::from_pem_slice(node.certificate_pem.as_bytes())
-            .map_err(|error| Error::Corrupt(error.to_string()))?;
+            .map_err(|error| ClusterError::Corrupt(error.to_string()))?;
         let host = VirtualHost {
             node: id,
             sync: node.hardware.latency.sync,
@@ -385,10 +385,10 @@ impl World {
             dead: dead.clone(),
             skew: Arc::clone(&node.skew),
             certificate: PeerCertificate::new(&[certificate])
-                .ok_or_else(|| Error::Corrupt("a node's certificate".into()))?,
+                .ok_or_else(|| ClusterError::Corrupt("a node's certificate".into()))?,
             mutant: self.mutant,
         };
-        let options = Options {
+        let options = NodeOptions {
             witness: node.is_witness,
             room: node.room.clone(),
             ..options(self.scratch.path(), id, self.mutant)
@@ -397,7 +397,7 @@ impl World {
             Blobs::open(&self.scratch.path().join(format!("{id}-blobs"))).map_err(disk_failed())?;
         node.blobs = Some(blobs.clone());
         Ok(Setup {
-            host: Host::Simulated(Arc::new(host)),
+            host: NodeHost::Simulated(Arc::new(host)),
             config: options.raft_config()?,
             identity: self.identity(id),
             engine: OpenStores(engine),
@@ -550,15 +550,15 @@ impl World {
     }
 
     /// Removes a member for good.
-    pub async fn remove(&self, id: u64) -> Result<(), Error> {
-        let leader = self.leader().ok_or(Error::NoLeader)?;
-        let life = self.life(leader).ok_or(Error::NoLeader)?;
+    pub async fn remove(&self, id: u64) -> Result<(), ClusterError> {
+        let leader = self.leader().ok_or(ClusterError::NoLeader)?;
+        let life = self.life(leader).ok_or(ClusterError::NoLeader)?;
         self.oracle.note(format!("node {id} is to be removed"));
         let change = proto::manage_request::Change::Remove(id);
         let author = life.cluster.parts().node.actor().into();
         tokio::select! {
             biased;
-            () = life.dead.cancelled() => return Err(Error::Timeout),
+            () = life.dead.cancelled() => return Err(ClusterError::Timeout),
             done = life.cluster.parts().membership.request(change, author) => done?,
         }
         self.forget(id);

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use muster_raft::{Cluster, Limits, Options, Start, Timing};
+use muster_raft::{Cluster, Limits, NodeOptions, Start, Timing};
 use muster_storage::command::{Bind, DhcpClient, PutMode};
 use muster_storage::model::{Mac, Object};
 use muster_storage::{Actor, Command, NodeId, Proposal, RequestId};
@@ -224,7 +224,7 @@ fn restore(program: &Program, kept: &Path) {
     command.arg("restore").arg(kept.join(BACKUP));
     command.arg("--passphrase-file").arg(passphrase);
     command.arg("--data-dir").arg(kept.join(RESTORED));
-    let mut restoring = process::Node(program.takes(command).spawn().unwrap());
+    let mut restoring = process::NodeProcess(program.takes(command).spawn().unwrap());
     let mut most = 0;
     let status = loop {
         if let Some(status) = restoring.0.try_wait().unwrap() {
@@ -263,8 +263,8 @@ async fn leading(dir: &Path, start: Start) -> Cluster {
     cluster
 }
 
-fn options(dir: &Path, name: &str, start: Start) -> Options {
-    Options {
+fn options(dir: &Path, name: &str, start: Start) -> NodeOptions {
+    NodeOptions {
         data_dir: dir.to_owned(),
         node_name: name.into(),
         advertise: IpAddr::V4(Ipv4Addr::LOCALHOST),

@@ -67,9 +67,9 @@ pub struct Agents {
 }
 
 /// Why an agent gets no answer. The agent shows the text, and asks again.
-struct Refusal(StatusCode, String);
+struct AgentRefusal(StatusCode, String);
 
-impl Refusal {
+impl AgentRefusal {
     fn unavailable(why: impl ToString) -> Self {
         Self(StatusCode::SERVICE_UNAVAILABLE, why.to_string())
     }
@@ -93,7 +93,7 @@ impl Refusal {
     }
 }
 
-impl IntoResponse for Refusal {
+impl IntoResponse for AgentRefusal {
     fn into_response(self) -> Response {
         (self.0, self.1).into_response()
     }
@@ -107,7 +107,7 @@ struct Claim {
 }
 
 impl Claim {
-    fn of(headers: &HeaderMap) -> Result<Self, Refusal> {
+    fn of(headers: &HeaderMap) -> Result<Self, AgentRefusal> {
         let read = || {
             let (machine, secret) = headers
                 .get(header::AUTHORIZATION)?
@@ -120,16 +120,16 @@ impl Claim {
                 secret: Sha256::of(secret.as_bytes()),
             })
         };
-        read().ok_or_else(Refusal::malformed)
+        read().ok_or_else(AgentRefusal::malformed)
     }
 
     /// Where the agent runs, if it is one.
-    fn check(&self, state: &State) -> Result<Environment, Refusal> {
+    fn check(&self, state: &State) -> Result<Environment, AgentRefusal> {
         let known = state
             .agents_of(self.machine)
             .and_then(|it| it.environment_of(&self.secret));
         known.ok_or_else(|| {
-            Refusal::forbidden(
+            AgentRefusal::forbidden(
                 "the credential of this agent has expired or was revoked; run `muster machines enroll` again",
             )
         })
@@ -238,14 +238,14 @@ impl Agents {
         &self,
         machine: Uuid,
         command: JobCommand,
-    ) -> Result<Result<(), Rejection>, Refusal> {
+    ) -> Result<Result<(), Rejection>, AgentRefusal> {
         in_time(self.cluster.write_for(machine, command)).await
     }
 
-    fn check_quorum(&self) -> Result<(), Refusal> {
+    fn check_quorum(&self) -> Result<(), AgentRefusal> {
         match self.cluster.has_quorum() && !self.stopping.is_cancelled() {
             true => Ok(()),
-            false => Err(Refusal::unavailable(
+            false => Err(AgentRefusal::unavailable(
                 "this node has no quorum, or is stopping",
             )),
         }
@@ -253,12 +253,12 @@ impl Agents {
 }
 
 async fn in_time<T>(
-    work: impl Future<Output = Result<T, muster_raft::Error>>,
-) -> Result<T, Refusal> {
+    work: impl Future<Output = Result<T, muster_raft::ClusterError>>,
+) -> Result<T, AgentRefusal> {
     timeout(PATIENCE.0, work)
         .await
-        .map_err(Refusal::unavailable)?
-        .map_err(Refusal::unavailable)
+        .map_err(AgentRefusal::unavailable)?
+        .map_err(AgentRefusal::unavailable)
 }
 
 /// From where an agent calls.
@@ -267,7 +267,7 @@ fn peer_of(request: &Request) -> Option<IpAddr> {
     peer.map(|it| it.ip())
 }
 
-async fn read<T: DeserializeOwned>(request: Request, most: usize) -> Result<T, Refusal> {
+async fn read<T: DeserializeOwned>(request: Request, most: usize) -> Result<T, AgentRefusal> {
     let body = timeout(
         PATIENCE.1,
         muster_api::server::read_limited(request.into_body(), most),
@@ -275,5 +275,5 @@ async fn read<T: DeserializeOwned>(request: Request, most: usize) -> Result<T, R
     .await;
     body.ok()
         .and_then(|it| serde_json::from_slice(&it.ok()?).ok())
-        .ok_or_else(Refusal::malformed)
+        .ok_or_else(AgentRefusal::malformed)
 }

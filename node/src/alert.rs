@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use muster_raft::{Cluster, Error};
+use muster_raft::{Cluster, ClusterError};
 use muster_storage::Command;
 use muster_storage::model::{Alert, AlertKind};
 
@@ -23,7 +23,7 @@ pub async fn raise(cluster: Cluster, trouble: AlertKind) {
         let proposal = cluster.own_proposal(command.clone());
         match cluster.propose(proposal).await {
             // After a time-out the event may be written. A missing event is better than a duplicate.
-            Ok(_) | Err(Error::Timeout) => return,
+            Ok(_) | Err(ClusterError::Timeout) => return,
             Err(problem) => {
                 tracing::debug!(error = %problem, trouble = label, "an event is not written yet")
             }

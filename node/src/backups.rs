@@ -12,11 +12,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metrics::{Unit, counter, describe_counter, describe_gauge, gauge};
-use muster_api::{Shared, audit};
+use muster_api::{SharedApp, audit};
 use muster_config::ServeOptions;
 use muster_raft::{Backup, Cluster};
 use muster_storage::Timestamp;
-use muster_storage::journal::{Act, Ending};
+use muster_storage::journal::{Act, ActEnding};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
@@ -152,7 +152,7 @@ enum BackupError {
     #[error(transparent)]
     Directory(#[from] directory::DirectoryError),
     #[error(transparent)]
-    Cluster(#[from] muster_raft::Error),
+    Cluster(#[from] muster_raft::ClusterError),
     #[error(transparent)]
     Command(#[from] CommandError),
     #[error("the audit log cannot be written: {0}")]
@@ -240,7 +240,7 @@ impl Backups {
     }
 
     /// Makes backups for as long as the node runs.
-    pub async fn run(self, app: Shared) {
+    pub async fn run(self, app: SharedApp) {
         let Some(schedule) = &self.schedule else {
             return;
         };
@@ -276,7 +276,7 @@ impl Backups {
         }
     }
 
-    async fn keep_backing_up(&self, app: &Shared, schedule: &Schedule) {
+    async fn keep_backing_up(&self, app: &SharedApp, schedule: &Schedule) {
         let mut must_prune = false;
         loop {
             let keys_changed = last_key_change(&app.cluster);
@@ -306,7 +306,7 @@ impl Backups {
     /// `must_prune` is set while a new backup has verified, and the old ones are not deleted yet.
     async fn back_up_if_due(
         &self,
-        app: &Shared,
+        app: &SharedApp,
         schedule: &Schedule,
         must_prune: &mut bool,
     ) -> Result<(), BackupError> {
@@ -396,7 +396,7 @@ fn read_passphrase(file: &Path) -> Result<String, BackupError> {
 /// Makes one backup. What can be known to fail is checked before the audit log gets its entry. Returns the paths of
 /// the artifacts that had to be left out.
 async fn back_up(
-    app: &Shared,
+    app: &SharedApp,
     schedule: &Schedule,
     directory: BackupDirectory,
     passphrase: String,
@@ -430,7 +430,7 @@ async fn back_up(
         audit::gather(
             app,
             Act {
-                outcome: Ending::Failed,
+                outcome: ActEnding::Failed,
                 ..act
             },
         );

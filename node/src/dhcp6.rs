@@ -33,7 +33,7 @@ use crate::gossip::Gossip as _;
 use crate::service_address;
 use copied_duids::SharedAddress;
 use peers::Listening;
-use service::Service;
+use service::Dhcp6Service;
 pub use service::describe;
 use sockets::{LinkSocket, Membership, ServerSocket};
 
@@ -69,7 +69,7 @@ pub fn links(interfaces: &Interfaces) -> BTreeMap<u32, ServedLink> {
 /// What a node reports about its DHCPv6 service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Status {
+pub struct Dhcp6Status {
     /// The interfaces on which it listens.
     pub links: Vec<ServedLink>,
     /// What does not work, each with the remedy.
@@ -86,18 +86,18 @@ pub struct Status {
 
 /// The DHCPv6 service of a node. Clones share it.
 #[derive(Clone)]
-pub struct Server {
+pub struct Dhcp6Server {
     cluster: Cluster,
-    options: dhcp::Options,
-    service: Arc<Service>,
-    status: Arc<Mutex<Status>>,
+    options: dhcp::DhcpServiceOptions,
+    service: Arc<Dhcp6Service>,
+    status: Arc<Mutex<Dhcp6Status>>,
 }
 
-impl Server {
+impl Dhcp6Server {
     /// Creates the service without starting it. It serves the same interfaces as DHCPv4.
-    pub fn new(cluster: Cluster, dhcp: &dhcp::Server) -> Self {
+    pub fn new(cluster: Cluster, dhcp: &dhcp::DhcpServer) -> Self {
         Self {
-            service: Arc::new(Service::new(cluster.clone(), dhcp.clone())),
+            service: Arc::new(Dhcp6Service::new(cluster.clone(), dhcp.clone())),
             cluster,
             options: dhcp.options().clone(),
             status: Arc::default(),
@@ -105,8 +105,8 @@ impl Server {
     }
 
     /// Where it listens, and what does not work.
-    pub fn status(&self) -> Status {
-        Status {
+    pub fn status(&self) -> Dhcp6Status {
+        Dhcp6Status {
             unknown_links: self.service.unknown_links(),
             unlisted_relays: self.service.unlisted_relays(),
             shared_addresses: self.service.shared_addresses(),
@@ -128,7 +128,7 @@ impl Server {
             let (is_wanted, virtual_ips) = self
                 .cluster
                 .read(|state| (state.serves_dhcp6(), state.virtual_ips()));
-            let mut status = Status::default();
+            let mut status = Dhcp6Status::default();
             if !is_wanted || self.options.interfaces == Interfaces::None {
                 listener = None;
             } else if listener.is_none() {
@@ -149,14 +149,14 @@ impl Server {
                 .collect();
             self.options
                 .service_addresses
-                .set_closed(service_address::Service::Dhcp6, unserved);
+                .set_closed(service_address::EssentialService::Dhcp6, unserved);
             self.report(status);
             tokio::time::sleep(RESCAN).await;
         }
     }
 
     /// Tells the peers, the log and `doctor`.
-    fn report(&self, status: Status) {
+    fn report(&self, status: Dhcp6Status) {
         if !status.links.is_empty() && self.service.is_healthy() {
             let addresses = status
                 .links
@@ -200,7 +200,7 @@ struct OpenLink {
 
 /// What the tasks of the sockets share.
 struct Receiver {
-    service: Arc<Service>,
+    service: Arc<Dhcp6Service>,
     socket: Arc<ServerSocket>,
     interfaces: Interfaces,
     /// The served interfaces, by their indices.
@@ -216,7 +216,7 @@ struct HeardLink {
 }
 
 impl Listener {
-    fn open(service: &Arc<Service>, interfaces: &Interfaces) -> std::io::Result<Self> {
+    fn open(service: &Arc<Dhcp6Service>, interfaces: &Interfaces) -> std::io::Result<Self> {
         let receiver = Arc::new(Receiver {
             service: Arc::clone(service),
             socket: Arc::new(ServerSocket::open()?),
@@ -231,7 +231,7 @@ impl Listener {
     }
 
     /// Opens and closes the sockets of interfaces that have come and gone.
-    fn follow(&mut self, present: BTreeMap<u32, ServedLink>) -> Status {
+    fn follow(&mut self, present: BTreeMap<u32, ServedLink>) -> Dhcp6Status {
         self.links.retain(|index, open| {
             present.contains_key(index)
                 && !open
@@ -239,7 +239,7 @@ impl Listener {
                     .as_ref()
                     .is_ok_and(AbortOnDropHandle::is_finished)
         });
-        let (mut status, mut served) = (Status::default(), BTreeMap::new());
+        let (mut status, mut served) = (Dhcp6Status::default(), BTreeMap::new());
         for (index, link) in present {
             match self
                 .open_link(index)

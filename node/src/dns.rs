@@ -24,8 +24,8 @@ use parking_lot::Mutex;
 
 use crate::dhcp::Interfaces;
 use crate::ethernet::ipv6_addresses;
-use crate::service_address::{Service, ServiceAddresses};
-use answer::{Answer, Knowledge};
+use crate::service_address::{EssentialService, ServiceAddresses};
+use answer::{DnsDecision, Knowledge};
 use listen::Listener;
 use pending::Pending;
 
@@ -61,7 +61,7 @@ struct Standing {
 
 /// The DNS service of a node.
 #[derive(Clone)]
-pub struct Server {
+pub struct DnsService {
     cluster: Cluster,
     port: u16,
     interfaces: Arc<Interfaces>,
@@ -71,7 +71,7 @@ pub struct Server {
     closed: Arc<Mutex<BTreeMap<IpAddr, String>>>,
 }
 
-impl Server {
+impl DnsService {
     /// Creates the service without starting it.
     pub fn new(
         cluster: Cluster,
@@ -155,7 +155,8 @@ impl Server {
             }
             let is_served = |address: &IpAddr| self.port == PORT && listeners.contains_key(address);
             let unserved = shared.into_iter().filter(|it| !is_served(it)).collect();
-            self.service_addresses.set_closed(Service::Dns, unserved);
+            self.service_addresses
+                .set_closed(EssentialService::Dns, unserved);
             *self.closed.lock() = closed;
             tokio::time::sleep(RESCAN).await;
         }
@@ -183,7 +184,7 @@ impl Server {
     }
 
     /// The IPv4 addresses of this host, and those in IPv6 subnets.
-    fn host_addresses(&self) -> Vec<places::Place> {
+    fn host_addresses(&self) -> Vec<places::InterfacePlace> {
         let mut ipv6 = ipv6_addresses::stable();
         self.cluster
             .read(|state| ipv6.retain(|entry| state.subnet6_with(entry.address).is_some()));
@@ -204,7 +205,7 @@ impl Server {
         }
     }
 
-    fn answer(&self, standing: Standing, query: &[u8], client: IpAddr) -> Answer {
+    fn answer(&self, standing: Standing, query: &[u8], client: IpAddr) -> DnsDecision {
         let Standing { knowledge, now } = standing;
         self.cluster
             .read(|state| answer::answer(state, knowledge, query, client, now))

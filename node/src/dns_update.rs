@@ -41,13 +41,13 @@ const TICK: Duration = Duration::from_secs(1);
 pub struct Publisher {
     cluster: Cluster,
     /// By the name of the zone.
-    workers: Arc<Mutex<BTreeMap<String, Running>>>,
+    workers: Arc<Mutex<BTreeMap<String, ZoneTask>>>,
     /// A survey has all names of its zone in memory, so one runs at a time.
     survey_turn: Arc<tokio::sync::Mutex<()>>,
 }
 
 /// The task of one zone.
-struct Running {
+struct ZoneTask {
     /// What it was started with.
     settings: Zone,
     task: AbortHandle,
@@ -104,7 +104,7 @@ impl Publisher {
             workers.entry(settings.name.clone()).or_insert_with(|| {
                 let status = SharedStatus::new(&settings.name);
                 let work = worker::run(self.cluster.clone(), settings.clone(), status.clone());
-                Running {
+                ZoneTask {
                     task: tasks.spawn(work),
                     settings,
                     status,

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use metrics::{counter, describe_counter};
 use muster_raft::Cluster;
-use muster_storage::event::{Action, Subject};
+use muster_storage::event::{ChangeAction, Subject};
 use muster_storage::model::{
     Alert, AlertKind, Install, InstallPhase, JobPhase, JobStatus, Lease, NodeId,
 };
-use muster_storage::{Change, State};
+use muster_storage::{State, StateChange};
 use tokio_util::sync::CancellationToken;
 
 const INSTALLS: &str = "muster_installs_total";
@@ -74,7 +74,7 @@ pub async fn run(cluster: Cluster, stop: CancellationToken) {
     note(&cluster, &own, &follow.waiting().unwrap_or_default());
 }
 
-fn note(cluster: &Cluster, own: &str, changes: &[Arc<Change>]) {
+fn note(cluster: &Cluster, own: &str, changes: &[Arc<StateChange>]) {
     let leads = cluster.is_leader();
     for change in changes {
         let ours = is_ours(&change.actor.0, own, leads);
@@ -84,7 +84,9 @@ fn note(cluster: &Cluster, own: &str, changes: &[Arc<Change>]) {
             Subject::Alert(alert) if alert.node == cluster.node_id() => count_alert(alert),
             // The rules raise some alerts themselves, without a node.
             Subject::Alert(alert) if ours && alert.node == NodeId::default() => count_alert(alert),
-            Subject::Job(status) if ours && change.action == Action::Updated => count_job(status),
+            Subject::Job(status) if ours && change.action == ChangeAction::Updated => {
+                count_job(status)
+            }
             _ => {}
         }
     }
@@ -111,7 +113,7 @@ fn is_ours(actor: &str, own: &str, leads: bool) -> bool {
     actor == own || (leads && !actor.starts_with("node:"))
 }
 
-fn write(cluster: &Cluster, change: &Change, lease: &Lease) {
+fn write(cluster: &Cluster, change: &StateChange, lease: &Lease) {
     let (machine, node) = cluster.read(|state| {
         let machine = lease.machine.and_then(|uuid| state.machine_with_uuid(uuid));
         let node = state.member(lease.node);

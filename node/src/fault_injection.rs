@@ -4,7 +4,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use muster_raft::{Cluster, Role};
-use muster_types::cluster::{DRILL_VOTERS_MIN, Failure};
+use muster_types::cluster::{DRILL_VOTERS_MIN, DrillFailure};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, getpid, getppid};
 
@@ -17,10 +17,10 @@ const REPLY_GRACE: Duration = Duration::from_millis(300);
 const PAUSE_MAX: Duration = Duration::from_secs(600);
 
 /// Makes this node fail in a moment, if the other nodes can go on without it.
-pub async fn carry_out(cluster: &Cluster, failure: Failure) -> Result<(), String> {
+pub async fn carry_out(cluster: &Cluster, failure: DrillFailure) -> Result<(), String> {
     check(cluster).await?;
     match failure {
-        Failure::Kill { force } => {
+        DrillFailure::Kill { force } => {
             if !force && !notify::supervised() {
                 return Err(
                     "no service manager runs this node, so nothing would restart it; add --force \
@@ -36,7 +36,7 @@ pub async fn carry_out(cluster: &Cluster, failure: Failure) -> Result<(), String
             });
             Ok(())
         }
-        Failure::Pause { millis } => {
+        DrillFailure::Pause { millis } => {
             let length = Duration::from_millis(millis).min(PAUSE_MAX);
             tracing::warn!("this node pauses for {length:?} as part of a drill");
             pause(length)

@@ -4,14 +4,18 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use muster_raft::{Answerer, Cluster, Error};
+use muster_raft::{Answerer, Cluster, ClusterError};
 use muster_site::node::Question;
 use muster_storage::model::NodeId;
 use serde_json::Value;
 
 /// Asks a node, this one or another.
-pub async fn ask(cluster: &Cluster, node: NodeId, question: &Question) -> Result<Value, Error> {
-    let unreadable = |error: serde_json::Error| Error::Refused(error.to_string());
+pub async fn ask(
+    cluster: &Cluster,
+    node: NodeId,
+    question: &Question,
+) -> Result<Value, ClusterError> {
+    let unreadable = |error: serde_json::Error| ClusterError::Refused(error.to_string());
     let question = serde_json::to_vec(question).map_err(unreadable)?;
     let answer = cluster.ask(node, Bytes::from(question)).await?;
     serde_json::from_slice(&answer).map_err(unreadable)

@@ -37,7 +37,7 @@ pub const DHCP: &str = "DHCP";
 
 /// A service and where it listens.
 #[derive(Clone, Copy, Debug)]
-pub struct Wanted {
+pub struct WantedPort {
     /// What it is.
     pub service: &'static str,
     /// `udp` or `tcp`.
@@ -55,9 +55,9 @@ struct Listening {
 }
 
 /// Who has each port, beside this process and those that it began.
-pub fn look(wanted: &[Wanted]) -> Vec<Port> {
+pub fn look(wanted: &[WantedPort]) -> Vec<Port> {
     let sockets = BTreeMap::from([("udp", bound_udp()), ("tcp", listening_tcp())]);
-    let on = |wanted: &Wanted| {
+    let on = |wanted: &WantedPort| {
         let sockets = sockets.get(wanted.protocol).into_iter().flatten();
         let port = wanted.port;
         sockets
@@ -163,7 +163,7 @@ mod tests {
         let Ok(Ok(port)) = port else {
             panic!("no port")
         };
-        let wanted = Wanted {
+        let wanted = WantedPort {
             service: "test",
             protocol: "udp",
             port,

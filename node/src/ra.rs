@@ -26,7 +26,7 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::dhcp::Interfaces;
 use crate::dhcp6;
 pub use advertisement::Router;
-use link::Link;
+use link::RaLink;
 use routers::Routers;
 
 /// How often the interfaces and their subnets are read again.
@@ -80,12 +80,12 @@ struct Watched {
 
 /// The service of a node. Clones share it.
 #[derive(Clone, Default)]
-pub struct Server {
+pub struct RaServer {
     /// By the indices of the interfaces.
     links: Arc<Mutex<BTreeMap<u32, Watched>>>,
 }
 
-impl Server {
+impl RaServer {
     /// The routers on each link. With `probe`, it first solicits them again.
     pub async fn routers(&self, probe: bool) -> Vec<LinkRouters> {
         if probe && !self.links.lock().is_empty() {
@@ -129,7 +129,7 @@ impl Server {
                 .remove(&index)
                 .map(|link| link.routers)
                 .unwrap_or_default();
-            match Link::open(index, settings.clone(), Arc::clone(&routers)) {
+            match RaLink::open(index, settings.clone(), Arc::clone(&routers)) {
                 Ok(link) => {
                     let task = AbortOnDropHandle::new(tokio::spawn(link.serve()));
                     links.insert(

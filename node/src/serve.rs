@@ -33,7 +33,7 @@ use crate::doctor::site::Inspector;
 use crate::minority::Minority;
 use crate::notify::{feed_watchdog, notify};
 use crate::spans::Spans;
-use crate::telemetry::{self, Log};
+use crate::telemetry::{self, ProcessLog};
 use muster_config::ServeOptions;
 
 /// How long running threads may take to end. A store should not be writing when the process ends, but a
@@ -45,14 +45,14 @@ const FILES_MIN: u64 = 32_768;
 
 /// Why a node does not run.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum ServeError {
     /// The flags are wrong or do not fit together. systemd does not restart the node after this, so it is only for
     /// errors that cannot go away by themselves.
     #[error("{0}")]
     Usage(String),
     /// Logs or metrics.
     #[error(transparent)]
-    Telemetry(#[from] telemetry::Error),
+    Telemetry(#[from] telemetry::TelemetryError),
     /// The system refused something.
     #[error("{doing}: {source}")]
     System {
@@ -63,34 +63,34 @@ pub enum Error {
     },
     /// The cluster.
     #[error(transparent)]
-    Cluster(#[from] muster_raft::Error),
+    Cluster(#[from] muster_raft::ClusterError),
     /// A service could not start, or failed.
     #[error("{0}")]
     Service(String),
 }
 
-impl Error {
+impl ServeError {
     fn exit_code(&self) -> u8 {
         match self {
             Self::Usage(_)
-            | Self::Cluster(muster_raft::Error::Config(_) | muster_raft::Error::NeedsDecision(_)) => {
-                2
-            }
+            | Self::Cluster(
+                muster_raft::ClusterError::Config(_) | muster_raft::ClusterError::NeedsDecision(_),
+            ) => 2,
             Self::Telemetry(_) | Self::System { .. } | Self::Cluster(_) | Self::Service(_) => 1,
         }
     }
 }
 
-fn system(doing: impl Into<String>) -> impl FnOnce(io::Error) -> Error {
+fn system(doing: impl Into<String>) -> impl FnOnce(io::Error) -> ServeError {
     let doing = doing.into();
-    move |source| Error::System { doing, source }
+    move |source| ServeError::System { doing, source }
 }
 
 /// Whether a node could start with these options, as far as that can be known before.
-pub fn check(data_dir: &Path, options: &ServeOptions) -> Result<(), Error> {
+pub fn check(data_dir: &Path, options: &ServeOptions) -> Result<(), ServeError> {
     let address = settings::prepare(data_dir, options)?.find(Duration::ZERO)?;
     Settings::new(options, address)?;
-    backups::Schedule::of(options, data_dir).map_err(Error::Usage)?;
+    backups::Schedule::of(options, data_dir).map_err(ServeError::Usage)?;
     services::dns_interfaces(options)?;
     interfaces(&options.dhcp_interfaces).map(drop)
 }
@@ -104,7 +104,7 @@ pub fn main(data_dir: &Path, options: &ServeOptions) -> u8 {
     // A file that others may read gets its own mode.
     nix::sys::stat::umask(nix::sys::stat::Mode::from_bits_truncate(0o077));
     let result = telemetry::log(&options.log_level, options.log_format)
-        .map_err(Error::from)
+        .map_err(ServeError::from)
         .and_then(|log| {
             open_more_files();
             // This path works even if a newer version has replaced the binary since.
@@ -148,9 +148,9 @@ fn open_more_files() {
     }
 }
 
-async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), Error> {
+async fn run(data_dir: &Path, options: &ServeOptions, log: &ProcessLog) -> Result<(), ServeError> {
     let address_finder = settings::prepare(data_dir, options)?;
-    backups::Schedule::of(options, data_dir).map_err(Error::Usage)?;
+    backups::Schedule::of(options, data_dir).map_err(ServeError::Usage)?;
     let metrics = telemetry::metrics()?;
     tokio::spawn(telemetry::keep_up(metrics.clone(), log.dropped.clone()));
     let mut stop_signal = StopSignal::new()?;
@@ -176,7 +176,8 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
         true => options.of_witness(),
         false => options.clone(),
     };
-    let backups = Backups::new(backups::Schedule::of(options, data_dir).map_err(Error::Usage)?);
+    let backups =
+        Backups::new(backups::Schedule::of(options, data_dir).map_err(ServeError::Usage)?);
 
     let stopping = CancellationToken::new();
     let spans = match options.otlp_endpoint.as_deref() {
@@ -190,7 +191,7 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
     let recorder = Recorder::start(cluster.clone(), spans, stopping.clone());
     let dhcp = services::dhcp(&cluster, options, &settings, recorder.clone())?;
     let service_addresses = dhcp.service_addresses().clone();
-    let dns = crate::dns::Server::new(
+    let dns = crate::dns::DnsService::new(
         cluster.clone(),
         options.dns_port,
         services::dns_interfaces(options)?,
@@ -201,13 +202,13 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
             .clone()
             .run_until_cancelled_owned(dns.clone().serve()),
     );
-    let dhcp6 = crate::dhcp6::Server::new(cluster.clone(), &dhcp);
+    let dhcp6 = crate::dhcp6::Dhcp6Server::new(cluster.clone(), &dhcp);
     tokio::spawn(
         stopping
             .clone()
             .run_until_cancelled_owned(dhcp6.clone().serve()),
     );
-    let ra = crate::ra::Server::default();
+    let ra = crate::ra::RaServer::default();
     let interfaces = dhcp.interfaces().clone();
     tokio::spawn(
         ra.clone()
@@ -302,7 +303,7 @@ struct StopSignal {
 }
 
 impl StopSignal {
-    fn new() -> Result<Self, Error> {
+    fn new() -> Result<Self, ServeError> {
         let listen = |kind| signal(kind).map_err(system("cannot listen for signals"));
         Ok(Self {
             terminate: listen(SignalKind::terminate())?,

@@ -57,7 +57,7 @@ pub struct ServiceAddresses {
     /// The files in the loader directory of this node.
     loaders: Arc<Mutex<Option<Vec<String>>>>,
     /// The addresses at which a service of this node does not answer.
-    closed: Arc<Mutex<BTreeMap<Service, BTreeSet<IpAddr>>>>,
+    closed: Arc<Mutex<BTreeMap<EssentialService, BTreeSet<IpAddr>>>>,
     /// When this node began to keep each address.
     began: Arc<Mutex<BTreeMap<IpNet, Instant>>>,
     reachability: Reachability,
@@ -65,7 +65,7 @@ pub struct ServiceAddresses {
 
 /// A service without whose port a node goes on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Service {
+pub enum EssentialService {
     /// Port 547.
     Dhcp6,
     /// Port 53.
@@ -103,11 +103,11 @@ impl ServiceAddresses {
     }
 
     /// Sets the addresses at which a service of this node does not answer. It leaves them to nodes at which it does.
-    pub fn set_closed(&self, service: Service, addresses: BTreeSet<IpAddr>) {
+    pub fn set_closed(&self, service: EssentialService, addresses: BTreeSet<IpAddr>) {
         self.closed.lock().insert(service, addresses);
     }
 
-    fn is_closed(&self, service: Service, address: IpAddr) -> bool {
+    fn is_closed(&self, service: EssentialService, address: IpAddr) -> bool {
         let closed = self.closed.lock();
         closed
             .get(&service)

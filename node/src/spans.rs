@@ -10,7 +10,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use metrics::{counter, describe_counter};
 use muster_client::outbound;
 use muster_raft::Cluster;
-use muster_storage::model::{Step, Timestamp};
+use muster_storage::model::{TimelineStep, Timestamp};
 use opentelemetry::trace::{SpanContext, SpanId, SpanKind, Status, TraceFlags, TraceState};
 use opentelemetry::{InstrumentationScope, KeyValue};
 use opentelemetry_otlp::{ExporterBuildError, WithExportConfig as _, WithHttpConfig as _};
@@ -95,7 +95,7 @@ pub struct Span {
     /// Its name.
     pub name: String,
     /// What happened.
-    pub step: Step,
+    pub step: TimelineStep,
     /// The protocol of the request.
     pub protocol: Protocol,
     /// How long it took.
@@ -194,20 +194,22 @@ async fn send(exporter: opentelemetry_otlp::SpanExporter, mut waiting: mpsc::Rec
 }
 
 /// The address, file or reason of a step.
-fn detail(step: &Step) -> Cow<'_, str> {
+fn detail(step: &TimelineStep) -> Cow<'_, str> {
     match step {
-        Step::Offered { address } | Step::Bound { address } | Step::ExternallyBound { address } => {
-            address.to_string().into()
-        }
-        Step::Offered6 { address }
-        | Step::Bound6 { address }
-        | Step::OsBound6 { address }
-        | Step::Used6 { address } => address.to_string().into(),
-        Step::Loader { name } => name.into(),
-        Step::Script { boots, .. } => boots.into(),
-        Step::Kernel { path } | Step::Initrd { path } | Step::File { path } => path.into(),
-        Step::Install { why, .. } => why.into(),
-        Step::ProxyOffered | Step::Reported | Step::Stalled => "".into(),
+        TimelineStep::Offered { address }
+        | TimelineStep::Bound { address }
+        | TimelineStep::ExternallyBound { address } => address.to_string().into(),
+        TimelineStep::Offered6 { address }
+        | TimelineStep::Bound6 { address }
+        | TimelineStep::OsBound6 { address }
+        | TimelineStep::Used6 { address } => address.to_string().into(),
+        TimelineStep::Loader { name } => name.into(),
+        TimelineStep::Script { boots, .. } => boots.into(),
+        TimelineStep::Kernel { path }
+        | TimelineStep::Initrd { path }
+        | TimelineStep::File { path } => path.into(),
+        TimelineStep::Install { why, .. } => why.into(),
+        TimelineStep::ProxyOffered | TimelineStep::Reported | TimelineStep::Stalled => "".into(),
     }
 }
 

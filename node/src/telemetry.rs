@@ -46,7 +46,7 @@ const UPKEEP: Duration = Duration::from_secs(5);
 
 /// Why logs or metrics cannot be set up.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum TelemetryError {
     /// Not a filter.
     #[error("--log-level: {0}; write error, warn, info, debug, trace, or target=level by commas")]
     Level(#[from] ParseError),
@@ -59,7 +59,7 @@ pub enum Error {
 const LINES_DROPPED: &str = "muster_log_lines_dropped_total";
 
 /// The log of this process.
-pub struct Log {
+pub struct ProcessLog {
     /// Flushes the remaining lines when it is dropped.
     _writer: WorkerGuard,
     /// Lines that were dropped.
@@ -70,7 +70,7 @@ pub struct Log {
 
 /// Logs to standard error until the result is dropped. A separate thread writes, so that a slow reader cannot block the
 /// node. Lines that do not fit the queue are dropped and counted.
-pub fn log(level: &str, format: LogFormat) -> Result<Log, Error> {
+pub fn log(level: &str, format: LogFormat) -> Result<ProcessLog, TelemetryError> {
     let filter: EnvFilter = match level {
         // openraft logs each step, and each heartbeat that a dead peer misses. That is useful only for debugging it.
         "error" | "warn" | "info" | "debug" => format!("{level},openraft=error").parse()?,
@@ -90,7 +90,7 @@ pub fn log(level: &str, format: LogFormat) -> Result<Log, Error> {
         LogFormat::Text => builder.try_init(),
         LogFormat::Json => builder.json().flatten_event(true).try_init(),
     };
-    Ok(Log {
+    Ok(ProcessLog {
         _writer: writer,
         dropped,
         recent,
@@ -98,7 +98,7 @@ pub fn log(level: &str, format: LogFormat) -> Result<Log, Error> {
 }
 
 /// Starts recording metrics. The handle renders them as text.
-pub fn metrics() -> Result<PrometheusHandle, Error> {
+pub fn metrics() -> Result<PrometheusHandle, TelemetryError> {
     let mut builder = PrometheusBuilder::new().set_buckets(BUCKETS)?;
     for (name, bounds) in OTHER_BUCKETS {
         builder = builder.set_buckets_for_metric(Matcher::Full((*name).to_owned()), bounds)?;

@@ -31,14 +31,14 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::boot::{self, Tree};
 use crate::ethernet::interface_entries;
 use crate::reachability::probe::{TFTP_PROBE, TFTP_PROBE_ANSWER};
-use crate::service_address::{Service, ServiceAddresses};
+use crate::service_address::{EssentialService, ServiceAddresses};
 use block_limit::BlockLimit;
 use transfer::{Active, Handler};
 use worker::Worker;
 
 /// How the TFTP service runs.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct TftpServiceOptions {
     /// UDP port.
     pub tftp_port: u16,
     /// TCP port of the boot service that scripts name.
@@ -57,7 +57,7 @@ pub struct Options {
 
 /// Why the TFTP service could not start.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum TftpServiceError {
     /// The port is taken or may not be used.
     #[error("cannot listen on UDP port {port} of {address} for TFTP")]
     Listen {
@@ -98,16 +98,16 @@ const RECEIVE_BUFFER: usize = 1 << 20;
 /// Serves until `stop` is cancelled. Then waits a limited time for running transfers.
 pub async fn serve(
     cluster: Cluster,
-    options: Options,
+    options: TftpServiceOptions,
     stop: CancellationToken,
-) -> Result<(), Error> {
+) -> Result<(), TftpServiceError> {
     boot::metrics::describe();
     let mut servers = Servers {
         port: options.tftp_port,
         active: Active::reporting_to(cluster.transfers().clone()),
         block_limit: BlockLimit::new(&cluster),
         tree: Tree::new(cluster, &options.loader_dir, options.recorder).sharing(&options.isos),
-        workers: Worker::start_all().map_err(Error::Thread)?,
+        workers: Worker::start_all().map_err(TftpServiceError::Thread)?,
         running: BTreeMap::new(),
         refused: BTreeSet::new(),
         service_addresses: options.service_addresses,
@@ -115,7 +115,7 @@ pub async fn serve(
     };
     let address = options.advertise;
     let started = servers.start(address).await;
-    started.map_err(|source| Error::Listen {
+    started.map_err(|source| TftpServiceError::Listen {
         address,
         port: options.tftp_port,
         source,
@@ -142,7 +142,7 @@ pub async fn serve(
 }
 
 /// The servers of each address, one for each worker.
-type Running = BTreeMap<IpAddr, Vec<AbortOnDropHandle<()>>>;
+type TftpWorkers = BTreeMap<IpAddr, Vec<AbortOnDropHandle<()>>>;
 
 /// The servers of all addresses. Their transfers end soon after they were dropped.
 struct Servers {
@@ -151,7 +151,7 @@ struct Servers {
     active: Active,
     block_limit: BlockLimit,
     workers: Vec<Worker>,
-    running: Running,
+    running: TftpWorkers,
     /// Addresses on which the node could not listen. The log has each only once.
     refused: BTreeSet<IpAddr>,
     service_addresses: ServiceAddresses,
@@ -201,7 +201,7 @@ impl Servers {
             }
         }
         self.service_addresses
-            .set_closed(Service::Tftp, self.refused.clone());
+            .set_closed(EssentialService::Tftp, self.refused.clone());
     }
 
     fn service_addresses_now(&self) -> BTreeSet<IpAddr> {
@@ -218,7 +218,8 @@ impl Servers {
     async fn start(&mut self, address: IpAddr) -> io::Result<()> {
         let local = SocketAddr::new(address, self.port);
         if self.shared.contains(&address) {
-            let server = shared::Server::bind(local, &self.tree, &self.active, &self.block_limit)?;
+            let server =
+                shared::SharedTftpServer::bind(local, &self.tree, &self.active, &self.block_limit)?;
             let task = tokio::spawn(server.serve(self.service_addresses.clone()));
             self.running
                 .insert(address, vec![AbortOnDropHandle::new(task)]);
@@ -255,7 +256,7 @@ impl Servers {
 }
 
 /// Ends servers, and waits until they have given their sockets back.
-async fn end(servers: Running) {
+async fn end(servers: TftpWorkers) {
     for server in servers.into_values().flatten() {
         server.abort();
         // The result says only that the task was aborted.

@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 #[cfg(feature = "test-support")]
 use crate::test_support::Defect;
-use crate::{Cluster, Error};
+use crate::{Cluster, ClusterError};
 
 /// The most writes for one call: the end of a reboot, and the start of the next step, each perhaps twice.
 const WRITES_MAX: usize = 4;
@@ -25,7 +25,7 @@ impl Cluster {
         machine: Uuid,
         by: &AgentProcess,
         seen: AgentAction,
-    ) -> Result<AgentAction, Error> {
+    ) -> Result<AgentAction, ClusterError> {
         let errand = |state: &State| state.errand(machine, by);
         let mut due = seen;
         // This node may not know yet that the agent has done it.
@@ -44,7 +44,7 @@ impl Cluster {
             let _ = self.write_for(machine, *command).await?;
             due = self.read(errand);
         }
-        Err(Error::Overloaded)
+        Err(ClusterError::Overloaded)
     }
 
     /// Writes in the name of a machine, and waits until this node has applied it.
@@ -52,7 +52,7 @@ impl Cluster {
         &self,
         machine: Uuid,
         command: JobCommand,
-    ) -> Result<Result<(), Rejection>, Error> {
+    ) -> Result<Result<(), Rejection>, ClusterError> {
         self.write_from(machine, None, command).await
     }
 
@@ -62,7 +62,7 @@ impl Cluster {
         machine: Uuid,
         address: Option<IpAddr>,
         command: JobCommand,
-    ) -> Result<Result<(), Rejection>, Error> {
+    ) -> Result<Result<(), Rejection>, ClusterError> {
         let actor = Actor(format!("machine:{machine}"));
         let origin = address.map(|address| Origin {
             node: self.node_name().to_owned(),

@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use muster_storage::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
 
-use crate::host::Host;
+use crate::host::NodeHost;
 
 /// Wall clocks agree if they are no further apart than this, in milliseconds. This and [`BEHIND`]
 /// together must not be more than the margin of leases, because the time may jump by as much after
@@ -26,7 +26,7 @@ pub const BEHIND: u64 = 2000;
 /// The cluster's time as this node knows it.
 #[derive(Default)]
 pub struct Clock {
-    host: Host,
+    host: NodeHost,
     /// Set once this node has caught up. Before that, the entries that it applies are old.
     live: AtomicBool,
     /// The latest known time, and what the boot clock showed then.
@@ -37,7 +37,7 @@ pub struct Clock {
 
 impl Clock {
     /// Nothing known yet.
-    pub fn new(host: Host) -> Self {
+    pub fn new(host: NodeHost) -> Self {
         Self {
             host,
             ..Self::default()

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use muster_storage::backup::Header;
 use muster_storage::model::Lease;
 use muster_storage::{
-    Actor, Command, NodeId, Outcome, Proposal, RequestId, Revision, State, Timestamp,
+    Actor, Command, NodeId, Proposal, ProposalOutcome, RequestId, Revision, State, Timestamp,
 };
 use tokio::sync::{OnceCell, broadcast, watch};
 use uuid::Uuid;
@@ -33,22 +33,22 @@ use crate::heartbeat::Heartbeats;
 use crate::leadership::Leadership;
 use crate::lease_promises::{LeasePromises, VouchedByAll};
 use crate::membership::{self, Membership};
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::outage::Outages;
 use crate::proposals::{Author, Proposals};
 use crate::questions::{Answerer, Questions};
 use crate::reads::Reads;
 use crate::rollback::Rollback;
 use crate::secrets::Secrets;
-use crate::status::{self, Peer, Status, UnreachableAddresses};
+use crate::status::{self, Peer, RaftStatus, UnreachableAddresses};
 use crate::upgrade::{self, Schemas, Upgrade};
 use crate::wire::proto::{self, manage_request::Change};
-use crate::{Error, backup, cluster_time, time_correction, tls};
+use crate::{ClusterError, backup, cluster_time, time_correction, tls};
 
 /// The parts of a node. Each has its own subject, and knows only the parts that it needs.
 #[allow(missing_docs, reason = "public only for tests")]
 pub struct Parts {
-    pub node: Arc<Node>,
+    pub node: Arc<LocalNode>,
     pub proposals: Arc<Proposals>,
     pub reads: Arc<Reads>,
     pub leadership: Arc<Leadership>,
@@ -85,7 +85,7 @@ impl Cluster {
     }
 
     /// Reads this node's state when it has everything that was committed before the call.
-    pub async fn read_linear<T>(&self, f: impl FnOnce(&State) -> T) -> Result<T, Error> {
+    pub async fn read_linear<T>(&self, f: impl FnOnce(&State) -> T) -> Result<T, ClusterError> {
         self.parts.reads.barrier().await?;
         Ok(self.read(f))
     }
@@ -94,8 +94,8 @@ impl Cluster {
     /// apply it a moment later, see [`Cluster::applied`].
     ///
     /// # Errors
-    /// [`Error::Timeout`] leaves open whether the write was made; after all others it was not.
-    pub async fn propose(&self, proposal: Proposal) -> Result<Outcome, Error> {
+    /// [`ClusterError::Timeout`] leaves open whether the write was made; after all others it was not.
+    pub async fn propose(&self, proposal: Proposal) -> Result<ProposalOutcome, ClusterError> {
         self.parts.proposals.propose(proposal).await
     }
 
@@ -236,7 +236,7 @@ impl Cluster {
     }
 
     /// The state of the cluster as this node sees it.
-    pub fn status(&self) -> Status {
+    pub fn status(&self) -> RaftStatus {
         status::of(&self.parts.node, &self.parts.health, self.transfers())
     }
 
@@ -246,14 +246,14 @@ impl Cluster {
     }
 
     /// Finds a member by name or number.
-    pub fn find(&self, node: &str) -> Result<NodeId, Error> {
+    pub fn find(&self, node: &str) -> Result<NodeId, ClusterError> {
         let number = node.parse().ok().map(NodeId);
         self.read(|state| {
             let named = state.member_named(node);
             let numbered = || number.and_then(|id| state.member(id));
             named.or_else(numbered).map(|member| member.id)
         })
-        .ok_or_else(|| Error::NoSuchNode(node.to_owned()))
+        .ok_or_else(|| ClusterError::NoSuchNode(node.to_owned()))
     }
 
     /// The ids of the live peers that are neither about to stop nor left behind, and a way to wait for changes.
@@ -266,7 +266,7 @@ impl Cluster {
         &self,
         ttl: Duration,
         author: impl Into<Author>,
-    ) -> Result<String, Error> {
+    ) -> Result<String, ClusterError> {
         let Parts {
             membership,
             credentials,
@@ -277,7 +277,7 @@ impl Cluster {
     }
 
     /// Removes a node, by name or number, for good.
-    pub async fn remove(&self, node: &str, author: impl Into<Author>) -> Result<(), Error> {
+    pub async fn remove(&self, node: &str, author: impl Into<Author>) -> Result<(), ClusterError> {
         let id = self.find(node)?;
         let change = Change::Remove(id.0);
         self.parts.membership.request(change, author.into()).await
@@ -288,7 +288,7 @@ impl Cluster {
     /// same request again goes on from where the last one ended, and does nothing when all is done.
     ///
     /// # Errors
-    /// [`Error::NotYet`] while the new node is catching up; nothing was removed then. Refused when
+    /// [`ClusterError::NotYet`] while the new node is catching up; nothing was removed then. Refused when
     /// there is no such dead node, when it answers, when the new one has not joined or is not live,
     /// or when the rest would have no majority.
     pub async fn replace(
@@ -296,7 +296,7 @@ impl Cluster {
         dead: &str,
         new: &str,
         author: impl Into<Author>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), ClusterError> {
         self.parts.reads.barrier().await?;
         let new = self.find(new).map_err(|_| membership::not_joined(new))?;
         let dead = match self.find(dead) {
@@ -317,12 +317,12 @@ impl Cluster {
 
     /// Makes a node, this one or another, ready to be stopped: it hands leadership over if it has
     /// it, and is draining from then on, until it is started again or the drain is ended.
-    pub async fn drain(&self, node: NodeId) -> Result<(), Error> {
+    pub async fn drain(&self, node: NodeId) -> Result<(), ClusterError> {
         self.parts.drain.request(node).await
     }
 
     /// Lets a node that is draining take work again, unless it has begun to stop.
-    pub async fn end_drain(&self, node: NodeId) -> Result<(), Error> {
+    pub async fn end_drain(&self, node: NodeId) -> Result<(), ClusterError> {
         self.parts.drain.request_end(node).await
     }
 
@@ -332,7 +332,7 @@ impl Cluster {
     }
 
     /// Checks that the cluster can still write without this node, as before draining it.
-    pub async fn check_spare(&self) -> Result<(), Error> {
+    pub async fn check_spare(&self) -> Result<(), ClusterError> {
         self.parts.drain.check_spare().await
     }
 
@@ -348,7 +348,7 @@ impl Cluster {
 
     /// Raises the schema to the newest one that all nodes support, and returns it. Versions that do not
     /// know this schema cannot be started again.
-    pub async fn finalize(&self, author: impl Into<Author>) -> Result<u16, Error> {
+    pub async fn finalize(&self, author: impl Into<Author>) -> Result<u16, ClusterError> {
         let Parts {
             node,
             proposals,
@@ -376,7 +376,10 @@ impl Cluster {
     }
 
     /// Sets the cluster's time to that of the nodes' clocks, forward or back. Returns the time before and after.
-    pub async fn correct_time(&self, author: impl Into<Author>) -> Result<[Timestamp; 2], Error> {
+    pub async fn correct_time(
+        &self,
+        author: impl Into<Author>,
+    ) -> Result<[Timestamp; 2], ClusterError> {
         let Parts {
             node,
             proposals,
@@ -422,9 +425,9 @@ impl Cluster {
     /// Connections go on, or are made anew at once.
     ///
     /// # Errors
-    /// When a node is no member or not live, or without a quorum; [`Error::NotYet`] when it has the
+    /// When a node is no member or not live, or without a quorum; [`ClusterError::NotYet`] when it has the
     /// new key but the others are yet to take note of it, which they will.
-    pub async fn renew_certificates(&self, node: Option<NodeId>) -> Result<(), Error> {
+    pub async fn renew_certificates(&self, node: Option<NodeId>) -> Result<(), ClusterError> {
         match node {
             Some(node) => self.parts.credentials.request(node).await,
             None => self.parts.credentials.request_all().await,
@@ -446,8 +449,8 @@ impl Cluster {
     ///
     /// # Errors
     /// Refused when the node is not live, is of a version that cannot answer, or says why it does not;
-    /// [`Error::Timeout`] when it does not answer in time.
-    pub async fn ask(&self, node: NodeId, question: Bytes) -> Result<Bytes, Error> {
+    /// [`ClusterError::Timeout`] when it does not answer in time.
+    pub async fn ask(&self, node: NodeId, question: Bytes) -> Result<Bytes, ClusterError> {
         self.parts.questions.ask(node, question).await
     }
 
@@ -467,7 +470,7 @@ impl Cluster {
         passphrase: &str,
         artifacts: bool,
         out: impl io::Write,
-    ) -> Result<Header, Error> {
+    ) -> Result<Header, ClusterError> {
         let Parts { node, secrets, .. } = &*self.parts;
         backup::write(
             node,

@@ -6,13 +6,13 @@ use std::time::Duration;
 use muster_storage::Timestamp;
 
 use crate::clock::{BEHIND, agreed};
-use crate::node::Node;
+use crate::node::LocalNode;
 
 /// How long a first leader waits to hear what the time is.
 const HEARING: Duration = Duration::from_secs(2);
 
 /// The wall clocks of a majority of the voters as they are now, if they agree.
-pub fn agreed_now(node: &Node) -> Option<u64> {
+pub fn agreed_now(node: &LocalNode) -> Option<u64> {
     let voters = node.view().all_voters();
     let told = voters.iter().filter_map(|id| {
         if *id == node.id.0 {
@@ -26,7 +26,7 @@ pub fn agreed_now(node: &Node) -> Option<u64> {
 }
 
 /// The time for an entry that this node makes as leader.
-pub async fn stamp(node: &Node) -> Timestamp {
+pub async fn stamp(node: &LocalNode) -> Timestamp {
     let clock = node.memory.clock();
     let count = |time: u64| {
         node.memory.read(|state| {
@@ -56,7 +56,7 @@ pub async fn stamp(node: &Node) -> Timestamp {
 }
 
 /// What the cluster's time is to be moved to, when it is behind.
-pub fn behind(node: &Node) -> Option<Timestamp> {
+pub fn behind(node: &LocalNode) -> Option<Timestamp> {
     let now = node.memory.read(|state| node.memory.time_of(state))?.0;
     let agreed = agreed_now(node)?;
     (agreed > now.saturating_add(BEHIND)).then_some(Timestamp(agreed))

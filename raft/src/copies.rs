@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 use tonic::Status;
 
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::peer::PeerRefusal;
 use crate::proposals::Proposals;
 use crate::wire::proto;
@@ -32,14 +32,14 @@ const REFUSED_MAX: usize = 64;
 
 /// Refuses copies, and raises one alert for each.
 pub struct Copies {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     proposals: Arc<Proposals>,
     /// When each copy was first refused. None once its alert is raised.
     refused: Mutex<BTreeMap<(u64, SocketAddr), Option<Instant>>>,
 }
 
 impl Copies {
-    pub fn new(node: &Arc<Node>, proposals: &Arc<Proposals>) -> Self {
+    pub fn new(node: &Arc<LocalNode>, proposals: &Arc<Proposals>) -> Self {
         Self {
             node: Arc::clone(node),
             proposals: Arc::clone(proposals),
@@ -103,7 +103,7 @@ impl Copies {
     }
 }
 
-fn recorded(node: &Node, id: u64) -> Option<SocketAddr> {
+fn recorded(node: &LocalNode, id: u64) -> Option<SocketAddr> {
     node.memory.roster(|roster| {
         let member = roster.member(NodeId(id))?;
         Some(SocketAddr::new(member.address, member.peer_port))
@@ -111,7 +111,7 @@ fn recorded(node: &Node, id: u64) -> Option<SocketAddr> {
 }
 
 /// Why this node must not serve, if a peer has refused it as a copy.
-pub fn why_refused(node: &Node, status: &Status) -> Option<String> {
+pub fn why_refused(node: &LocalNode, status: &Status) -> Option<String> {
     let message = status.message();
     (PeerRefusal::of(status) == Some(PeerRefusal::Copy)).then(|| {
         format!(
@@ -124,7 +124,7 @@ pub fn why_refused(node: &Node, status: &Status) -> Option<String> {
 }
 
 /// Asks the recorded address of a node that starts at another one. Returns why it must not serve, if it is a copy.
-pub async fn ask_former_address(node: &Node) -> Option<String> {
+pub async fn ask_former_address(node: &LocalNode) -> Option<String> {
     recorded(node, node.id.0).filter(|it| *it != node.options.peer_address())?;
     let mut former = node.links.to(node.id.0).ok()?.fast;
     node.links.forget(node.id.0);

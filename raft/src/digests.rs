@@ -9,7 +9,7 @@ use muster_storage::state::Digest;
 
 use crate::drain::Drain;
 use crate::identity::Files;
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::store::join_anew;
 use crate::wire::proto;
 
@@ -18,7 +18,7 @@ use crate::wire::proto;
 const TOLD: usize = 8;
 
 /// This node's digests by entry: the agreed ones, and that of the last entry.
-fn own(node: &Node) -> BTreeMap<u64, Digest> {
+fn own(node: &LocalNode) -> BTreeMap<u64, Digest> {
     let progress = *node.progress.borrow();
     let mut own = node.memory.marks().all();
     own.insert(progress.applied, progress.digest);
@@ -26,7 +26,7 @@ fn own(node: &Node) -> BTreeMap<u64, Digest> {
 }
 
 /// What this node tells its peers.
-pub fn told(node: &Node) -> Vec<proto::Mark> {
+pub fn told(node: &LocalNode) -> Vec<proto::Mark> {
     let newest = own(node).into_iter().rev().take(TOLD);
     let mark = |(index, digest): (u64, Digest)| proto::Mark {
         index,
@@ -37,7 +37,7 @@ pub fn told(node: &Node) -> Vec<proto::Mark> {
 
 /// What digests at one entry say.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum DigestVerdict {
     /// Nobody is known to differ.
     Same,
     /// These differ from this node, which goes on.
@@ -57,35 +57,35 @@ pub fn judge(
     voters: &BTreeSet<u64>,
     live: impl Fn(u64) -> bool,
     said: &BTreeMap<u64, Digest>,
-) -> Verdict {
+) -> DigestVerdict {
     let Some(own) = said.get(&me) else {
-        return Verdict::Same;
+        return DigestVerdict::Same;
     };
     let others = said.iter().filter(|(_, digest)| *digest != own);
     let others: BTreeSet<u64> = others.map(|(id, _)| *id).collect();
     if others.is_empty() {
-        return Verdict::Same;
+        return DigestVerdict::Same;
     }
     let is_majoritys = |digest: &Digest| {
         let with = said.iter().filter(|(_, other)| *other == digest);
         with.filter(|(id, _)| voters.contains(id)).count() > voters.len() / 2
     };
     if is_majoritys(own) {
-        return Verdict::Others(others);
+        return DigestVerdict::Others(others);
     }
     if said.values().any(is_majoritys) {
-        return Verdict::Out;
+        return DigestVerdict::Out;
     }
     let waited_for = |id: &u64| *id != me && live(*id) && !said.contains_key(id);
     match leader {
-        _ if voters.iter().any(waited_for) => Verdict::Others(others),
-        Some(leader) if others.contains(&leader) => Verdict::Out,
-        _ => Verdict::Others(others),
+        _ if voters.iter().any(waited_for) => DigestVerdict::Others(others),
+        Some(leader) if others.contains(&leader) => DigestVerdict::Out,
+        _ => DigestVerdict::Others(others),
     }
 }
 
 /// Compares what peers said last; called often. If this node is wrong, it takes itself out of service.
-pub fn compare(node: &Arc<Node>, drain: &Arc<Drain>) {
+pub fn compare(node: &Arc<LocalNode>, drain: &Arc<Drain>) {
     if node.check_running().is_err() {
         return;
     }
@@ -110,9 +110,9 @@ pub fn compare(node: &Arc<Node>, drain: &Arc<Drain>) {
     for (index, said) in said {
         let live = |id| node.peers.is_live(id);
         match judge(node.id.0, leader, &voters, live, &said) {
-            Verdict::Same => {}
-            Verdict::Others(others) => differing.extend(others),
-            Verdict::Out => {
+            DigestVerdict::Same => {}
+            DigestVerdict::Others(others) => differing.extend(others),
+            DigestVerdict::Out => {
                 let why = format!(
                     "its state differs from that of the other members, at log entry {index} or earlier, so its answers \
                      cannot be trusted. If other nodes were rolled back to an older copy of their disks, this node may \
@@ -134,7 +134,7 @@ pub fn compare(node: &Arc<Node>, drain: &Arc<Drain>) {
 }
 
 /// Takes this node out of service. It stays out after a restart.
-pub fn step_out(node: &Arc<Node>, drain: &Arc<Drain>, why: String) {
+pub fn step_out(node: &Arc<LocalNode>, drain: &Arc<Drain>, why: String) {
     tracing::error!("this node takes itself out of service: {why}");
     metrics::gauge!("muster_raft_diverged").set(1.0);
     // After a restart, the node must not serve until the next comparison either.

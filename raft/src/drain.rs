@@ -12,10 +12,10 @@ use muster_storage::NodeId;
 use tokio::sync::{Mutex, oneshot};
 use tokio::time::Instant;
 
-use crate::Error;
+use crate::ClusterError;
 use crate::health::{BrokenPath, Paths, health_of_peer};
 use crate::leadership::Leadership;
-use crate::node::{Node, View};
+use crate::node::{LocalNode, View};
 use crate::outage::{Outages, can_write};
 use crate::peer::PeerClient;
 use crate::requests;
@@ -65,7 +65,7 @@ const NOT_LIVE_AT_END: &str = "; it is no longer drained when it has been starte
 
 /// Makes this node ready to be stopped, and knows what would be lost by that.
 pub struct Drain {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     leadership: Arc<Leadership>,
     paths: Arc<Paths>,
     outages: Arc<Outages>,
@@ -81,7 +81,7 @@ pub struct Drain {
 impl Drain {
     /// Nothing is drained yet.
     pub fn new(
-        node: &Arc<Node>,
+        node: &Arc<LocalNode>,
         leadership: &Arc<Leadership>,
         paths: &Arc<Paths>,
         outages: &Arc<Outages>,
@@ -98,7 +98,7 @@ impl Drain {
     }
 
     /// Drains a node, this one or another.
-    pub async fn request(&self, to: NodeId) -> Result<(), Error> {
+    pub async fn request(&self, to: NodeId) -> Result<(), ClusterError> {
         let ask = |mut peer: PeerClient| async move { peer.drain(proto::DrainRequest {}).await };
         requests::send(&self.node, to, NOT_LIVE, self.carry_out(), ask).await
     }
@@ -109,7 +109,7 @@ impl Drain {
     }
 
     /// Ends the drain of a node, this one or another.
-    pub async fn request_end(&self, to: NodeId) -> Result<(), Error> {
+    pub async fn request_end(&self, to: NodeId) -> Result<(), ClusterError> {
         let ask =
             |mut peer: PeerClient| async move { peer.end_drain(proto::EndDrainRequest {}).await };
         requests::send(&self.node, to, NOT_LIVE_AT_END, self.end(), ask).await
@@ -120,7 +120,7 @@ impl Drain {
         requests::reply(self.end()).await
     }
 
-    async fn end(&self) -> Result<(), Error> {
+    async fn end(&self) -> Result<(), ClusterError> {
         self.node.check_running()?;
         let _claim = self.claim.lock().await;
         // Read under the lock of the channel, so that a stop which begins now is not undone.
@@ -128,7 +128,7 @@ impl Drain {
             .draining
             .send_modify(|draining| *draining = self.is_stopping.load(Ordering::SeqCst));
         if self.is_stopping.load(Ordering::SeqCst) {
-            return Err(Error::Refused(
+            return Err(ClusterError::Refused(
                 "the node is stopping; start it again when it has stopped".into(),
             ));
         }
@@ -142,7 +142,7 @@ impl Drain {
     }
 
     /// Drains this node, if the others can go on without it.
-    async fn carry_out(&self) -> Result<(), Error> {
+    async fn carry_out(&self) -> Result<(), ClusterError> {
         self.node.check_running()?;
         let _claim = self.claim.lock().await;
         self.leadership.settle().await?;
@@ -158,7 +158,7 @@ impl Drain {
 
     /// Whether this node could be stopped now; asked before a drill makes it fail. After a yes, no
     /// other node may drain or fail until the others see that this one is gone.
-    pub async fn check_spare(self: &Arc<Self>) -> Result<(), Error> {
+    pub async fn check_spare(self: &Arc<Self>) -> Result<(), ClusterError> {
         let (tell, told) = oneshot::channel();
         let holder = Arc::clone(self);
         self.node.spawn(async move {
@@ -171,14 +171,14 @@ impl Drain {
             }
         });
         told.await
-            .unwrap_or_else(|_| Err(Error::Stopped("it is shutting down".into())))
+            .unwrap_or_else(|_| Err(ClusterError::Stopped("it is shutting down".into())))
     }
 
-    async fn is_spare(&self) -> Result<(), Error> {
+    async fn is_spare(&self) -> Result<(), ClusterError> {
         self.check_majority().await?;
         self.check_no_other_drains().await?;
         match *self.node.draining.borrow() {
-            true => Err(Error::Refused(format!(
+            true => Err(ClusterError::Refused(format!(
                 "node {} is draining; wait until it has been restarted",
                 self.node.id
             ))),
@@ -200,7 +200,7 @@ impl Drain {
     }
 
     /// Refuses when the other healthy voters would be no majority without this node.
-    async fn check_majority(&self) -> Result<(), Error> {
+    async fn check_majority(&self) -> Result<(), ClusterError> {
         let node = &self.node;
         let deadline = Instant::now() + RECOVERING + node.latency().for_read();
         loop {
@@ -219,7 +219,7 @@ impl Drain {
         }
     }
 
-    fn majority_refusal(&self, view: &View, broken: &[BrokenPath]) -> Error {
+    fn majority_refusal(&self, view: &View, broken: &[BrokenPath]) -> ClusterError {
         let node = &self.node;
         let voters = view.all_voters();
         let others = voters.iter().filter(|voter| **voter != node.id.0);
@@ -233,11 +233,11 @@ impl Drain {
         let between_others = broken.iter().find(|path| !path.touches(node.id.0));
         if let Some(path) = between_others.filter(|_| unhealthy.is_empty()) {
             let reason = path.health(node).reason;
-            return Error::Refused(format!(
+            return ClusterError::Refused(format!(
                 "without this node nothing could be written: {reason}"
             ));
         }
-        Error::Refused(format!(
+        ClusterError::Refused(format!(
             "without this node only {} of {} voters would be live and healthy, so nothing could be written; bring \
              others back or add nodes first ({})",
             voters.len().saturating_sub(unhealthy.len() + 1),
@@ -250,7 +250,7 @@ impl Drain {
     ///
     /// Each node marks itself as draining before it asks the others. So if two nodes are drained at the
     /// same time, at least one of them sees the other.
-    async fn check_no_other_drains(&self) -> Result<(), Error> {
+    async fn check_no_other_drains(&self) -> Result<(), ClusterError> {
         let node = &self.node;
         let others: Vec<(u64, String)> = node.memory.read(|state| {
             let others = state.members().filter(|member| member.id != node.id);
@@ -263,14 +263,14 @@ impl Drain {
             let mut fast = node.links.to(id)?.fast;
             let call = fast.is_draining(proto::IsDrainingRequest {});
             match tokio::time::timeout(ASKING + node.latency().for_retransmission(), call).await {
-                Ok(Ok(reply)) if reply.get_ref().draining => Err(Error::Refused(format!(
+                Ok(Ok(reply)) if reply.get_ref().draining => Err(ClusterError::Refused(format!(
                     "node `{name}` is draining, and two nodes must not drain at the same time; wait until it has \
                      been restarted, or run `muster cluster drain {name} --end`"
                 ))),
                 Ok(Ok(_)) => Ok(()),
                 // It is gone by now.
                 _ if !node.peers.is_live(id) => Ok(()),
-                _ => Err(Error::Refused(format!(
+                _ => Err(ClusterError::Refused(format!(
                     "node `{name}` does not say whether it is draining; try again"
                 ))),
             }

@@ -8,7 +8,7 @@ use tokio::sync::mpsc::error::TrySendError;
 /// Why the cluster could not carry out a request.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub enum Error {
+pub enum ClusterError {
     /// No leader could be reached in time; nothing was done.
     #[error("no leader can be reached, so nothing was written; see `muster cluster status`")]
     NoLeader,
@@ -57,7 +57,7 @@ pub enum Error {
     Corrupt(String),
     /// A backup cannot be read.
     #[error(transparent)]
-    Backup(#[from] muster_storage::backup::Error),
+    Backup(#[from] muster_storage::backup::BackupFileError),
     /// The disk or the network failed.
     #[error("{doing}: {source}")]
     Io {
@@ -104,7 +104,7 @@ pub enum Error {
     Stopped(String),
 }
 
-impl Error {
+impl ClusterError {
     /// Why a queue of this node has refused a request. Its worker ends only when the node stops.
     pub(crate) fn of_queue<T>(error: TrySendError<T>) -> Self {
         match error {

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use muster_storage::state::Gone;
-use muster_storage::{Change, Revision};
+use muster_storage::{Revision, StateChange};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
-use crate::store::{Memory, Progress};
+use crate::store::{ApplyProgress, NodeMemory};
 
 /// Changes in one answer, more only when one write made more.
 const MANY: usize = 512;
@@ -18,8 +18,8 @@ const GATHERING: Duration = Duration::from_millis(25);
 
 /// A place in the history, from which changes are read as they come.
 pub struct Follow {
-    memory: Arc<Memory>,
-    progress: watch::Receiver<Progress>,
+    memory: Arc<NodeMemory>,
+    progress: watch::Receiver<ApplyProgress>,
     urgent: watch::Receiver<()>,
     after: Revision,
     gathers_leases: bool,
@@ -28,7 +28,7 @@ pub struct Follow {
 }
 
 impl Follow {
-    pub(crate) fn new(memory: Arc<Memory>, after: Revision) -> Self {
+    pub(crate) fn new(memory: Arc<NodeMemory>, after: Revision) -> Self {
         Self {
             progress: memory.progress(),
             urgent: memory.urgent(),
@@ -51,7 +51,7 @@ impl Follow {
     ///
     /// # Errors
     /// When the history no longer reaches back to where this follower is.
-    pub async fn next(&mut self) -> Result<Vec<Arc<Change>>, Gone> {
+    pub async fn next(&mut self) -> Result<Vec<Arc<StateChange>>, Gone> {
         if let Some(end) = self.gathers_until {
             let _ = timeout_at(end, self.urgent.changed()).await;
             self.gathers_until = None;
@@ -75,11 +75,11 @@ impl Follow {
     ///
     /// # Errors
     /// When the history no longer reaches back to where this follower is.
-    pub fn waiting(&mut self) -> Result<Vec<Arc<Change>>, Gone> {
+    pub fn waiting(&mut self) -> Result<Vec<Arc<StateChange>>, Gone> {
         self.progress.mark_unchanged();
         self.urgent.mark_unchanged();
         let changes = self.memory.read(|state| {
-            let mut changes: Vec<Arc<Change>> = Vec::new();
+            let mut changes: Vec<Arc<StateChange>> = Vec::new();
             for change in state.events_after(self.after)? {
                 let last = changes.last().map(|last| last.revision);
                 if changes.len() >= MANY && last != Some(change.revision) {

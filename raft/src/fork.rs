@@ -15,7 +15,7 @@ use tonic::Status;
 
 use crate::digests::step_out;
 use crate::drain::Drain;
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::types::{LogId, TypeConfig};
 use crate::wire::{ballot_of, proto};
 
@@ -58,7 +58,7 @@ impl LossDetector {
 
 /// Compares the history of leaders with the committed log of this node.
 pub struct ForkGuard {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     drain: Arc<Drain>,
     /// The last entry that was known to be committed when this node started.
     committed_at_start: Option<LogId>,
@@ -68,7 +68,7 @@ pub struct ForkGuard {
 
 impl ForkGuard {
     /// `applied` is the last entry in the stored state.
-    pub fn new(node: &Arc<Node>, drain: &Arc<Drain>, applied: Option<LogId>) -> Arc<Self> {
+    pub fn new(node: &Arc<LocalNode>, drain: &Arc<Drain>, applied: Option<LogId>) -> Arc<Self> {
         Arc::new(Self {
             node: Arc::clone(node),
             drain: Arc::clone(drain),

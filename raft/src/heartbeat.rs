@@ -25,7 +25,7 @@ use crate::health::HealthMonitor;
 use crate::leadership::ended_leader;
 use crate::lease_promises::LeasePromises;
 use crate::membership::learn_addresses;
-use crate::node::{Health, Node, View};
+use crate::node::{Health, LocalNode, View};
 use crate::rollback::Rollback;
 use crate::tls::PeerTrust;
 use crate::wire::proto;
@@ -46,7 +46,7 @@ const GOSSIP_BACKLOG: usize = 4096;
 
 /// The parts of a node that contribute to its status, or need the statuses of its peers.
 pub struct StatusSources {
-    pub node: Arc<Node>,
+    pub node: Arc<LocalNode>,
     pub drain: Arc<Drain>,
     pub artifacts: Arc<Artifacts>,
     pub promises: Arc<LeasePromises>,

@@ -9,7 +9,7 @@ use tokio_util::task::TaskTracker;
 
 /// The host that a node runs on.
 #[derive(Clone, Default)]
-pub enum Host {
+pub enum NodeHost {
     /// The one that this process runs on.
     #[default]
     Real,
@@ -18,7 +18,7 @@ pub enum Host {
     Simulated(std::sync::Arc<dyn crate::test_support::SimulatedHost>),
 }
 
-impl Host {
+impl NodeHost {
     /// Milliseconds since 1970 by the wall clock.
     pub fn wall(&self) -> u64 {
         match self {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 use x509_parser::extensions::GeneralName;
 
-use crate::Error;
+use crate::ClusterError;
 use crate::tls::Sealers;
 
 /// Where a recovery or a migration prepares what is to be put in place.
@@ -70,8 +70,9 @@ pub struct Files {
 
 impl Files {
     /// The files of `dir`, which is made if it does not exist.
-    pub fn open(dir: &Path) -> Result<Self, Error> {
-        fs::create_dir_all(dir).map_err(Error::io(format!("cannot create {}", dir.display())))?;
+    pub fn open(dir: &Path) -> Result<Self, ClusterError> {
+        fs::create_dir_all(dir)
+            .map_err(ClusterError::io(format!("cannot create {}", dir.display())))?;
         Ok(Self::at(dir))
     }
 
@@ -88,24 +89,24 @@ impl Files {
     }
 
     /// The directory into which an interrupted recovery or migration moves the old data.
-    pub fn interrupted_recovery(dir: &Path) -> Result<Option<String>, Error> {
+    pub fn interrupted_recovery(dir: &Path) -> Result<Option<String>, ClusterError> {
         let prepared = Self::at(&dir.join(RECOVERED));
         let name = prepared.read("aside")?;
         Ok(name.map(|name| String::from_utf8_lossy(&name).into_owned()))
     }
 
     /// Notes that the recovery has prepared everything here, and where the old data goes.
-    pub fn set_aside(&self, name: &str) -> Result<(), Error> {
+    pub fn set_aside(&self, name: &str) -> Result<(), ClusterError> {
         self.write("aside", name.as_bytes(), 0o644)
     }
 
     /// Who this node is, if it is in a cluster.
-    pub fn identity(&self) -> Result<Option<Identity>, Error> {
+    pub fn identity(&self) -> Result<Option<Identity>, ClusterError> {
         self.check_no_swap()?;
         let Some(text) = self.read(IDENTITY_FILE)? else {
             self.check_no_restore()?;
             if self.dir.join("log").exists() {
-                return Err(Error::IdentityMissing(self.dir.clone()));
+                return Err(ClusterError::IdentityMissing(self.dir.clone()));
             }
             return Ok(None);
         };
@@ -115,50 +116,52 @@ impl Files {
     }
 
     /// Fails if a recovery or a migration was interrupted. A start finishes a migration that leaves the identity as it is.
-    fn check_no_swap(&self) -> Result<(), Error> {
+    fn check_no_swap(&self) -> Result<(), ClusterError> {
         let changes_identity = self.dir.join(RECOVERED).join(IDENTITY_FILE).exists();
         let (what, command) = match Self::interrupted_recovery(&self.dir)? {
             Some(aside) if !aside.starts_with(BEFORE_MIGRATION) => ("recovery", "recover"),
             Some(_) if changes_identity => ("migration", "migrate"),
             _ => return Ok(()),
         };
-        Err(Error::Refused(format!(
+        Err(ClusterError::Refused(format!(
             "the {what} of this node was interrupted; run `muster node {command}` again"
         )))
     }
 
     /// Fails if a restore has begun here, and has not ended.
-    pub fn check_no_restore(&self) -> Result<(), Error> {
+    pub fn check_no_restore(&self) -> Result<(), ClusterError> {
         if !self.dir.join(RESTORING).exists() {
             return Ok(());
         }
-        Err(Error::Refused(format!(
+        Err(ClusterError::Refused(format!(
             "a restore runs in {}, or was interrupted; if none runs, empty the directory and restore again",
             self.dir.display()
         )))
     }
 
     /// Writes who this node is.
-    pub fn set_identity(&self, identity: &Identity) -> Result<(), Error> {
+    pub fn set_identity(&self, identity: &Identity) -> Result<(), ClusterError> {
         let text =
             serde_json::to_vec_pretty(identity).map_err(|error| self.bad(IDENTITY_FILE, error))?;
         self.write(IDENTITY_FILE, &text, 0o644)
     }
 
     /// Removes what an interrupted founding left behind.
-    pub fn clear_unfinished(&self) -> Result<(), Error> {
+    pub fn clear_unfinished(&self) -> Result<(), ClusterError> {
         for name in ["log", "state", "snapshots"] {
             let path = self.dir.join(name);
             if path.exists() {
-                fs::remove_dir_all(&path)
-                    .map_err(Error::io(format!("cannot remove {}", path.display())))?;
+                fs::remove_dir_all(&path).map_err(ClusterError::io(format!(
+                    "cannot remove {}",
+                    path.display()
+                )))?;
             }
         }
         Ok(())
     }
 
     /// The keys under which the cluster's secrets are sealed.
-    pub fn sealers(&self) -> Result<Sealers, Error> {
+    pub fn sealers(&self) -> Result<Sealers, ClusterError> {
         Sealers::parse(&self.required_text("keyring")?).ok_or_else(|| {
             self.bad(
                 "keyring",
@@ -168,73 +171,76 @@ impl Files {
     }
 
     /// Writes these keys.
-    pub fn set_sealers(&self, sealers: &Sealers) -> Result<(), Error> {
+    pub fn set_sealers(&self, sealers: &Sealers) -> Result<(), ClusterError> {
         self.write("keyring", sealers.text().as_bytes(), 0o600)
     }
 
     /// The cluster's certificate authority, PEM. During a rotation, the next one follows it.
-    pub fn ca_pem(&self) -> Result<String, Error> {
+    pub fn ca_pem(&self) -> Result<String, ClusterError> {
         self.required_text("ca.pem")
     }
 
     /// Writes it. Anybody may read it, whatever the umask is.
-    pub fn set_ca_pem(&self, pem: &str) -> Result<(), Error> {
+    pub fn set_ca_pem(&self, pem: &str) -> Result<(), ClusterError> {
         self.write("ca.pem", pem.as_bytes(), 0o644)?;
         let path = self.dir.join("ca.pem");
         fs::set_permissions(&path, fs::Permissions::from_mode(0o644))
-            .map_err(Error::io(format!("cannot write {}", path.display())))
+            .map_err(ClusterError::io(format!("cannot write {}", path.display())))
     }
 
     /// The private key of this node, PEM; absent in a new directory.
-    pub fn node_key(&self) -> Result<Option<String>, Error> {
+    pub fn node_key(&self) -> Result<Option<String>, ClusterError> {
         self.text("node.key")
     }
 
     /// Writes it.
-    pub fn set_node_key(&self, pem: &str) -> Result<(), Error> {
+    pub fn set_node_key(&self, pem: &str) -> Result<(), ClusterError> {
         self.write("node.key", pem.as_bytes(), 0o600)
     }
 
     /// The certificate of this node, PEM; absent when it was lost.
-    pub fn node_certificate(&self) -> Result<Option<String>, Error> {
+    pub fn node_certificate(&self) -> Result<Option<String>, ClusterError> {
         self.text("node.crt")
     }
 
     /// Writes it.
-    pub fn set_node_certificate(&self, pem: &str) -> Result<(), Error> {
+    pub fn set_node_certificate(&self, pem: &str) -> Result<(), ClusterError> {
         self.write("node.crt", pem.as_bytes(), 0o644)
     }
 
     /// How this node's key follows from earlier ones; empty if it is its first.
-    pub fn succession(&self) -> Result<String, Error> {
+    pub fn succession(&self) -> Result<String, ClusterError> {
         let text = self.read("succession")?.unwrap_or_default();
         String::from_utf8(text).map_err(|error| self.bad("succession", error))
     }
 
     /// Writes it.
-    pub fn set_succession(&self, text: &str) -> Result<(), Error> {
+    pub fn set_succession(&self, text: &str) -> Result<(), ClusterError> {
         self.write("succession", text.as_bytes(), 0o644)
     }
 
     /// Why the answers of this node cannot be trusted, if that is so.
-    pub fn diverged(&self) -> Result<Option<String>, Error> {
+    pub fn diverged(&self) -> Result<Option<String>, ClusterError> {
         let text = self.read("diverged")?;
         Ok(text.map(|bytes| String::from_utf8_lossy(bytes.trim_ascii()).into_owned()))
     }
 
     /// Notes why the answers of this node cannot be trusted. From then on it does not start.
-    pub fn set_diverged(&self, why: &str) -> Result<(), Error> {
+    pub fn set_diverged(&self, why: &str) -> Result<(), ClusterError> {
         self.write("diverged", format!("{why}\n").as_bytes(), 0o644)
     }
 
     /// Lets the node start again.
-    pub fn clear_diverged(&self) -> Result<(), Error> {
+    pub fn clear_diverged(&self) -> Result<(), ClusterError> {
         let path = self.dir.join("diverged");
-        fs::remove_file(&path).map_err(Error::io(format!("cannot remove {}", path.display())))
+        fs::remove_file(&path).map_err(ClusterError::io(format!(
+            "cannot remove {}",
+            path.display()
+        )))
     }
 
     /// The recovered cluster for which this node has stopped last.
-    pub fn successor(&self) -> Result<Option<Successor>, Error> {
+    pub fn successor(&self) -> Result<Option<Successor>, ClusterError> {
         let parsed = self
             .read(SUCCESSOR_FILE)?
             .map(|text| serde_json::from_slice(&text));
@@ -244,7 +250,7 @@ impl Files {
     }
 
     /// Writes it.
-    pub fn set_successor(&self, successor: &Successor) -> Result<(), Error> {
+    pub fn set_successor(&self, successor: &Successor) -> Result<(), ClusterError> {
         let text = serde_json::to_vec_pretty(successor)
             .map_err(|error| self.bad(SUCCESSOR_FILE, error))?;
         self.write(SUCCESSOR_FILE, &text, 0o644)
@@ -259,64 +265,64 @@ impl Files {
     }
 
     /// The proof that this node's cluster was recovered from another one.
-    pub fn recovery_proof(&self, old_cluster: Uuid) -> Result<Option<Vec<u8>>, Error> {
+    pub fn recovery_proof(&self, old_cluster: Uuid) -> Result<Option<Vec<u8>>, ClusterError> {
         self.read(&format!("{PROOF_PREFIX}{old_cluster}"))
     }
 
     /// Writes it.
-    pub fn set_recovery_proof(&self, old_cluster: Uuid, proof: &[u8]) -> Result<(), Error> {
+    pub fn set_recovery_proof(&self, old_cluster: Uuid, proof: &[u8]) -> Result<(), ClusterError> {
         self.write(&format!("{PROOF_PREFIX}{old_cluster}"), proof, 0o600)
     }
 
     /// The key with which this node binds that proof to its own key.
-    pub fn proof_signer(&self, old_cluster: Uuid) -> Result<Option<Vec<u8>>, Error> {
+    pub fn proof_signer(&self, old_cluster: Uuid) -> Result<Option<Vec<u8>>, ClusterError> {
         self.read(&format!("{PROOF_PREFIX}{old_cluster}.key"))
     }
 
     /// Writes it.
-    pub fn set_proof_signer(&self, old_cluster: Uuid, signer: &[u8]) -> Result<(), Error> {
+    pub fn set_proof_signer(&self, old_cluster: Uuid, signer: &[u8]) -> Result<(), ClusterError> {
         self.write(&format!("{PROOF_PREFIX}{old_cluster}.key"), signer, 0o600)
     }
 
     /// What is wrong with one of them.
-    pub fn bad(&self, name: &str, problem: impl ToString) -> Error {
-        Error::BadIdentity {
+    pub fn bad(&self, name: &str, problem: impl ToString) -> ClusterError {
+        ClusterError::BadIdentity {
             file: self.dir.join(name).display().to_string(),
             problem: problem.to_string(),
         }
     }
 
-    fn read(&self, name: &str) -> Result<Option<Vec<u8>>, Error> {
+    fn read(&self, name: &str) -> Result<Option<Vec<u8>>, ClusterError> {
         match fs::read(self.dir.join(name)) {
             Ok(bytes) => Ok(Some(bytes)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
-                Err(Error::NotOwner(self.dir.join(name)))
+                Err(ClusterError::NotOwner(self.dir.join(name)))
             }
             Err(error) => Err(self.bad(name, error)),
         }
     }
 
-    fn text(&self, name: &str) -> Result<Option<String>, Error> {
+    fn text(&self, name: &str) -> Result<Option<String>, ClusterError> {
         let text = self.read(name)?.map(String::from_utf8).transpose();
         text.map_err(|error| self.bad(name, error))
     }
 
-    fn required_text(&self, name: &str) -> Result<String, Error> {
+    fn required_text(&self, name: &str) -> Result<String, ClusterError> {
         self.text(name)?
             .ok_or_else(|| self.bad(name, "the file is missing"))
     }
 
     /// Replaces a file so that after a crash it is either the old or the new one.
-    fn write(&self, name: &str, bytes: &[u8], mode: u32) -> Result<(), Error> {
+    fn write(&self, name: &str, bytes: &[u8], mode: u32) -> Result<(), ClusterError> {
         let path = self.dir.join(name);
         muster_common::file::replace(&path, bytes, mode)
-            .map_err(Error::io(format!("cannot write {}", path.display())))
+            .map_err(ClusterError::io(format!("cannot write {}", path.display())))
     }
 }
 
 /// Whether a data directory belongs to a cluster already.
-pub fn belongs_to_cluster(data_dir: &Path) -> Result<bool, Error> {
+pub fn belongs_to_cluster(data_dir: &Path) -> Result<bool, ClusterError> {
     let files = Files::at(data_dir);
     Ok(files.identity()?.is_some_and(|identity| identity.complete))
 }

@@ -11,7 +11,7 @@ use muster_storage::state;
 use ring::{hkdf, hmac};
 use uuid::Uuid;
 
-use crate::Error;
+use crate::ClusterError;
 use crate::tls::Sealer;
 
 /// Octets of the random nonce before a ciphertext. With so many, two nonces are never equal.
@@ -69,13 +69,16 @@ impl Keyring {
     }
 
     /// Opens the keyring of a cluster, which is replicated sealed.
-    pub(crate) fn open(cluster: &state::ClusterIdentity, sealer: &Sealer) -> Result<Self, Error> {
+    pub(crate) fn open(
+        cluster: &state::ClusterIdentity,
+        sealer: &Sealer,
+    ) -> Result<Self, ClusterError> {
         let open = |sealed: &SealedKey| {
             let key = sealer.open(&sealed.key, &place(sealed.id, cluster.id))?;
             let key = key
                 .try_into()
-                .map_err(|_| Error::Corrupt(format!("key {} of the keyring", sealed.id)))?;
-            Ok::<_, Error>((sealed.id, key))
+                .map_err(|_| ClusterError::Corrupt(format!("key {} of the keyring", sealed.id)))?;
+            Ok::<_, ClusterError>((sealed.id, key))
         };
         Ok(Self {
             cluster: cluster.id,
@@ -89,7 +92,7 @@ impl Keyring {
     }
 
     /// All keys, sealed for replication.
-    pub(crate) fn sealed(&self, sealer: &Sealer) -> Result<Vec<SealedKey>, Error> {
+    pub(crate) fn sealed(&self, sealer: &Sealer) -> Result<Vec<SealedKey>, ClusterError> {
         let seal = |(id, key): &(u32, [u8; 32])| {
             Ok(SealedKey {
                 id: *id,
@@ -107,12 +110,17 @@ impl Keyring {
     }
 
     /// The number of the key that seals.
-    pub(crate) fn newest_id(&self) -> Result<u32, Error> {
+    pub(crate) fn newest_id(&self) -> Result<u32, ClusterError> {
         Ok(self.newest()?.0)
     }
 
     /// Seals a secret for one place. The same place has to be named to open it.
-    pub fn seal(&self, purpose: Purpose, secret: &[u8], place: &str) -> Result<Sealed, Error> {
+    pub fn seal(
+        &self,
+        purpose: Purpose,
+        secret: &[u8],
+        place: &str,
+    ) -> Result<Sealed, ClusterError> {
         let (id, key) = self.newest()?;
         let nonce: [u8; NONCE] = rand::random();
         let payload = Payload {
@@ -121,7 +129,7 @@ impl Keyring {
         };
         let sealed = XChaCha20Poly1305::new(&self.derive(purpose, key)?.into())
             .encrypt(&XNonce::from(nonce), payload)
-            .map_err(|_| Error::Corrupt(format!("cannot encrypt {place}")))?;
+            .map_err(|_| ClusterError::Corrupt(format!("cannot encrypt {place}")))?;
         Ok(Sealed {
             key: id,
             octets: Octets([&nonce[..], &sealed].concat()),
@@ -134,8 +142,8 @@ impl Keyring {
         purpose: Purpose,
         sealed: &Sealed,
         place: &str,
-    ) -> Result<Vec<u8>, Error> {
-        let bad = || Error::Corrupt(format!("cannot decrypt {place}; write it again"));
+    ) -> Result<Vec<u8>, ClusterError> {
+        let bad = || ClusterError::Corrupt(format!("cannot decrypt {place}; write it again"));
         let known = self.keys.iter().find(|(id, _)| *id == sealed.key);
         let (_, key) = known.ok_or_else(bad)?;
         let (nonce, msg) = sealed
@@ -154,12 +162,12 @@ impl Keyring {
 
     /// A proof that a member of this cluster said `message`: HMAC-SHA-256 (RFC 2104) under the
     /// newest key.
-    pub fn sign(&self, purpose: Purpose, message: &[u8]) -> Result<[u8; 32], Error> {
+    pub fn sign(&self, purpose: Purpose, message: &[u8]) -> Result<[u8; 32], ClusterError> {
         let (_, key) = self.newest()?;
         let tag = hmac::sign(&self.hmac(purpose, key)?, message);
         tag.as_ref()
             .try_into()
-            .map_err(|_| Error::Corrupt("a proof has the wrong length".into()))
+            .map_err(|_| ClusterError::Corrupt("a proof has the wrong length".into()))
     }
 
     /// Whether [`Keyring::sign`] made this proof, with any of the keys. Takes as long for a wrong proof.
@@ -171,23 +179,25 @@ impl Keyring {
     }
 
     /// What makes digests with each of the keys, by its number; the last one is the newest.
-    pub fn digesters(&self, purpose: Purpose) -> Result<BTreeMap<u32, Digester>, Error> {
+    pub fn digesters(&self, purpose: Purpose) -> Result<BTreeMap<u32, Digester>, ClusterError> {
         let all = self.keys.iter();
         all.map(|(id, key)| Ok((*id, Digester(self.hmac(purpose, key)?))))
             .collect()
     }
 
-    fn newest(&self) -> Result<(u32, &[u8; 32]), Error> {
+    fn newest(&self) -> Result<(u32, &[u8; 32]), ClusterError> {
         let newest = self.keys.last().map(|(id, key)| (*id, key));
-        newest.ok_or_else(|| Error::Refused("this cluster was created without a keyring".into()))
+        newest.ok_or_else(|| {
+            ClusterError::Refused("this cluster was created without a keyring".into())
+        })
     }
 
-    fn hmac(&self, purpose: Purpose, key: &[u8; 32]) -> Result<hmac::Key, Error> {
+    fn hmac(&self, purpose: Purpose, key: &[u8; 32]) -> Result<hmac::Key, ClusterError> {
         let key = self.derive(purpose, key)?;
         Ok(hmac::Key::new(hmac::HMAC_SHA256, &key))
     }
 
-    fn derive(&self, purpose: Purpose, key: &[u8; 32]) -> Result<[u8; 32], Error> {
+    fn derive(&self, purpose: Purpose, key: &[u8; 32]) -> Result<[u8; 32], ClusterError> {
         let info: [&[u8]; 2] = match purpose {
             Purpose::Params => [b"muster params", b""],
             Purpose::MachineTokens => [b"muster machine tokens of ", self.cluster.as_bytes()],
@@ -199,7 +209,7 @@ impl Keyring {
             .extract(key)
             .expand(&info, hkdf::HKDF_SHA256)
             .and_then(|okm| okm.fill(&mut derived))
-            .map_err(|_| Error::Corrupt("cannot derive a key".into()))?;
+            .map_err(|_| ClusterError::Corrupt("cannot derive a key".into()))?;
         Ok(derived)
     }
 }

@@ -20,7 +20,7 @@ use crate::identity::{BEFORE_MIGRATION, Files, Identity};
 use crate::recover::{OwnerKeeper, prepare_new_cluster};
 use crate::refound::{Occasion, write_rows, write_stores};
 use crate::store::{Inspection, RulesChange, Unapplied, damages};
-use crate::{Error, swap};
+use crate::{ClusterError, swap};
 
 /// What a person has decided. A node that starts has neither.
 #[derive(Clone, Copy, Debug, Default)]
@@ -47,8 +47,8 @@ pub struct Migrated {
 /// Migrates the directory of a stopped node. Returns None if it needs no migration.
 ///
 /// # Errors
-/// [`Error::NeedsDecision`] with the commands to run, if a person has to decide. Nothing is changed then.
-pub fn migrate(dir: &Path, consent: MigrationConsent) -> Result<Option<Migrated>, Error> {
+/// [`ClusterError::NeedsDecision`] with the commands to run, if a person has to decide. Nothing is changed then.
+pub fn migrate(dir: &Path, consent: MigrationConsent) -> Result<Option<Migrated>, ClusterError> {
     let files = Files::at(dir);
     let interrupted = Files::interrupted_recovery(dir)?;
     if let Some(aside) = interrupted.filter(|aside| aside.starts_with(BEFORE_MIGRATION)) {
@@ -56,7 +56,7 @@ pub fn migrate(dir: &Path, consent: MigrationConsent) -> Result<Option<Migrated>
         swap::finish(dir, &aside)?;
     }
     let identity = files.identity()?.filter(|identity| identity.complete);
-    let identity = identity.ok_or_else(|| Error::NoCluster(dir.to_owned()))?;
+    let identity = identity.ok_or_else(|| ClusterError::NoCluster(dir.to_owned()))?;
     if has_present_rules(dir) || !dir.join("log/CURRENT").exists() {
         return Ok(None);
     }
@@ -79,9 +79,9 @@ fn has_present_rules(dir: &Path) -> bool {
 }
 
 /// Takes the lock that RocksDB takes, without opening the store. This kind of lock outlasts a copy of its file.
-fn lock_log(dir: &Path) -> Result<File, Error> {
+fn lock_log(dir: &Path) -> Result<File, ClusterError> {
     let doing = || {
-        Error::io(format!(
+        ClusterError::io(format!(
             "cannot lock {} (is muster still running on it?)",
             dir.display()
         ))
@@ -119,7 +119,7 @@ struct OldData {
 
 impl OldData {
     /// None if the present rules can go on from the rows or the snapshot, or if the start has to report damage.
-    fn read(files: Files, identity: Identity) -> Result<Option<Self>, Error> {
+    fn read(files: Files, identity: Identity) -> Result<Option<Self>, ClusterError> {
         let dir = files.dir();
         let Ok(inspection) = Inspection::open_newest(dir) else {
             return Ok(None);
@@ -133,7 +133,7 @@ impl OldData {
         }
         let is_lasting = |part| matches!(part, "identity" | "log");
         if let Some(damage) = damages(dir)?.into_iter().find(|it| is_lasting(it.part)) {
-            return Err(Error::Corrupt(damage.problem));
+            return Err(ClusterError::Corrupt(damage.problem));
         }
         inspection.check_reach(dir)?;
         let unapplied = inspection.apply_unapplied()?;
@@ -158,7 +158,7 @@ impl OldData {
     }
 
     /// Refuses what needs a decision. Returns what the migration leaves out.
-    fn check(&self, consent: MigrationConsent) -> Result<Vec<String>, Error> {
+    fn check(&self, consent: MigrationConsent) -> Result<Vec<String>, ClusterError> {
         let dir = self.files.dir();
         let mut left_out = self.unapplied.refused.clone();
         let is_alone = self.former_members.is_empty();
@@ -183,7 +183,7 @@ impl OldData {
         }
     }
 
-    fn write(self, left_out: Vec<String>) -> Result<Migrated, Error> {
+    fn write(self, left_out: Vec<String>) -> Result<Migrated, ClusterError> {
         let (dir, mut state) = (self.files.dir(), self.unapplied.state);
         let (term, index) = self.last;
         let cluster_id = if self.former_members.is_empty() {

@@ -8,12 +8,12 @@ use muster_storage::{NodeId, schema};
 use openraft::{Config, SnapshotPolicy};
 use uuid::Uuid;
 
-use crate::Error;
-use crate::tls::Names;
+use crate::ClusterError;
+use crate::tls::CertificateNames;
 
 /// Everything a node needs to know to start.
 #[derive(Clone)]
-pub struct Options {
+pub struct NodeOptions {
     /// Where it keeps its files.
     pub data_dir: PathBuf,
     /// Its name, unique among members.
@@ -104,7 +104,7 @@ impl Default for Limits {
     }
 }
 
-impl Options {
+impl NodeOptions {
     /// Where peers reach this node.
     pub(crate) fn peer_address(&self) -> std::net::SocketAddr {
         (self.advertise, self.peer_port).into()
@@ -132,8 +132,8 @@ impl Options {
     }
 
     /// What the certificate of the node says.
-    pub fn names(&self, cluster: Uuid, node: u64) -> Names<'_> {
-        Names {
+    pub fn names(&self, cluster: Uuid, node: u64) -> CertificateNames<'_> {
+        CertificateNames {
             cluster,
             node,
             name: &self.node_name,
@@ -143,7 +143,7 @@ impl Options {
     }
 
     /// openraft's configuration. Several of its defaults are wrong for us; each is set here.
-    pub fn raft_config(&self) -> Result<Config, Error> {
+    pub fn raft_config(&self) -> Result<Config, ClusterError> {
         let Timing {
             heartbeat,
             election,
@@ -178,7 +178,7 @@ impl Options {
             ..Config::default()
         };
         config.validate().map_err(|error| {
-            Error::Config(format!("the timing of elections is not valid: {error}"))
+            ClusterError::Config(format!("the timing of elections is not valid: {error}"))
         })
     }
 }

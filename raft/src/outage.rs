@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 
 use crate::artifacts::Artifacts;
 use crate::health::{BrokenPath, Paths};
-use crate::node::{Node, View};
+use crate::node::{LocalNode, View};
 
 /// How many networks a message names.
 const NAMED_MAX: usize = 5;
@@ -24,7 +24,7 @@ pub struct ServedNetwork {
 
 /// Knows what each node contributes to the site.
 pub struct Outages {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     paths: Arc<Paths>,
     artifacts: Arc<Artifacts>,
     networks: Mutex<Vec<ServedNetwork>>,
@@ -32,7 +32,7 @@ pub struct Outages {
 
 impl Outages {
     /// No network is known yet.
-    pub fn new(node: &Arc<Node>, paths: &Arc<Paths>, artifacts: &Arc<Artifacts>) -> Arc<Self> {
+    pub fn new(node: &Arc<LocalNode>, paths: &Arc<Paths>, artifacts: &Arc<Artifacts>) -> Arc<Self> {
         Arc::new(Self {
             node: Arc::clone(node),
             paths: Arc::clone(paths),

@@ -8,9 +8,9 @@ use futures::future::BoxFuture;
 use muster_storage::NodeId;
 use parking_lot::Mutex;
 
-use crate::Error;
-use crate::node::Node;
-use crate::peer::Link;
+use crate::ClusterError;
+use crate::node::LocalNode;
+use crate::peer::PeerLink;
 use crate::requests::reach;
 use crate::wire::proto::{AskReply, AskRequest};
 
@@ -22,14 +22,14 @@ pub type Answerer =
 
 /// Asks services of other nodes, and lets those of this node answer.
 pub struct Questions {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     /// Absent until the services of this node have started.
     answerer: Mutex<Option<Answerer>>,
 }
 
 impl Questions {
     /// Nobody answers yet.
-    pub fn new(node: &Arc<Node>) -> Self {
+    pub fn new(node: &Arc<LocalNode>) -> Self {
         Self {
             node: Arc::clone(node),
             answerer: Mutex::default(),
@@ -42,15 +42,17 @@ impl Questions {
     }
 
     /// Asks a node, this one or another.
-    pub async fn ask(&self, to: NodeId, question: Bytes) -> Result<Bytes, Error> {
+    pub async fn ask(&self, to: NodeId, question: Bytes) -> Result<Bytes, ClusterError> {
         if to == self.node.id {
-            return self.answer(question).await.map_err(Error::Refused);
+            return self.answer(question).await.map_err(ClusterError::Refused);
         }
-        let ask = |mut link: Link| async move { link.bulk.ask(AskRequest { question }).await };
+        let ask = |mut link: PeerLink| async move { link.bulk.ask(AskRequest { question }).await };
         let (name, AskReply { answer, problem }) = reach(&self.node, to, NOT_LIVE, ask).await?;
         match problem.is_empty() {
             true => Ok(answer),
-            false => Err(Error::Refused(format!("node `{name}` refused: {problem}"))),
+            false => Err(ClusterError::Refused(format!(
+                "node `{name}` refused: {problem}"
+            ))),
         }
     }
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-use crate::Error;
-use crate::node::Node;
+use crate::ClusterError;
+use crate::node::LocalNode;
 use crate::wire::proto;
 
 /// Reads that may wait on a node.
@@ -24,13 +24,13 @@ type Waiter = oneshot::Sender<bool>;
 
 /// The reads that wait on this node.
 pub struct Reads {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     queue: mpsc::Sender<Waiter>,
 }
 
 impl Reads {
     /// Starts the worker.
-    pub fn start(node: &Arc<Node>) -> Arc<Self> {
+    pub fn start(node: &Arc<LocalNode>) -> Arc<Self> {
         let (queue, waiting) = mpsc::channel(WAITING_MAX);
         node.spawn(run(Arc::clone(node), waiting));
         Arc::new(Self {
@@ -40,26 +40,28 @@ impl Reads {
     }
 
     /// Resolves when this node has applied everything that was committed when it was called.
-    pub async fn barrier(&self) -> Result<(), Error> {
+    pub async fn barrier(&self) -> Result<(), ClusterError> {
         let deadline = Instant::now() + DEADLINE;
         loop {
             self.node.check_running()?;
             let (sender, receiver) = oneshot::channel();
-            self.queue.try_send(sender).map_err(Error::of_queue)?;
+            self.queue
+                .try_send(sender)
+                .map_err(ClusterError::of_queue)?;
             match tokio::time::timeout_at(deadline, receiver).await {
                 Ok(Ok(true)) => return Ok(()),
                 Ok(_) => tokio::time::sleep(RETRY).await,
-                Err(_) => return Err(Error::NoLeader),
+                Err(_) => return Err(ClusterError::NoLeader),
             }
             if Instant::now() >= deadline {
-                return Err(Error::NoLeader);
+                return Err(ClusterError::NoLeader);
             }
         }
     }
 }
 
 /// Confirms, round after round.
-async fn run(node: Arc<Node>, mut queue: mpsc::Receiver<Waiter>) {
+async fn run(node: Arc<LocalNode>, mut queue: mpsc::Receiver<Waiter>) {
     let mut waiting = Vec::new();
     while queue.recv_many(&mut waiting, WAITING_MAX).await > 0 {
         let start = Instant::now();
@@ -76,7 +78,7 @@ async fn run(node: Arc<Node>, mut queue: mpsc::Receiver<Waiter>) {
     }
 }
 
-async fn round(node: &Node) -> bool {
+async fn round(node: &LocalNode) -> bool {
     let index = match node.leadership() {
         (true, _) => node.own_read_index().await,
         (false, Some(leader)) => ask(node, leader).await,
@@ -88,7 +90,7 @@ async fn round(node: &Node) -> bool {
     }
 }
 
-async fn ask(node: &Node, leader: u64) -> Option<u64> {
+async fn ask(node: &LocalNode, leader: u64) -> Option<u64> {
     let mut fast = node.links.to(leader).ok()?.fast;
     let reply = fast.read_index(proto::ReadIndexRequest {}).await.ok()?;
     reply.into_inner().index

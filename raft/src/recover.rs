@@ -17,7 +17,7 @@ use crate::refound::{NewMember, Occasion, Refounded, refound, write_rows};
 use crate::store::{Inspection, Unapplied};
 use crate::tls::{KeySuccession, NodeKey, RecoveryClaim};
 use crate::wire::proto::Recovery;
-use crate::{Error, recoveries, swap};
+use crate::{ClusterError, recoveries, swap};
 pub use owner::OwnerKeeper;
 
 /// A stopped node that is to go on alone.
@@ -57,20 +57,20 @@ pub struct Loss {
 
 impl Survivor {
     /// Opens the directory of a stopped node. Nothing is changed yet.
-    pub fn open(dir: &Path) -> Result<Self, Error> {
+    pub fn open(dir: &Path) -> Result<Self, ClusterError> {
         if !dir.is_dir() {
-            return Err(Error::NoCluster(dir.to_owned()));
+            return Err(ClusterError::NoCluster(dir.to_owned()));
         }
         let owner = OwnerKeeper::new(dir);
         let files = Files::open(dir)?;
         resume_swap(dir)?;
         let identity = files.identity()?.filter(|identity| identity.complete);
-        let identity = identity.ok_or_else(|| Error::NoCluster(dir.to_owned()))?;
+        let identity = identity.ok_or_else(|| ClusterError::NoCluster(dir.to_owned()))?;
         let inspection = Inspection::open_in_place(dir)?;
         let Unapplied { state, refused, .. } = inspection.apply_unapplied()?;
         let own = state.member(muster_storage::NodeId(identity.node_id));
         let member = own.cloned().ok_or_else(|| {
-            Error::Refused(
+            ClusterError::Refused(
                 "by its own data, this node is not a member of the cluster; recover from another node or a backup"
                     .to_owned(),
             )
@@ -87,7 +87,7 @@ impl Survivor {
     }
 
     /// What would be lost.
-    pub fn loss(&self) -> Result<Loss, Error> {
+    pub fn loss(&self) -> Result<Loss, ClusterError> {
         let others = self.state.members();
         let others = others.filter(|member| member.id != self.member.id);
         Ok(Loss {
@@ -108,7 +108,7 @@ impl Survivor {
     ///
     /// # Errors
     /// When the disk fails: the node then does not start before this was done again.
-    pub fn recover(self) -> Result<(Refounded, PathBuf), Error> {
+    pub fn recover(self) -> Result<(Refounded, PathBuf), ClusterError> {
         let (_, last) = self.inspection.last()?;
         let (files, identity, occasion) = (&self.files, &self.identity, Occasion::Loss(Vec::new()));
         let refounded =
@@ -127,11 +127,11 @@ pub fn prepare_new_cluster(
     state: State,
     last: u64,
     occasion: Occasion,
-) -> Result<Refounded, Error> {
+) -> Result<Refounded, ClusterError> {
     let dir = files.dir();
     let cluster = state
         .cluster()
-        .ok_or_else(|| Error::NoCluster(dir.to_owned()))?;
+        .ok_or_else(|| ClusterError::NoCluster(dir.to_owned()))?;
     let keyring = files.sealers()?.opening(cluster)?;
     let refounded = swap::prepare(dir, |prepared| {
         write_rows(prepared, &state)?;
@@ -161,7 +161,7 @@ fn store_proof(
     old: &Identity,
     key: &NodeKey,
     new_cluster: Uuid,
-) -> Result<(), Error> {
+) -> Result<(), ClusterError> {
     let succession = files
         .succession()
         .and_then(|text| KeySuccession::parse(&text, key.hash().0));
@@ -178,17 +178,17 @@ fn store_proof(
 }
 
 /// Lets a node start again that has stopped for a recovered cluster. Returns that cluster, which it ignores from now on.
-pub fn reinstate(dir: &Path) -> Result<Uuid, Error> {
+pub fn reinstate(dir: &Path) -> Result<Uuid, ClusterError> {
     let files = Files::at(dir);
     files
         .identity()?
-        .ok_or_else(|| Error::NoCluster(dir.to_owned()))?;
+        .ok_or_else(|| ClusterError::NoCluster(dir.to_owned()))?;
     let mut successor = match (files.successor()?, files.diverged()?) {
         (Some(successor), Some(reason)) if successor.reason == reason => successor,
-        (_, Some(reason)) => return Err(Error::Diverged(reason)),
+        (_, Some(reason)) => return Err(ClusterError::Diverged(reason)),
         (Some(successor), None) if successor.is_overruled => return Ok(successor.cluster),
         (_, None) => {
-            return Err(Error::Refused(
+            return Err(ClusterError::Refused(
                 "this node has not stopped for a recovered cluster, so nothing was changed"
                     .to_owned(),
             ));
@@ -202,12 +202,12 @@ pub fn reinstate(dir: &Path) -> Result<Uuid, Error> {
 }
 
 /// Goes on where a swap was interrupted.
-fn resume_swap(dir: &Path) -> Result<(), Error> {
+fn resume_swap(dir: &Path) -> Result<(), ClusterError> {
     let Some(aside) = Files::interrupted_recovery(dir)? else {
         return Ok(());
     };
     swap::finish(dir, &aside)?;
-    Err(Error::Refused(
+    Err(ClusterError::Refused(
         "the interrupted recovery is complete now; start the node".to_owned(),
     ))
 }

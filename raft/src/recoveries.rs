@@ -4,18 +4,20 @@ use muster_storage::State;
 use prost::Message;
 use uuid::Uuid;
 
-use crate::Error;
+use crate::ClusterError;
 use crate::credentials::Credentials;
 use crate::identity::Files;
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::tls::RecoveryClaim;
 use crate::wire::proto::{ProofSigner, Recovery, RecoveryProof};
 
 /// Stores a proof. The signer comes first, because the file of the proof says that there is one.
-pub fn store(files: &Files, recovery: &Recovery) -> Result<(), Error> {
+pub fn store(files: &Files, recovery: &Recovery) -> Result<(), ClusterError> {
     let old_cluster = recovery.old_cluster.parse();
     let (Ok(old_cluster), Some(proof)) = (old_cluster, &recovery.proof) else {
-        return Err(Error::Corrupt("a proof of recovery is incomplete".into()));
+        return Err(ClusterError::Corrupt(
+            "a proof of recovery is incomplete".into(),
+        ));
     };
     if let Some(signer) = &recovery.signer {
         files.set_proof_signer(old_cluster, &signer.encode_to_vec())?;
@@ -35,7 +37,7 @@ fn load(files: &Files, old_cluster: Uuid) -> Option<Recovery> {
 }
 
 /// All proofs of this node, for a node that joins.
-pub async fn all(node: &Node) -> Vec<Recovery> {
+pub async fn all(node: &LocalNode) -> Vec<Recovery> {
     let files = Files::at(&node.options.data_dir);
     // A recovery that has failed may have left one for this cluster.
     let own = node.cluster_id;
@@ -49,7 +51,7 @@ pub async fn all(node: &Node) -> Vec<Recovery> {
 
 /// The proof for the nodes of an old cluster. Nobody gets it before `muster cluster resume`.
 pub async fn proof_for(
-    node: &Node,
+    node: &LocalNode,
     credentials: &Credentials,
     old_cluster: Uuid,
 ) -> Option<RecoveryProof> {

@@ -11,18 +11,18 @@ use muster_storage::journal::Origin;
 use muster_storage::model::{Member, Sha256};
 use muster_storage::state::PendingAction;
 use muster_storage::{
-    Actor, Command, Entry, NodeId, Proposal, Rejection, RequestId, Revision, State, Timestamp,
-    schema,
+    Actor, Command, CommandEntry, NodeId, Proposal, Rejection, RequestId, Revision, State,
+    Timestamp, schema,
 };
 use prost::Message;
 use uuid::Uuid;
 
-use crate::Error;
-use crate::host::Host;
+use crate::ClusterError;
+use crate::host::NodeHost;
 use crate::identity::{Files, Identity};
 use crate::keyring::Keyring;
 use crate::store::{OpenStores, Snapshot, claim, note};
-use crate::tls::{Authority, Names, NodeKey, Sealer};
+use crate::tls::{Authority, CertificateNames, NodeKey, Sealer};
 use crate::types::{Address, LogId, Membership, StoredMembership, Vote};
 use crate::wire::proto;
 
@@ -90,10 +90,10 @@ pub enum Occasion {
 }
 
 /// Writes all rows of a state into `dir`, which has none.
-pub fn write_rows(dir: &Path, state: &State) -> Result<(), Error> {
-    let doing = || Error::io(format!("cannot write to {}", dir.display()));
+pub fn write_rows(dir: &Path, state: &State) -> Result<(), ClusterError> {
+    let doing = || ClusterError::io(format!("cannot write to {}", dir.display()));
     let rows = state.rows();
-    let rows = rows.map_err(|error| Error::Corrupt(error.to_string()))?;
+    let rows = rows.map_err(|error| ClusterError::Corrupt(error.to_string()))?;
     let OpenStores(engine) = &OpenStores(Engine::open(dir).map_err(doing())?);
     for part in rows.chunks(ROWS) {
         engine.rows.write(part, &[]).map_err(doing())?;
@@ -110,8 +110,8 @@ pub fn refound(
     keyring: &Sealer,
     NewMember(member): NewMember,
     occasion: Occasion,
-) -> Result<Refounded, Error> {
-    let corrupt = |what: String| Error::Corrupt(what);
+) -> Result<Refounded, ClusterError> {
+    let corrupt = |what: String| ClusterError::Corrupt(what);
     let cluster = state.cluster().cloned();
     let cluster =
         cluster.ok_or_else(|| corrupt("the state does not belong to a cluster".to_owned()))?;
@@ -150,7 +150,7 @@ pub fn refound(
         has_log: true,
     };
     write_stores(dir, &mut state, (TERM, index), &identity, &member)?;
-    let names = Names {
+    let names = CertificateNames {
         cluster: cluster_id,
         node: member.id.0,
         name: &member.name,
@@ -159,7 +159,7 @@ pub fn refound(
     };
     files.set_sealers(&sealer.into())?;
     files.set_node_key(&key.pem())?;
-    let now = Timestamp(Host::Real.wall());
+    let now = Timestamp(NodeHost::Real.wall());
     files.set_node_certificate(&authority.sign(&names, &key.0, now)?.pem)?;
     files.set_ca_pem(&cluster.trusted_pem())?;
     // Last: without it the directory is no node's.
@@ -179,10 +179,10 @@ fn apply(
     origin: Origin,
     refounding: Refounding,
     occasion: Occasion,
-) -> Result<Member, Error> {
+) -> Result<Member, ClusterError> {
     let revision = Revision::new(index, 0);
-    let at = Timestamp(Host::Real.wall().saturating_add(state.time_set_back()));
-    let refused = |rejection: Rejection| Error::Refused(rejection.to_string());
+    let at = Timestamp(NodeHost::Real.wall().saturating_add(state.time_set_back()));
+    let refused = |rejection: Rejection| ClusterError::Refused(rejection.to_string());
     match occasion {
         Occasion::Migration => {
             state
@@ -200,13 +200,13 @@ fn apply(
                 )
             });
             let proposals = proposals.collect();
-            for (outcome, _) in state.apply(revision, &Entry { at, proposals }) {
+            for (outcome, _) in state.apply(revision, &CommandEntry { at, proposals }) {
                 outcome.result.map_err(refused)?;
             }
         }
     }
     let member = state.members().next().cloned();
-    member.ok_or_else(|| Error::Corrupt("the new cluster has no member".to_owned()))
+    member.ok_or_else(|| ClusterError::Corrupt("the new cluster has no member".to_owned()))
 }
 
 /// Log, rows and snapshot as they are when everything through `index` has been applied and purged,
@@ -217,8 +217,8 @@ pub fn write_stores(
     (term, index): (u64, u64),
     identity: &Identity,
     member: &Member,
-) -> Result<(), Error> {
-    let doing = || Error::io(format!("cannot write to {}", dir.display()));
+) -> Result<(), ClusterError> {
+    let doing = || ClusterError::io(format!("cannot write to {}", dir.display()));
     let id = LogId::from(proto::LogId {
         term,
         node: identity.node_id,
@@ -226,15 +226,16 @@ pub fn write_stores(
     });
     let voters = vec![BTreeSet::from([identity.node_id])];
     let nodes = BTreeMap::from([(identity.node_id, Address::of(member))]);
-    let membership = Membership::new(voters, nodes)
-        .map_err(|error| Error::Corrupt(format!("cannot write the new membership: {error}")))?;
+    let membership = Membership::new(voters, nodes).map_err(|error| {
+        ClusterError::Corrupt(format!("cannot write the new membership: {error}"))
+    })?;
     let membership = StoredMembership::new(Some(id), membership);
     let applied = proto::LogId::from(&id).encode_to_vec();
 
     let OpenStores(engine) = &OpenStores(Engine::open(dir).map_err(doing())?);
     let changed = state
         .take_rows()
-        .map_err(|error| Error::Corrupt(error.to_string()))?;
+        .map_err(|error| ClusterError::Corrupt(error.to_string()))?;
     let notes = [
         (note::APPLIED, applied.clone()),
         (

@@ -6,9 +6,9 @@ use std::time::Duration;
 use muster_storage::NodeId;
 use tonic::{Code, Response, Status};
 
-use crate::Error;
-use crate::node::Node;
-use crate::peer::{Link, PeerClient, root_cause};
+use crate::ClusterError;
+use crate::node::LocalNode;
+use crate::peer::{PeerClient, PeerLink, root_cause};
 use crate::wire::proto::{ActionReply, Cause};
 
 /// How long to wait for the answer. This has to be longer than it takes to hand leadership over, to
@@ -17,12 +17,12 @@ const DEADLINE: Duration = Duration::from_secs(10);
 
 /// Has a node carry out a request about itself: this node does it, another node is asked to.
 pub async fn send<F: Future<Output = Result<Response<ActionReply>, Status>>>(
-    node: &Node,
+    node: &LocalNode,
     to: NodeId,
     if_not_live: &str,
-    carry_out: impl Future<Output = Result<(), Error>>,
+    carry_out: impl Future<Output = Result<(), ClusterError>>,
     ask: impl FnOnce(PeerClient) -> F,
-) -> Result<(), Error> {
+) -> Result<(), ClusterError> {
     node.check_running()?;
     if to == node.id {
         return carry_out.await;
@@ -34,25 +34,25 @@ pub async fn send<F: Future<Output = Result<Response<ActionReply>, Status>>>(
 
 /// Asks another node something: its name, and its answer. `if_not_live` ends the message for a node that is not live.
 pub async fn reach<T, F: Future<Output = Result<Response<T>, Status>>>(
-    node: &Node,
+    node: &LocalNode,
     to: NodeId,
     if_not_live: &str,
-    ask: impl FnOnce(Link) -> F,
-) -> Result<(String, T), Error> {
+    ask: impl FnOnce(PeerLink) -> F,
+) -> Result<(String, T), ClusterError> {
     let name = node
         .memory
         .read(|state| state.member(to).map(|member| member.name.clone()))
-        .ok_or_else(|| Error::NoSuchNode(to.to_string()))?;
+        .ok_or_else(|| ClusterError::NoSuchNode(to.to_string()))?;
     if !node.peers.is_live(to.0) {
-        return Err(Error::Refused(format!(
+        return Err(ClusterError::Refused(format!(
             "node `{name}` is not live{if_not_live}"
         )));
     }
     let asked = ask(node.links.to(to.0)?);
     match tokio::time::timeout(DEADLINE + node.latency().for_election(), asked).await {
         Ok(Ok(answer)) => Ok((name, answer.into_inner())),
-        Ok(Err(status)) => Err(Error::Refused(no_answer(&name, &status))),
-        Err(_) => Err(Error::Timeout),
+        Ok(Err(status)) => Err(ClusterError::Refused(no_answer(&name, &status))),
+        Err(_) => Err(ClusterError::Timeout),
     }
 }
 
@@ -65,36 +65,36 @@ pub fn no_answer(name: &str, status: &Status) -> String {
 }
 
 /// The answer to a peer that sent this node a request.
-pub async fn reply(carry_out: impl Future<Output = Result<(), Error>>) -> ActionReply {
+pub async fn reply(carry_out: impl Future<Output = Result<(), ClusterError>>) -> ActionReply {
     let (cause, problem) = encode(carry_out.await);
     ActionReply { problem, cause }
 }
 
 /// The cause and the words; no words when the request was carried out.
-pub fn encode(result: Result<(), Error>) -> (i32, String) {
+pub fn encode(result: Result<(), ClusterError>) -> (i32, String) {
     let Err(error) = result else {
         return (Cause::Refused.into(), String::new());
     };
     let cause = match error {
-        Error::Timeout => Cause::Timeout,
-        Error::NoLeader => Cause::NoLeader,
-        Error::Overloaded => Cause::Overloaded,
-        Error::NotYet(_) => Cause::NotYet,
+        ClusterError::Timeout => Cause::Timeout,
+        ClusterError::NoLeader => Cause::NoLeader,
+        ClusterError::Overloaded => Cause::Overloaded,
+        ClusterError::NotYet(_) => Cause::NotYet,
         _ => Cause::Refused,
     };
     (cause.into(), error.to_string())
 }
 
 /// What the other node said. A cause that this version does not know is a refusal.
-pub fn decode(cause: i32, problem: String) -> Result<(), Error> {
+pub fn decode(cause: i32, problem: String) -> Result<(), ClusterError> {
     if problem.is_empty() {
         return Ok(());
     }
     Err(match Cause::try_from(cause) {
-        Ok(Cause::Timeout) => Error::Timeout,
-        Ok(Cause::NoLeader) => Error::NoLeader,
-        Ok(Cause::Overloaded) => Error::Overloaded,
-        Ok(Cause::NotYet) => Error::NotYet(problem),
-        Ok(Cause::Refused) | Err(_) => Error::Refused(problem),
+        Ok(Cause::Timeout) => ClusterError::Timeout,
+        Ok(Cause::NoLeader) => ClusterError::NoLeader,
+        Ok(Cause::Overloaded) => ClusterError::Overloaded,
+        Ok(Cause::NotYet) => ClusterError::NotYet(problem),
+        Ok(Cause::Refused) | Err(_) => ClusterError::Refused(problem),
     })
 }

@@ -7,15 +7,15 @@ use muster_storage::NodeId;
 use muster_storage::state::ClusterIdentity;
 use parking_lot::Mutex;
 
-use crate::Error;
+use crate::ClusterError;
 use crate::identity::Files;
 use crate::keyring::Keyring;
-use crate::store::Memory;
+use crate::store::NodeMemory;
 use crate::tls::{Authority, Sealer, Sealers};
 
 /// Opens the secrets of the cluster that this node is in.
 pub struct Secrets {
-    memory: Arc<Memory>,
+    memory: Arc<NodeMemory>,
     sealers: Mutex<Sealers>,
     /// Absent in memory. It is locked while the keys change, so that readers need not wait for the disk.
     files: Mutex<Option<Files>>,
@@ -26,7 +26,7 @@ pub struct Secrets {
 
 impl Secrets {
     /// Those that `sealers` open.
-    pub fn new(memory: Arc<Memory>, sealers: Sealers, files: Option<&Files>) -> Arc<Self> {
+    pub fn new(memory: Arc<NodeMemory>, sealers: Sealers, files: Option<&Files>) -> Arc<Self> {
         Arc::new(Self {
             memory,
             sealers: Mutex::new(sealers),
@@ -36,9 +36,9 @@ impl Secrets {
     }
 
     /// The cluster record, as it is now.
-    pub fn identity(&self) -> Result<ClusterIdentity, Error> {
+    pub fn identity(&self) -> Result<ClusterIdentity, ClusterError> {
         let cluster = self.memory.read(|state| state.cluster().cloned());
-        cluster.ok_or_else(|| Error::Refused("this node has no cluster yet".to_owned()))
+        cluster.ok_or_else(|| ClusterError::Refused("this node has no cluster yet".to_owned()))
     }
 
     /// The same, once the state has this member. A node that has just joined replays the past, with its old keys.
@@ -48,7 +48,7 @@ impl Secrets {
     }
 
     /// The members' key that opens a cluster record.
-    pub fn sealer(&self, cluster: &ClusterIdentity) -> Result<Sealer, Error> {
+    pub fn sealer(&self, cluster: &ClusterIdentity) -> Result<Sealer, ClusterError> {
         self.sealers.lock().opening(cluster)
     }
 
@@ -56,7 +56,7 @@ impl Secrets {
     pub fn change_sealers(
         &self,
         change: impl FnOnce(&Sealers) -> Option<Sealers>,
-    ) -> Result<bool, Error> {
+    ) -> Result<bool, ClusterError> {
         let files = self.files.lock();
         let Some(changed) = change(&self.sealers.lock()) else {
             return Ok(false);
@@ -69,19 +69,19 @@ impl Secrets {
     }
 
     /// The certificate authority that signs; absent before this member has the state and the key that opens it.
-    pub fn authority(&self, member: NodeId) -> Result<Option<Authority>, Error> {
+    pub fn authority(&self, member: NodeId) -> Result<Option<Authority>, ClusterError> {
         let Some(cluster) = self.identity_for(member) else {
             return Ok(None);
         };
         match self.sealer(&cluster) {
             Ok(sealer) => Authority::open(&cluster, &sealer).map(Some),
-            Err(Error::NotYet(_)) => Ok(None),
+            Err(ClusterError::NotYet(_)) => Ok(None),
             Err(error) => Err(error),
         }
     }
 
     /// The keyring.
-    pub fn keyring(&self) -> Result<Keyring, Error> {
+    pub fn keyring(&self) -> Result<Keyring, ClusterError> {
         let last = self.opened.lock().clone();
         if let Some((cluster, keyring)) = last.as_deref()
             && self.memory.read(|state| state.cluster() == Some(cluster))

@@ -13,12 +13,12 @@ use uuid::Uuid;
 use crate::drain::Transfers;
 use crate::health::{HealthMonitor, health_of_peer};
 use crate::latency::Latency;
-use crate::node::{Contact, Health, HealthState, Node};
+use crate::node::{Contact, Health, HealthState, LocalNode};
 use crate::wire::proto;
 
 /// The cluster as one node sees it.
 #[derive(Clone, Debug, Serialize)]
-pub struct Status {
+pub struct RaftStatus {
     /// The cluster's id.
     pub cluster_id: Uuid,
     /// Who leads.
@@ -33,7 +33,7 @@ pub struct Status {
     pub broken_paths: Vec<String>,
 }
 
-impl Status {
+impl RaftStatus {
     /// The disks and links that are close to [`Latency::LIMIT`] or beyond it, in words.
     pub fn latency_warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
@@ -160,7 +160,7 @@ impl UnreachableAddresses {
 }
 
 /// All members with what is needed to reach them.
-pub fn peers(node: &Node) -> Vec<Peer> {
+pub fn peers(node: &LocalNode) -> Vec<Peer> {
     let members: Vec<Member> = node.memory.read(|state| state.members().cloned().collect());
     let peer = |member: Member| {
         let own = member.id == node.id;
@@ -185,7 +185,7 @@ pub fn peers(node: &Node) -> Vec<Peer> {
 }
 
 /// The cluster as this node sees it. `transfers` are those that run on this node.
-pub fn of(node: &Node, monitor: &HealthMonitor, transfers: &Transfers) -> Status {
+pub fn of(node: &LocalNode, monitor: &HealthMonitor, transfers: &Transfers) -> RaftStatus {
     let own_health = monitor.refresh();
     let view = node.exact_view();
     let progress = *node.progress.borrow();
@@ -251,7 +251,7 @@ pub fn of(node: &Node, monitor: &HealthMonitor, transfers: &Transfers) -> Status
             version: member.version,
         }
     });
-    Status {
+    RaftStatus {
         broken_paths: hidden_path_problems(node, monitor),
         cluster_id: node.cluster_id,
         leader: node.leader(),
@@ -261,7 +261,7 @@ pub fn of(node: &Node, monitor: &HealthMonitor, transfers: &Transfers) -> Status
     }
 }
 
-fn by_name(node: &Node, round_trips: BTreeMap<u64, Duration>) -> BTreeMap<String, Duration> {
+fn by_name(node: &LocalNode, round_trips: BTreeMap<u64, Duration>) -> BTreeMap<String, Duration> {
     node.memory.roster(|roster| {
         let named =
             |(peer, round_trip)| Some((roster.member(NodeId(peer))?.name.clone(), round_trip));
@@ -270,7 +270,7 @@ fn by_name(node: &Node, round_trips: BTreeMap<u64, Duration>) -> BTreeMap<String
 }
 
 /// The broken paths between nodes that are healthy all the same, in words. They matter when the leader changes.
-fn hidden_path_problems(node: &Node, monitor: &HealthMonitor) -> Vec<String> {
+fn hidden_path_problems(node: &LocalNode, monitor: &HealthMonitor) -> Vec<String> {
     let is_healthy = |id: u64| {
         node.peers.is_healthy(id) || (id == node.id.0 && node.health.borrow().is_healthy())
     };
@@ -282,7 +282,7 @@ fn hidden_path_problems(node: &Node, monitor: &HealthMonitor) -> Vec<String> {
 }
 
 /// Why a peer does not take part, by its own word, or why this node doubts it.
-fn fault_of(node: &Node, peer: NodeId, said: Option<&proto::Status>) -> Option<String> {
+fn fault_of(node: &LocalNode, peer: NodeId, said: Option<&proto::Status>) -> Option<String> {
     let told = said.map(|said| said.fault.clone());
     let differs = || {
         let doubt = "its state differs from this node's";

@@ -12,7 +12,7 @@ use uuid::Uuid;
 use crate::digests::step_out;
 use crate::drain::Drain;
 use crate::identity::{Files, Successor};
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::peer::join_channel;
 use crate::tls::{self, PeerCertificate, PeerTrust, RecoveryClaim, ShownCertificate};
 use crate::wire::proto::peer_client::PeerClient;
@@ -25,7 +25,7 @@ const ASKING: Duration = Duration::from_secs(3);
 const LISTENING: Duration = Duration::from_millis(1500);
 
 /// Whether a person has decided that this node goes on in spite of that cluster.
-pub fn is_overruled(node: &Node, successor: Uuid) -> bool {
+pub fn is_overruled(node: &LocalNode, successor: Uuid) -> bool {
     let known = Files::at(&node.options.data_dir).successor().ok().flatten();
     known.is_some_and(|known| known.is_overruled && known.cluster == successor)
 }
@@ -33,7 +33,7 @@ pub fn is_overruled(node: &Node, successor: Uuid) -> bool {
 /// Takes this node out of service if whatever answers at the address of `peer` proves a recovery. `trusted_cluster` is
 /// the cluster that a certificate of a trusted CA has named there.
 pub async fn stop_on_proof(
-    (node, drain, trust): (&Arc<Node>, &Arc<Drain>, &PeerTrust),
+    (node, drain, trust): (&Arc<LocalNode>, &Arc<Drain>, &PeerTrust),
     peer: u64,
     trusted_cluster: Option<Uuid>,
 ) {
@@ -72,7 +72,7 @@ pub async fn stop_on_proof(
 }
 
 /// The recovery that a proof shows. A node with a quorum accepts only that of the member whose address has answered.
-fn proved_claim(node: &Node, peer: u64, proof: &RecoveryProof) -> Option<RecoveryClaim> {
+fn proved_claim(node: &LocalNode, peer: u64, proof: &RecoveryProof) -> Option<RecoveryClaim> {
     let mut members = node.members();
     if !node.is_in_minority() {
         members.retain(|member| member.0 == peer);
@@ -88,7 +88,7 @@ fn proved_claim(node: &Node, peer: u64, proof: &RecoveryProof) -> Option<Recover
 }
 
 /// Returns the proof, and the certificate of the node that has sent it.
-async fn ask(node: &Node, peer: u64) -> Option<(RecoveryProof, PeerCertificate)> {
+async fn ask(node: &LocalNode, peer: u64) -> Option<(RecoveryProof, PeerCertificate)> {
     let shown = ShownCertificate::default();
     let tls = tls::proof_client(&shown).ok()?;
     let channel = join_channel(&node.links.address_of(peer)?, tls)
@@ -105,7 +105,7 @@ async fn ask(node: &Node, peer: u64) -> Option<(RecoveryProof, PeerCertificate)>
 }
 
 /// Whether nobody hears from a member for a while. Old nodes that have just started elect no leader meanwhile.
-async fn stays_silent(node: &Node, member: u64) -> bool {
+async fn stays_silent(node: &LocalNode, member: u64) -> bool {
     if is_live_anywhere(node, member) {
         return false;
     }
@@ -115,10 +115,10 @@ async fn stays_silent(node: &Node, member: u64) -> bool {
 }
 
 /// Ends also if the wait is cancelled, because the member was removed.
-struct Abstention<'a>(&'a Node);
+struct Abstention<'a>(&'a LocalNode);
 
 impl<'a> Abstention<'a> {
-    fn begin(node: &'a Node) -> Self {
+    fn begin(node: &'a LocalNode) -> Self {
         node.change_abstentions(|abstentions| abstentions.superseded = true);
         Self(node)
     }
@@ -132,7 +132,7 @@ impl Drop for Abstention<'_> {
 }
 
 /// Whether this node or one of its live peers hears from a member. Then only a copy of it was recovered.
-fn is_live_anywhere(node: &Node, member: u64) -> bool {
+fn is_live_anywhere(node: &LocalNode, member: u64) -> bool {
     let hears_it = |peer: &NodeId| {
         let told = node
             .peers

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::Error;
+use crate::ClusterError;
 use crate::identity::{Files, RECOVERED};
 
 /// The files and directories of a node, in the order in which they are moved aside. Without the
@@ -24,11 +24,14 @@ pub const PARTS: [&str; 8] = [
 const LEFTOVERS: [&str; 3] = ["diverged", "state.new", "state.old"];
 
 /// Lets `write` prepare the new parts of `dir` in an empty directory. If it fails, for example on a full disk, nothing stays.
-pub fn prepare<T>(dir: &Path, write: impl FnOnce(&Path) -> Result<T, Error>) -> Result<T, Error> {
+pub fn prepare<T>(
+    dir: &Path,
+    write: impl FnOnce(&Path) -> Result<T, ClusterError>,
+) -> Result<T, ClusterError> {
     let prepared = dir.join(RECOVERED);
     if prepared.exists() {
         let doing = format!("cannot prepare {}", prepared.display());
-        fs::remove_dir_all(&prepared).map_err(Error::io(doing))?;
+        fs::remove_dir_all(&prepared).map_err(ClusterError::io(doing))?;
     }
     write(&prepared).inspect_err(|_| {
         // The first error says more than one of this.
@@ -37,14 +40,14 @@ pub fn prepare<T>(dir: &Path, write: impl FnOnce(&Path) -> Result<T, Error>) -> 
 }
 
 /// Puts the prepared parts in place, and the old ones into the directory `aside` below `dir`. Returns that directory.
-pub fn commit(dir: &Path, aside: &str) -> Result<PathBuf, Error> {
+pub fn commit(dir: &Path, aside: &str) -> Result<PathBuf, ClusterError> {
     // From here on, no node can run in this directory until the swap is complete.
     Files::at(&dir.join(RECOVERED)).set_aside(aside)?;
     finish(dir, aside)
 }
 
 /// Moves what has not been moved yet: what is still prepared has not been put in place.
-pub fn finish(dir: &Path, aside: &str) -> Result<PathBuf, Error> {
+pub fn finish(dir: &Path, aside: &str) -> Result<PathBuf, ClusterError> {
     let (prepared, aside) = (dir.join(RECOVERED), dir.join(aside));
     let swap = || -> io::Result<()> {
         fs::create_dir_all(&aside)?;
@@ -68,7 +71,7 @@ pub fn finish(dir: &Path, aside: &str) -> Result<PathBuf, Error> {
         sync(dir)
     };
     let doing = format!("cannot move {} into place", prepared.display());
-    swap().map_err(Error::io(doing))?;
+    swap().map_err(ClusterError::io(doing))?;
     Ok(aside)
 }
 

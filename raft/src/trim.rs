@@ -6,7 +6,7 @@ use std::time::Duration;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::Fatal;
 
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::store::Size;
 use crate::types::TypeConfig;
 
@@ -15,7 +15,7 @@ const LOOK: Duration = Duration::from_secs(1);
 const PATIENCE: Duration = Duration::from_secs(600);
 
 /// Makes a snapshot and shortens the log whenever it has grown by the limit, or has entries that other rules have decided.
-pub async fn run(node: Arc<Node>, size: Arc<Size>) {
+pub async fn run(node: Arc<LocalNode>, size: Arc<Size>) {
     let limit = node.options.limits.bytes;
     let mut cut = node.log.purged();
     loop {
@@ -50,7 +50,7 @@ pub async fn run(node: Arc<Node>, size: Arc<Size>) {
 }
 
 /// Makes a snapshot that has the entry `applied`. Returns whether it was made in time.
-async fn snapshot(node: &Node, applied: u64) -> Result<bool, Fatal<TypeConfig>> {
+async fn snapshot(node: &LocalNode, applied: u64) -> Result<bool, Fatal<TypeConfig>> {
     node.raft.trigger().snapshot().await?;
     let made = async {
         let mut metrics = node.raft.metrics();

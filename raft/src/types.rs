@@ -4,12 +4,12 @@ use std::fmt;
 use std::net::SocketAddr;
 
 use bytes::Bytes;
-use muster_storage::Outcome;
+use muster_storage::ProposalOutcome;
 use muster_storage::model::Member;
 use openraft::EntryPayload;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The bytes of an encoded [`muster_storage::Entry`], kept as the leader made them.
+/// The bytes of an encoded [`muster_storage::CommandEntry`], kept as the leader made them.
 #[derive(Clone, PartialEq, Eq)]
 pub struct EntryBytes(pub Bytes);
 
@@ -41,7 +41,7 @@ impl fmt::Display for EntryBytes {
 /// What became of the proposals of an entry, in their order.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Outcomes(pub Vec<Outcome>);
+pub struct Outcomes(pub Vec<ProposalOutcome>);
 
 /// Where a node's peer link listens, as Raft's membership records it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,10 +8,10 @@ mod target;
 use muster_storage::{Command, NodeId, State, Timestamp};
 use semver::Version;
 
-use crate::Error;
-use crate::node::Node;
+use crate::ClusterError;
+use crate::node::LocalNode;
 use crate::proposals::{Author, Proposals};
-use crate::status::{NodeStatus, Role, Status};
+use crate::status::{NodeStatus, RaftStatus, Role};
 
 /// Entries by which a node may be behind the furthest, at any moment of a busy cluster.
 const LAG_MAX: u64 = 1024;
@@ -66,7 +66,7 @@ impl Schemas {
 }
 
 /// What is left to do, and why nothing may be done now.
-pub fn judge(status: &Status, schemas: Schemas, to: Option<String>) -> Upgrade {
+pub fn judge(status: &RaftStatus, schemas: Schemas, to: Option<String>) -> Upgrade {
     let newest = || {
         let versions = status.nodes.iter().map(|node| &node.version);
         versions.max_by_key(|version| order(version)).cloned()
@@ -104,7 +104,7 @@ fn order(version: &str) -> Option<Version> {
 }
 
 /// Every reason why no other node may be stopped now. `under_way` is the node whose upgrade has begun.
-fn not_now(status: &Status, under_way: Option<NodeId>) -> Vec<String> {
+fn not_now(status: &RaftStatus, under_way: Option<NodeId>) -> Vec<String> {
     let mut reasons = status.broken_paths.clone();
     if !status.quorum {
         reasons.push("there is no quorum".to_owned());
@@ -141,11 +141,11 @@ fn not_now(status: &Status, under_way: Option<NodeId>) -> Vec<String> {
 /// on the cluster may write data that older versions cannot read, so they cannot be started again.
 /// Returns the schema; if there is no newer one, that is the present one.
 pub async fn finalize(
-    node: &Node,
+    node: &LocalNode,
     proposals: &Proposals,
-    status: &Status,
+    status: &RaftStatus,
     author: Author,
-) -> Result<u16, Error> {
+) -> Result<u16, ClusterError> {
     // The newest that any node supports. The refusal names the nodes that do not support it.
     let (schema, to) = node.memory.read(|state| {
         let newest = state.members().map(|member| member.max_schema).max();
@@ -155,7 +155,7 @@ pub async fn finalize(
         return Ok(schema);
     }
     if let Some(why) = unsure(status) {
-        return Err(Error::Refused(why));
+        return Err(ClusterError::Refused(why));
     }
     let outcome = proposals
         .command(author, Command::RaiseSchema { to })
@@ -164,12 +164,12 @@ pub async fn finalize(
     outcome
         .result
         .map(|_| to)
-        .map_err(|rejection| Error::Refused(rejection.to_string()))
+        .map_err(|rejection| ClusterError::Refused(rejection.to_string()))
 }
 
 /// Why it is not certain which versions the members run: a node that is not live may come back with
 /// an older one.
-pub fn unsure(status: &Status) -> Option<String> {
+pub fn unsure(status: &RaftStatus) -> Option<String> {
     let away = status.nodes.iter().filter(|node| !node.live);
     let away: Vec<&str> = away.map(|node| node.name.as_str()).collect();
     (!away.is_empty()).then(|| {

@@ -23,11 +23,11 @@ pub use partial::Partial;
 /// A directory of files named by their digests. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Blobs {
-    shared: Arc<Shared>,
+    shared: Arc<SharedBlobs>,
 }
 
 #[derive(Debug)]
-struct Shared {
+struct SharedBlobs {
     root: PathBuf,
     /// The number for the next temporary file. Only one process at a time uses a data directory.
     next_temporary: AtomicU64,
@@ -39,7 +39,7 @@ struct Shared {
     open: Mutex<BTreeMap<Sha256, Arc<File>>>,
 }
 
-impl Shared {
+impl SharedBlobs {
     fn changing(&self) -> MutexGuard<'_, ()> {
         self.changing.lock()
     }
@@ -76,7 +76,7 @@ impl Blobs {
         sync_dir(&root)?;
         sync_dir(dir)?;
         let blobs = Self {
-            shared: Arc::new(Shared {
+            shared: Arc::new(SharedBlobs {
                 root,
                 next_temporary: AtomicU64::new(0),
                 changing: Mutex::default(),

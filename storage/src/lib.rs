@@ -8,7 +8,7 @@ pub mod journal_file;
 
 pub use muster_model as model;
 pub use muster_model::{
-    Actor, Change, Command, Effect, Entry, Feature, Mac, NodeId, Outcome, Proposal, Rejection,
-    Remember, RequestId, Revision, State, Timestamp, access, command, event, journal, listing,
-    schema, state,
+    Actor, Command, CommandEntry, Effect, Feature, Mac, NodeId, Proposal, ProposalOutcome,
+    Rejection, Remember, RequestId, Revision, State, StateChange, Timestamp, access, command,
+    event, journal, listing, schema, state,
 };

@@ -1,4 +1,4 @@
-//! What a [`Session`] can do only by Redfish: BIOS settings, firmware updates, virtual media, passwords and RAID volumes.
+//! What a [`BmcSession`] can do only by Redfish: BIOS settings, firmware updates, virtual media, passwords and RAID volumes.
 
 use std::path::PathBuf;
 
@@ -7,25 +7,25 @@ use muster_model::{
 };
 
 use crate::order::{
-    Ending, Fence, Firmware, NewPassword, Notes, carry_out, change_password, clean_up, configure,
-    power_on_again,
+    Fence, Firmware, NewPassword, Notes, OrderEnding, carry_out, change_password, clean_up,
+    configure, power_on_again,
 };
 use crate::raid::RaidController;
-use crate::{Driver, Session, problem};
+use crate::{BmcSession, Driver, problem};
 
 /// Why a change cannot be made by IPMI.
 pub const NEEDS_REDFISH: &str = "this needs Redfish, but the BMC is used by IPMI; run `muster machines bmc set` with an https:// address";
 
 /// Where a firmware image or an ISO comes from.
 #[derive(Clone, Debug, Default)]
-pub struct Source {
+pub struct ImageSource {
     /// Where the BMC fetches it, by HTTP or HTTPS. The last segment is the name of the file.
     pub url: String,
     /// The image on the disk of this node, for an upload.
     pub file: Option<PathBuf>,
 }
 
-impl Session {
+impl BmcSession {
     /// The BIOS settings that are in effect, without passwords. Read the status first.
     pub async fn bios(&mut self) -> Result<BiosSettings, BmcProblem> {
         match &mut self.0 {
@@ -56,12 +56,12 @@ impl Session {
         fence: &mut impl Notes,
         (power, order): (&Power, &PowerOrder),
         new: &NewPassword,
-    ) -> Option<Ending> {
+    ) -> Option<OrderEnding> {
         match &mut self.0 {
             Driver::Redfish(redfish) => {
                 change_password(&mut **redfish, fence, (power, order), new).await
             }
-            Driver::Ipmi(_) => Some(Ending::unstarted(power, NEEDS_REDFISH.to_owned())),
+            Driver::Ipmi(_) => Some(OrderEnding::unstarted(power, NEEDS_REDFISH.to_owned())),
         }
     }
 
@@ -71,8 +71,8 @@ impl Session {
         fence: &mut impl Fence,
         power: &Power,
         cleanup: &Cleanup,
-        source: &Source,
-    ) -> Option<Ending> {
+        source: &ImageSource,
+    ) -> Option<OrderEnding> {
         match &mut self.0 {
             Driver::Redfish(redfish) => {
                 clean_up(&mut **redfish, fence, power, cleanup, source).await
@@ -87,8 +87,8 @@ impl Session {
         fence: &mut impl Notes,
         (power, order): (&Power, &PowerOrder),
         firmware: Firmware,
-        source: &Source,
-    ) -> Option<Ending> {
+        source: &ImageSource,
+    ) -> Option<OrderEnding> {
         if order.change.is_none() && order.action != PowerAction::Eject {
             return carry_out(self, fence, (power, order), firmware).await;
         }
@@ -96,12 +96,12 @@ impl Session {
             Driver::Redfish(redfish) => {
                 configure(&mut **redfish, fence, (power, order), firmware, source).await
             }
-            Driver::Ipmi(_) => Some(Ending::unstarted(power, NEEDS_REDFISH.to_owned())),
+            Driver::Ipmi(_) => Some(OrderEnding::unstarted(power, NEEDS_REDFISH.to_owned())),
         }
     }
 }
 
-impl Ending {
+impl OrderEnding {
     /// The end of an order that this node cannot work on at all.
     pub fn unstarted(power: &Power, why: String) -> Self {
         let phase = match power.may_flash {

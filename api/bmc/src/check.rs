@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde_json::{Map, Value, json};
 use tokio::time::{Instant, timeout_at};
 
-use crate::order::Controller as _;
-use crate::{Driver, NEEDS_REDFISH, Session};
+use crate::order::BmcControl as _;
+use crate::{BmcSession, Driver, NEEDS_REDFISH};
 
 /// How long a check may take. What has not been read by then is unknown.
 const CHECK: Duration = Duration::from_secs(60);
@@ -16,7 +16,7 @@ pub(crate) const TOO_SLOW: &str = "the BMC was too slow for this part of the che
 
 /// What a check has found.
 #[derive(Clone, Debug)]
-pub struct Report {
+pub struct BmcCheckReport {
     /// One finding for each feature.
     pub features: Vec<Finding>,
     /// The Redfish resources that were read, without secrets, serials or addresses.
@@ -90,9 +90,9 @@ fn by_ipmi(feature: Feature) -> (Support, String) {
     (support, detail.to_owned())
 }
 
-impl Session {
+impl BmcSession {
     /// Checks each feature, in a minute at most. If the status cannot be read, all are unknown.
-    pub async fn check(&mut self) -> Report {
+    pub async fn check(&mut self) -> BmcCheckReport {
         let end = Instant::now() + CHECK;
         if let Driver::Redfish(redfish) = &mut self.0 {
             redfish.start_recording();
@@ -121,7 +121,7 @@ impl Session {
             Driver::Redfish(redfish) => redfish.finish_recording(),
             Driver::Ipmi(_) => Map::new(),
         };
-        Report {
+        BmcCheckReport {
             features: findings.into_values().collect(),
             recording: json!({"format": 1, "resources": resources}),
         }

@@ -4,7 +4,7 @@ use muster_model::{
     BmcProblem, FirmwareInventory, FirmwareVersion, HealthLevel, HealthReport, Timestamp, printable,
 };
 
-use crate::{Driver, Session};
+use crate::{BmcSession, Driver};
 
 /// How many of the newest events are returned.
 pub const EVENTS_MAX: usize = 100;
@@ -28,7 +28,7 @@ pub(crate) fn main_component(id: &str, version: &str) -> FirmwareVersion {
     }
 }
 
-impl Session {
+impl BmcSession {
     /// The health that came with the last status. It takes requests only where the chassis must be read too.
     pub async fn health(&mut self) -> Option<HealthReport> {
         match &mut self.0 {

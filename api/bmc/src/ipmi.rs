@@ -17,9 +17,9 @@ use muster_model::{
 };
 use uuid::Uuid;
 
-use crate::order::{Controller, Fence, Firmware, NotSet, Permit, Status, Unsent};
-use crate::{LOGIN_PAUSE, Login, Target, problem, redfish};
-use session::{Command, Session};
+use crate::order::{BmcControl, BmcStatus, Fence, Firmware, NotSet, Permit, Unsent};
+use crate::{BmcTarget, LOGIN_PAUSE, Login, problem, redfish};
+use session::{Command, IpmiSession};
 
 const GET_CHASSIS_STATUS: Command = (0x00, 0x01);
 const CHASSIS_CONTROL: Command = (0x00, 0x02);
@@ -30,8 +30,8 @@ const BUSY: [u8; 3] = [0xc0, 0xd2, 0xd5];
 const NO_PRIVILEGE: u8 = 0xd4;
 
 pub struct Ipmi {
-    target: Target,
-    session: Option<Session>,
+    target: BmcTarget,
+    session: Option<IpmiSession>,
     identity: BmcIdentity,
     /// Whether the last reading found it busy.
     is_busy: bool,
@@ -40,7 +40,7 @@ pub struct Ipmi {
 }
 
 impl Ipmi {
-    pub fn new(target: Target) -> Self {
+    pub fn new(target: BmcTarget) -> Self {
         Self {
             target,
             session: None,
@@ -50,13 +50,13 @@ impl Ipmi {
         }
     }
 
-    pub fn target(&self) -> &Target {
+    pub fn target(&self) -> &BmcTarget {
         &self.target
     }
 
     /// After a refusal it tries the next password, or else the same one again if that has worked before.
-    async fn log_in(&mut self) -> Result<Session, BmcProblem> {
-        let mut opened = Session::open(&self.target).await;
+    async fn log_in(&mut self) -> Result<IpmiSession, BmcProblem> {
+        let mut opened = IpmiSession::open(&self.target).await;
         while opened.as_ref().is_err_and(|it| it.cause == BmcCause::Login) {
             self.target.logins.note_refusal();
             if !self.target.may_log_in() {
@@ -68,7 +68,7 @@ impl Ipmi {
                 }
                 tokio::time::sleep(LOGIN_PAUSE).await;
             }
-            opened = Session::open(&self.target).await;
+            opened = IpmiSession::open(&self.target).await;
         }
         if opened.is_ok() {
             self.target.login = Login::Worked;
@@ -102,7 +102,7 @@ impl Ipmi {
         }
     }
 
-    async fn session(&mut self) -> Result<&mut Session, BmcProblem> {
+    async fn session(&mut self) -> Result<&mut IpmiSession, BmcProblem> {
         if let Some(session) = self.session.take() {
             return Ok(self.session.insert(session));
         }
@@ -139,8 +139,8 @@ fn refused(code: u8) -> String {
     format!("the BMC answered with the IPMI code 0x{code:02x}")
 }
 
-impl Controller for Ipmi {
-    async fn status(&mut self) -> Result<Status, BmcProblem> {
+impl BmcControl for Ipmi {
+    async fn status(&mut self) -> Result<BmcStatus, BmcProblem> {
         let answer = self.session().await?.ask(GET_CHASSIS_STATUS, &[]).await;
         self.is_busy = answer.as_ref().is_ok_and(|(code, _)| BUSY.contains(code));
         self.health = match &answer {
@@ -154,7 +154,7 @@ impl Controller for Ipmi {
             (0, Some(_)) => PowerState::Off,
             (code, _) => return Err(problem(BmcCause::Answer, refused(code))),
         };
-        Ok(Status {
+        Ok(BmcStatus {
             state,
             is_changing: false,
             identity: self.identity.clone(),

@@ -1,7 +1,7 @@
 //! Talks to the management controllers of machines, by Redfish and by IPMI 2.0.
 //!
 //! This crate knows no cluster. [`order::carry_out`] does one order, and asks a [`order::Fence`] before each step that it
-//! sends. A [`Session`] is the [`order::Controller`] of a real machine.
+//! sends. A [`BmcSession`] is the [`order::BmcControl`] of a real machine.
 
 mod changes;
 pub mod check;
@@ -21,10 +21,10 @@ use muster_model::{
 };
 use serde_json::Value;
 
-pub use changes::{NEEDS_REDFISH, Source};
+pub use changes::{ImageSource, NEEDS_REDFISH};
 pub use ipmi::sol::Sol;
 pub use login::{Logins, NodeRefusals, Password};
-use order::{Controller, Fence, Firmware, NotSet, Permit, Status, Unsent};
+use order::{BmcControl, BmcStatus, Fence, Firmware, NotSet, Permit, Unsent};
 pub use redfish::quirks::check_quirks;
 
 /// How long the lookup of a name, and a connection, may take.
@@ -58,7 +58,7 @@ pub struct Shortcuts {
 
 /// Where a controller is, and how to log in. It has no `Debug`, because of the password.
 #[derive(Clone)]
-pub struct Target {
+pub struct BmcTarget {
     host: String,
     port: Option<u16>,
     protocol: Option<BmcProtocol>,
@@ -73,7 +73,7 @@ pub struct Target {
     site_quirks: Vec<Value>,
 }
 
-impl Target {
+impl BmcTarget {
     /// The target for a controller. `leased` finds the address that a MAC has.
     pub fn new(
         bmc: &Bmc,
@@ -198,8 +198,8 @@ impl Target {
     }
 }
 
-/// The dealings with one controller for one order or one reading. End it with [`Session::close`].
-pub struct Session(Driver);
+/// The dealings with one controller for one order or one reading. End it with [`BmcSession::close`].
+pub struct BmcSession(Driver);
 
 enum Driver {
     Redfish(Box<redfish::Redfish>),
@@ -215,9 +215,9 @@ pub fn protocol_in_use(named: Option<BmcProtocol>, certificate: Option<Sha256>) 
     }
 }
 
-impl Session {
+impl BmcSession {
     /// Sends nothing yet.
-    pub fn new(target: Target) -> Self {
+    pub fn new(target: BmcTarget) -> Self {
         Self(match protocol_in_use(target.protocol, target.certificate) {
             BmcProtocol::Redfish => Driver::Redfish(Box::new(redfish::Redfish::new(target))),
             BmcProtocol::Ipmi => Driver::Ipmi(Box::new(ipmi::Ipmi::new(target))),
@@ -233,7 +233,7 @@ impl Session {
     }
 
     /// Its target, with the password that it uses now.
-    pub fn target(&self) -> &Target {
+    pub fn target(&self) -> &BmcTarget {
         match &self.0 {
             Driver::Redfish(it) => it.target(),
             Driver::Ipmi(it) => it.target(),
@@ -281,8 +281,8 @@ macro_rules! driver {
     };
 }
 
-impl Controller for Session {
-    async fn status(&mut self) -> Result<Status, BmcProblem> {
+impl BmcControl for BmcSession {
+    async fn status(&mut self) -> Result<BmcStatus, BmcProblem> {
         driver!(self.status())
     }
 

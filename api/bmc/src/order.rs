@@ -26,7 +26,9 @@ pub(crate) use changes::{Bios, Configurable, Setting, configure};
 pub(crate) use cleanup::clean_up;
 pub use cleanup::power_on_again;
 pub(crate) use controller::Turns;
-pub use controller::{Controller, Fence, Firmware, NoTurn, NotSet, Notes, Permit, Status, Unsent};
+pub use controller::{
+    BmcControl, BmcStatus, Fence, Firmware, NoTurn, NotSet, Notes, Permit, Unsent,
+};
 pub use flasher::{BootProgress, BootStage, Component, ComponentKind, Flasher, Patience};
 pub use password::NewPassword;
 pub(crate) use password::{Accounts, change_password};
@@ -57,13 +59,13 @@ const PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_sec
 
 /// How an order has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ending {
+pub struct OrderEnding {
     /// `Done`, `Failed` or `Unknown`.
     pub phase: PowerPhase,
     /// Why, for people.
     pub why: String,
     /// What the controller said last.
-    pub status: Option<Status>,
+    pub status: Option<BmcStatus>,
     /// Why the controller cannot be used.
     pub problem: Option<BmcProblem>,
 }
@@ -84,12 +86,12 @@ impl From<BmcProblem> for Stop {
 
 /// Does an order from its present step on. None if this node did not get the turn; then the order is still open.
 pub async fn carry_out(
-    controller: &mut impl Controller,
+    controller: &mut impl BmcControl,
     fence: &mut impl Fence,
     (power, order): (&Power, &PowerOrder),
     firmware: Firmware,
-) -> Option<Ending> {
-    let mut work = Work::new(controller, fence, (power, order));
+) -> Option<OrderEnding> {
+    let mut work = OrderWork::new(controller, fence, (power, order));
     let result = work.run(order, firmware).await;
     work.ending(result)
 }
@@ -147,7 +149,7 @@ impl Pauses {
     }
 }
 
-struct Work<'a, C, F> {
+struct OrderWork<'a, C, F> {
     controller: &'a mut C,
     fence: &'a mut F,
     /// With the identity that the controller must have.
@@ -156,10 +158,10 @@ struct Work<'a, C, F> {
     is_resumed: bool,
     /// Where the BMC reports the progress of a change.
     task: Option<String>,
-    status: Option<Status>,
+    status: Option<BmcStatus>,
 }
 
-impl<'a, C: Controller, F: Fence> Work<'a, C, F> {
+impl<'a, C: BmcControl, F: Fence> OrderWork<'a, C, F> {
     fn new(controller: &'a mut C, fence: &'a mut F, (power, order): (&Power, &PowerOrder)) -> Self {
         Self {
             controller,
@@ -171,7 +173,7 @@ impl<'a, C: Controller, F: Fence> Work<'a, C, F> {
         }
     }
 
-    fn ending(self, result: Result<String, Stop>) -> Option<Ending> {
+    fn ending(self, result: Result<String, Stop>) -> Option<OrderEnding> {
         let (phase, why, problem) = match result {
             Ok(why) => (PowerPhase::Done, why, None),
             Err(Stop::Lost) => return None,
@@ -180,7 +182,7 @@ impl<'a, C: Controller, F: Fence> Work<'a, C, F> {
                 (PowerPhase::Failed, problem.detail.clone(), Some(problem))
             }
         };
-        Some(Ending {
+        Some(OrderEnding {
             phase,
             why,
             status: self.status,

@@ -35,11 +35,11 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use crate::order::{
-    BootStage, Controller, Fence, Firmware, Flasher as _, NotSet, Permit, Status, Turns, Unsent,
+    BmcControl, BmcStatus, BootStage, Fence, Firmware, Flasher as _, NotSet, Permit, Turns, Unsent,
 };
-use crate::{Shortcuts, Target, problem};
-use client::{Change, Client};
-use link::{Answer, Link, Timeouts};
+use crate::{BmcTarget, Shortcuts, problem};
+use client::{RedfishChange, RedfishClient};
+use link::{RedfishAnswer, RedfishLink, Timeouts};
 use payload::Payload;
 use quirks::Quirks;
 
@@ -47,7 +47,7 @@ const ROOT: &str = "/redfish/v1/";
 const RESET: &str = "#ComputerSystem.Reset";
 
 pub struct Redfish {
-    client: Client,
+    client: RedfishClient,
     /// The service root. Null until it is read.
     root: Value,
     /// The system, as it was last read.
@@ -61,8 +61,8 @@ pub struct Redfish {
 }
 
 /// The certificate of a Redfish service. Its root needs no login.
-pub async fn probe(target: &Target) -> Result<Sha256, BmcProblem> {
-    let mut link = Link::open(target, Timeouts::USUAL).await?;
+pub async fn probe(target: &BmcTarget) -> Result<Sha256, BmcProblem> {
+    let mut link = RedfishLink::open(target, Timeouts::USUAL).await?;
     let request = request(target, Method::GET, ROOT)
         .body(Payload::text(String::new()))
         .map_err(nonsense)?;
@@ -87,7 +87,7 @@ pub async fn probe(target: &Target) -> Result<Sha256, BmcProblem> {
     }
 }
 
-fn request(target: &Target, method: Method, path: &str) -> http::request::Builder {
+fn request(target: &BmcTarget, method: Method, path: &str) -> http::request::Builder {
     let host = match target.host.contains(':') {
         true => format!("[{}]", target.host),
         false => target.host.clone(),
@@ -151,9 +151,9 @@ fn unsupported(why: impl Into<String>) -> BmcProblem {
 }
 
 impl Redfish {
-    pub fn new(target: Target) -> Self {
+    pub fn new(target: BmcTarget) -> Self {
         Self {
-            client: Client::new(target),
+            client: RedfishClient::new(target),
             root: Value::Null,
             system: Value::Null,
             offered: None,
@@ -166,7 +166,7 @@ impl Redfish {
         self.client.target.shortcuts.clone()
     }
 
-    pub fn target(&self) -> &Target {
+    pub fn target(&self) -> &BmcTarget {
         &self.client.target
     }
 
@@ -257,7 +257,7 @@ impl Redfish {
 
     /// Finds out which kinds of reset the system offers. That can change with its state.
     async fn read_offered(&mut self) -> Result<(), BmcProblem> {
-        let mut action = actions::Action::of(&self.system, RESET);
+        let mut action = actions::RedfishAction::of(&self.system, RESET);
         if action.allowed("ResetType").is_none() {
             action.read_info(&mut self.client).await?;
         }
@@ -328,7 +328,7 @@ impl Redfish {
     }
 
     /// What the answer to a change means.
-    fn judge(&mut self, answer: &Answer) -> Result<(), Unsent> {
+    fn judge(&mut self, answer: &RedfishAnswer) -> Result<(), Unsent> {
         let status = answer.status.as_u16();
         let was_turned_away = std::mem::replace(&mut self.was_turned_away, status == 401);
         match status {
@@ -353,8 +353,8 @@ pub fn unaccepted(why: &str, certificate: Sha256) -> BmcProblem {
     problem(BmcCause::Certificate, why)
 }
 
-impl Controller for Redfish {
-    async fn status(&mut self) -> Result<Status, BmcProblem> {
+impl BmcControl for Redfish {
+    async fn status(&mut self) -> Result<BmcStatus, BmcProblem> {
         let path = self.find_system().await?;
         let found = self.client.get(&path).await?;
         self.client.target.shortcuts.system = Some(found.path);
@@ -375,7 +375,7 @@ impl Controller for Redfish {
         };
         let serial = self.serial().await?;
         let guid = self.system["UUID"].as_str().and_then(real_uuid);
-        Ok(Status {
+        Ok(BmcStatus {
             state,
             is_changing,
             identity: BmcIdentity { guid, serial },
@@ -413,7 +413,7 @@ impl Controller for Redfish {
             .or(usual)
             .ok_or_else(|| Unsent::Refused(nonsense("it names no action for a reset")))?;
         let word = self.reset_type(step).map_err(Unsent::Refused)?;
-        let change = Change {
+        let change = RedfishChange {
             method: Method::POST,
             path,
             body: json!({"ResetType": word}),

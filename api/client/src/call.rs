@@ -16,7 +16,7 @@ use serde::Serialize;
 use serde_json::Value;
 use tokio::io::AsyncSeekExt as _;
 
-use super::Error;
+use super::ClientError;
 
 /// How many bytes of a file are read at a time.
 const PIECE: usize = 256 << 10;
@@ -37,7 +37,7 @@ pub enum Payload {
     /// A JSON value.
     Json(Value),
     /// A part of a file.
-    Part(Part),
+    Part(FilePart),
 }
 
 impl Payload {
@@ -53,22 +53,22 @@ impl Payload {
 
 /// A file, starting at an offset.
 #[derive(Clone)]
-pub struct Part {
+pub struct FilePart {
     pub(super) path: PathBuf,
     pub(super) from: u64,
     /// Called with the number of bytes that were handed to the connection.
     pub(super) sent: std::sync::Arc<dyn Fn(u64) + Send + Sync>,
 }
 
-impl std::fmt::Debug for Part {
+impl std::fmt::Debug for FilePart {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(formatter, "{} from {}", self.path.display(), self.from)
     }
 }
 
-impl Part {
-    pub(super) async fn body(&self) -> Result<(u64, reqwest::Body), Error> {
-        let failed = |source| Error::File {
+impl FilePart {
+    pub(super) async fn body(&self) -> Result<(u64, reqwest::Body), ClientError> {
+        let failed = |source| ClientError::File {
             path: self.path.display().to_string(),
             source,
         };
@@ -86,7 +86,7 @@ impl Part {
 
 /// A request, with the types of its answer, its body and its query.
 #[derive(Clone, Debug)]
-pub struct Call<A = Value, B = Value, Q = ()> {
+pub struct ApiCall<A = Value, B = Value, Q = ()> {
     pub(super) method: Method,
     root: &'static [&'static str],
     path: Vec<String>,
@@ -99,7 +99,7 @@ pub struct Call<A = Value, B = Value, Q = ()> {
     types: PhantomData<fn(B, Q) -> A>,
 }
 
-impl Call {
+impl ApiCall {
     /// A request to `/api/v1/` and these segments; a segment may hold slashes.
     pub fn new(method: Method, path: &[&str]) -> Self {
         Self {
@@ -117,7 +117,7 @@ impl Call {
     }
 }
 
-impl<A, B, Q> Call<A, B, Q> {
+impl<A, B, Q> ApiCall<A, B, Q> {
     /// A request to an endpoint. `keys` fill the braces of its path, in order. `{all}` takes the plural of a kind.
     pub fn to(endpoint: &Endpoint<A, B, Q>, keys: &[&str]) -> Self {
         let declared = &endpoint.declaration;
@@ -129,7 +129,7 @@ impl<A, B, Q> Call<A, B, Q> {
         };
         let path: Vec<&str> = declared.path.split('/').skip(1).map(fill).collect();
         let method = declared.method.to_uppercase().parse().unwrap_or_default();
-        let mut call = Call::new(method, &path);
+        let mut call = ApiCall::new(method, &path);
         call.patience = declared.has_trial.then_some(TRIAL_WAIT);
         match declared.is_versioned {
             true => call.cast(),
@@ -162,8 +162,8 @@ impl<A, B, Q> Call<A, B, Q> {
     }
 
     /// The same request with other types. For code that serves several endpoints.
-    pub fn cast<C, D, R>(self) -> Call<C, D, R> {
-        Call {
+    pub fn cast<C, D, R>(self) -> ApiCall<C, D, R> {
+        ApiCall {
             method: self.method,
             root: self.root,
             path: self.path,
@@ -178,7 +178,7 @@ impl<A, B, Q> Call<A, B, Q> {
     }
 
     /// The dry run of a write that answers it with a report, and not with its usual answer.
-    pub fn rehearsed(self) -> Call<DryRun, B, Q> {
+    pub fn rehearsed(self) -> ApiCall<DryRun, B, Q> {
         self.dry_run().cast()
     }
 
@@ -309,9 +309,9 @@ impl<A, B, Q> Call<A, B, Q> {
         self
     }
 
-    pub(super) fn url(&self, base: &str) -> Result<Url, Error> {
+    pub(super) fn url(&self, base: &str) -> Result<Url, ClientError> {
         let bad = || {
-            Error::Setup(format!(
+            ClientError::Setup(format!(
                 "`{base}` is not a valid URL; write https://HOST:8092"
             ))
         };
@@ -323,7 +323,7 @@ impl<A, B, Q> Call<A, B, Q> {
         let left_out = parts.clone().any(|part| matches!(part, "." | ".."));
         if left_out || self.path.iter().any(String::is_empty) {
             let path = self.path.join("/");
-            return Err(Error::Setup(format!("`{path}` is not a valid name")));
+            return Err(ClientError::Setup(format!("`{path}` is not a valid name")));
         }
         url.path_segments_mut()
             .map_err(|()| bad())?
@@ -347,23 +347,23 @@ mod tests {
 
     #[test]
     fn writes_with_a_trial_rendering_wait_longer() {
-        let bulk = || Call::to(&BULK_PATCH, &["machines"]);
+        let bulk = || ApiCall::to(&BULK_PATCH, &["machines"]);
         let waits = [
-            Call::to(&APPLY, &[]).patience,
-            Call::to(&INSTALL_CONTENT, &[]).dry_run().patience,
-            Call::to(&PUT_OBJECT, &["templates", "motd"]).patience,
-            Call::to(&INSTALL_MACHINE, &["m1"]).patience,
+            ApiCall::to(&APPLY, &[]).patience,
+            ApiCall::to(&INSTALL_CONTENT, &[]).dry_run().patience,
+            ApiCall::to(&PUT_OBJECT, &["templates", "motd"]).patience,
+            ApiCall::to(&INSTALL_MACHINE, &["m1"]).patience,
             bulk().patience(TRIAL_WAIT / 2).patience,
         ];
         assert_eq!(waits, [Some(TRIAL_WAIT); 5]);
         let longer = TRIAL_WAIT * 2;
         assert_eq!(bulk().patience(longer).patience, Some(longer));
-        assert_eq!(Call::to(&LOCK_MACHINE, &["m1"]).patience, None);
+        assert_eq!(ApiCall::to(&LOCK_MACHINE, &["m1"]).patience, None);
     }
 
     #[test]
     fn an_endpoint_may_name_where_the_api_begins() {
-        let call = Call::new(Method::GET, &["artifacts", "lab/a b"]);
+        let call = ApiCall::new(Method::GET, &["artifacts", "lab/a b"]);
         for base in [
             "https://n1:8092",
             "https://n1:8092/",

@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind};
 
 use rustls::{CertificateError, Error as TlsError};
 
-use super::Target;
+use super::ClientTarget;
 
 /// What a person can do when a connection fails.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,11 +44,11 @@ pub(super) enum Way {
 }
 
 impl Way {
-    pub(super) fn of(target: &Target) -> Self {
+    pub(super) fn of(target: &ClientTarget) -> Self {
         match target {
-            Target::Socket(_) => Self::Socket,
-            Target::Https { ca_pem: None, .. } => Self::TrustingSystem,
-            Target::Https { .. } => Self::Trusting,
+            ClientTarget::Socket(_) => Self::Socket,
+            ClientTarget::Https { ca_pem: None, .. } => Self::TrustingSystem,
+            ClientTarget::Https { .. } => Self::Trusting,
         }
     }
 }

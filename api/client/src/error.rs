@@ -9,7 +9,7 @@ use crate::cause::Advice;
 
 /// Why a request failed.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum ClientError {
     /// The server refused or failed, and said why.
     #[error("{detail}")]
     Problem {
@@ -63,7 +63,7 @@ pub enum Error {
     },
 }
 
-impl Error {
+impl ClientError {
     /// The members of the problem, if a node has sent one.
     pub fn problem(&self) -> Option<ProblemBody> {
         match self {

@@ -11,9 +11,9 @@ mod size_limit;
 mod stream;
 mod upload;
 
-pub use call::{Call, Part, Payload};
+pub use call::{ApiCall, FilePart, Payload};
 pub use cause::Advice;
-pub use error::{Error, chain};
+pub use error::{ClientError, chain};
 pub use stream::{Event, Events};
 pub use upload::Upload;
 
@@ -62,7 +62,7 @@ pub enum Credentials {
 
 /// Where nodes are reached.
 #[derive(Clone, Debug)]
-pub enum Target {
+pub enum ClientTarget {
     /// The Unix socket of a node on this machine.
     Socket(PathBuf),
     /// Base URLs, `https://HOST:8092`, and the certificate of the cluster's authority, PEM.
@@ -75,7 +75,7 @@ pub enum Target {
 }
 
 /// A client. Remembers which node answered last.
-pub struct Client {
+pub struct ApiClient {
     http: reqwest::Client,
     endpoints: Vec<String>,
     /// For messages: what a person gave.
@@ -90,15 +90,15 @@ pub struct Client {
     accepts_single_copy: bool,
 }
 
-impl Client {
+impl ApiClient {
     /// A client that tries for `timeout` before it gives up.
     pub fn new(
-        target: Target,
+        target: ClientTarget,
         credentials: Option<Credentials>,
         timeout: Duration,
-    ) -> Result<Self, Error> {
+    ) -> Result<Self, ClientError> {
         let way = Way::of(&target);
-        let setup = |error: reqwest::Error| Error::Setup(chain(&error));
+        let setup = |error: reqwest::Error| ClientError::Setup(chain(&error));
         let builder = outbound::http()
             .connect_timeout(CONNECT_WAIT)
             .pool_idle_timeout(POOLED)
@@ -108,7 +108,7 @@ impl Client {
         #[cfg(target_os = "linux")]
         let builder = builder.tcp_user_timeout(SILENCE * SILENCES);
         let (builder, endpoints, names) = match target {
-            Target::Socket(path) => {
+            ClientTarget::Socket(path) => {
                 let name = path.display().to_string();
                 // This host may have no authorities, and needs none: nothing is encrypted.
                 let nobody: [reqwest::Certificate; 0] = [];
@@ -121,14 +121,14 @@ impl Client {
                     vec![name],
                 )
             }
-            Target::Https { endpoints, ca_pem } => {
+            ClientTarget::Https { endpoints, ca_pem } => {
                 let builder = match ca_pem {
                     None => builder,
                     Some(pem) => {
                         let trusted = reqwest::Certificate::from_pem_bundle(&pem).map_err(setup)?;
                         if trusted.is_empty() {
                             let detail = "the file given with --ca-file contains no certificate";
-                            return Err(Error::Setup(detail.to_owned()));
+                            return Err(ClientError::Setup(detail.to_owned()));
                         }
                         builder.tls_certs_only(trusted)
                     }
@@ -144,7 +144,7 @@ impl Client {
         }
         let http = builder.build().map_err(|error| match way {
             // This host has no authorities at all.
-            Way::TrustingSystem => Error::Setup(format!(
+            Way::TrustingSystem => ClientError::Setup(format!(
                 "{}; pass the CA certificate of the cluster with --ca-file",
                 chain(&error)
             )),
@@ -216,11 +216,11 @@ impl Client {
     }
 
     /// Sends a request to the first node that can take it. Returns only a successful answer.
-    pub async fn send<A, B, Q>(&self, call: Call<A, B, Q>) -> Result<Response, Error> {
+    pub async fn send<A, B, Q>(&self, call: ApiCall<A, B, Q>) -> Result<Response, ClientError> {
         self.send_any(call.cast()).await
     }
 
-    async fn send_any(&self, call: Call) -> Result<Response, Error> {
+    async fn send_any(&self, call: ApiCall) -> Result<Response, ClientError> {
         let mut call = call.keyed();
         if let Some(machines) = self
             .override_in_use
@@ -251,13 +251,14 @@ impl Client {
                         match succeeded(response).await {
                             Err(error) if is_older && older_node::lacks(&call, &error) => {
                                 let name = self.names.get(index).cloned().unwrap_or_default();
-                                failures.push(Error::OlderNode(name));
+                                failures.push(ClientError::OlderNode(name));
                             }
                             answer => return answer,
                         }
                     }
                     Attempt::Next(error) => {
-                        if matches!(&error, Error::Problem { code, .. } if code == "keys_full") {
+                        if matches!(&error, ClientError::Problem { code, .. } if code == "keys_full")
+                        {
                             call = call.without_key();
                         }
                         failures.push(error);
@@ -273,11 +274,11 @@ impl Client {
                 }
             }
             // During an upgrade the only newer node may be down for a while.
-            let is_older = |it: &Error| matches!(it, Error::OlderNode(_));
+            let is_older = |it: &ClientError| matches!(it, ClientError::OlderNode(_));
             let only_older = failures.iter().any(is_older)
                 && !failures
                     .iter()
-                    .any(|it| matches!(it, Error::Problem { .. }));
+                    .any(|it| matches!(it, ClientError::Problem { .. }));
             if call.once
                 || only_older
                 || failures.iter().all(is_lasting)
@@ -289,38 +290,47 @@ impl Client {
         }
     }
 
-    /// As [`Client::send`], reading the answer as its type.
-    pub async fn ask<A: DeserializeOwned, B, Q>(&self, call: Call<A, B, Q>) -> Result<A, Error> {
+    /// As [`ApiClient::send`], reading the answer as its type.
+    pub async fn ask<A: DeserializeOwned, B, Q>(
+        &self,
+        call: ApiCall<A, B, Q>,
+    ) -> Result<A, ClientError> {
         Ok(self.ask_with_json(call).await?.0)
     }
 
-    /// As [`Client::ask`]. The JSON also has the fields that only newer nodes know.
+    /// As [`ApiClient::ask`]. The JSON also has the fields that only newer nodes know.
     pub async fn ask_with_json<A: DeserializeOwned, B, Q>(
         &self,
-        call: Call<A, B, Q>,
-    ) -> Result<(A, Value), Error> {
+        call: ApiCall<A, B, Q>,
+    ) -> Result<(A, Value), ClientError> {
         let json = self.json(call).await?;
-        Ok((A::deserialize(&json).map_err(Error::Unreadable)?, json))
+        Ok((
+            A::deserialize(&json).map_err(ClientError::Unreadable)?,
+            json,
+        ))
     }
 
-    /// As [`Client::send`], reading the answer as JSON.
-    pub async fn json<A, B, Q>(&self, call: Call<A, B, Q>) -> Result<Value, Error> {
+    /// As [`ApiClient::send`], reading the answer as JSON.
+    pub async fn json<A, B, Q>(&self, call: ApiCall<A, B, Q>) -> Result<Value, ClientError> {
         self.json_of(self.send(call).await?).await
     }
 
-    async fn json_of(&self, response: Response) -> Result<Value, Error> {
+    async fn json_of(&self, response: Response) -> Result<Value, ClientError> {
         if response.status() == StatusCode::NO_CONTENT {
             return Ok(Value::Null);
         }
         let target = response.url().origin().ascii_serialization();
-        response.json().await.map_err(|error| Error::Unreachable {
-            target,
-            problem: cause::told(&error),
-            advice: advice(&error, self.way),
-        })
+        response
+            .json()
+            .await
+            .map_err(|error| ClientError::Unreachable {
+                target,
+                problem: cause::told(&error),
+                advice: advice(&error, self.way),
+            })
     }
 
-    async fn attempt(&self, index: usize, call: &Call, deadline: Instant) -> Attempt {
+    async fn attempt(&self, index: usize, call: &ApiCall, deadline: Instant) -> Attempt {
         let (Some(base), Some(name)) = (self.endpoints.get(index), self.names.get(index)) else {
             return Attempt::Final(no_endpoint());
         };
@@ -342,7 +352,7 @@ impl Client {
                 }
             }
             Ok(response) => Attempt::Answer(response),
-            Err(error) if error.is_builder() => Attempt::Final(Error::Setup(format!(
+            Err(error) if error.is_builder() => Attempt::Final(ClientError::Setup(format!(
                 "{}; check that the token (--token or MUSTER_TOKEN) was copied completely",
                 chain(&error)
             ))),
@@ -351,7 +361,7 @@ impl Client {
                 if error.is_connect() || call.repeatable() {
                     let advice = advice(&error, self.way);
                     let is_broken = !(error.is_connect() || error.is_timeout() || advice.lasting);
-                    let failure = Error::Unreachable {
+                    let failure = ClientError::Unreachable {
                         target,
                         problem,
                         advice,
@@ -361,7 +371,7 @@ impl Client {
                         false => Attempt::Next(failure),
                     }
                 } else {
-                    Attempt::Final(Error::Unknown { target, problem })
+                    Attempt::Final(ClientError::Unknown { target, problem })
                 }
             }
         }
@@ -370,9 +380,9 @@ impl Client {
     async fn request(
         &self,
         base: &str,
-        call: &Call,
+        call: &ApiCall,
         deadline: Instant,
-    ) -> Result<reqwest::RequestBuilder, Error> {
+    ) -> Result<reqwest::RequestBuilder, ClientError> {
         let mut request = self.http.request(call.method.clone(), call.url(base)?);
         for (name, value) in &call.headers {
             request = request.header(*name, value);
@@ -421,7 +431,7 @@ fn sudo_user() -> header::HeaderMap {
 }
 
 /// Whether another attempt may succeed, without applying the request twice.
-fn may_be_tried_again(response: &Response, call: &Call) -> bool {
+fn may_be_tried_again(response: &Response, call: &ApiCall) -> bool {
     match response.status() {
         StatusCode::SERVICE_UNAVAILABLE => true,
         StatusCode::GATEWAY_TIMEOUT => call.has_key(),
@@ -431,22 +441,22 @@ fn may_be_tried_again(response: &Response, call: &Call) -> bool {
 
 enum Attempt {
     Answer(Response),
-    Next(Error),
+    Next(ClientError),
     /// The node had the request and went away. It may have died of it.
-    Broken(Error),
-    Final(Error),
+    Broken(ClientError),
+    Final(ClientError),
 }
 
 /// Why a request goes to no further node.
-fn given_up(lost: &[&str], call: &Call) -> Error {
+fn given_up(lost: &[&str], call: &ApiCall) -> ClientError {
     let target = lost.join(", ");
     let problem =
         "the connection broke; the request is not sent again, because it may be what crashes nodes"
             .to_owned();
     if call.writes() {
-        return Error::Unknown { target, problem };
+        return ClientError::Unknown { target, problem };
     }
-    Error::Unreachable {
+    ClientError::Unreachable {
         target,
         problem,
         advice: Advice {
@@ -458,21 +468,21 @@ fn given_up(lost: &[&str], call: &Call) -> Error {
 }
 
 /// Whether trying again is pointless.
-fn is_lasting(failure: &Error) -> bool {
-    matches!(failure, Error::Unreachable { advice, .. } if advice.lasting)
+fn is_lasting(failure: &ClientError) -> bool {
+    matches!(failure, ClientError::Unreachable { advice, .. } if advice.lasting)
 }
 
 /// Why a client without a node to call can do nothing.
-fn no_endpoint() -> Error {
-    Error::Setup("no endpoint is given; use --endpoint https://HOST:8092".to_owned())
+fn no_endpoint() -> ClientError {
+    ClientError::Setup("no endpoint is given; use --endpoint https://HOST:8092".to_owned())
 }
 
 /// Prefers the answer of a node to the errors of nodes that could not be reached.
-fn most_telling(failures: Vec<Error>) -> Error {
+fn most_telling(failures: Vec<ClientError>) -> ClientError {
     let (mut targets, mut problems, mut first) = (Vec::new(), Vec::new(), None);
     for failure in failures {
         match failure {
-            Error::Unreachable {
+            ClientError::Unreachable {
                 target,
                 problem,
                 advice,
@@ -485,7 +495,7 @@ fn most_telling(failures: Vec<Error>) -> Error {
         }
     }
     match first {
-        Some((problem, advice)) => Error::Unreachable {
+        Some((problem, advice)) => ClientError::Unreachable {
             problem: match problems.len() {
                 1 => problem,
                 _ => problems.join("; "),
@@ -498,16 +508,16 @@ fn most_telling(failures: Vec<Error>) -> Error {
 }
 
 /// Refuses an endpoint that cannot be the API of a node.
-fn check(endpoint: &str) -> Result<(), Error> {
+fn check(endpoint: &str) -> Result<(), ClientError> {
     match Url::parse(endpoint) {
         Ok(url) if url.scheme() == "https" && url.has_host() => Ok(()),
-        _ => Err(Error::Setup(format!(
+        _ => Err(ClientError::Setup(format!(
             "`{endpoint}` is not a valid endpoint; write https://HOST:8092"
         ))),
     }
 }
 
-async fn succeeded(response: Response) -> Result<Response, Error> {
+async fn succeeded(response: Response) -> Result<Response, ClientError> {
     let status = response.status();
     if status.is_success() {
         return Ok(response);
@@ -516,7 +526,7 @@ async fn succeeded(response: Response) -> Result<Response, Error> {
     let by_node = response.headers().contains_key("muster-node");
     let body: Value = response.json().await.unwrap_or_default();
     let text = |name: &str| body.get(name).and_then(Value::as_str).map(str::to_owned);
-    Err(Error::Problem {
+    Err(ClientError::Problem {
         status: status.as_u16(),
         code: text("code").unwrap_or_default(),
         detail: text("detail").unwrap_or_else(|| match by_node {

@@ -3,7 +3,7 @@
 use reqwest::Response;
 use semver::Version;
 
-use crate::{Call, Error};
+use crate::{ApiCall, ClientError};
 
 /// Whether the node that has sent this answer is older than this program.
 pub fn has_sent(response: &Response) -> bool {
@@ -15,8 +15,8 @@ pub fn has_sent(response: &Response) -> bool {
 
 /// Whether the node does not know the request. A node of 0.8.0 has the same codes for a missing object and a wrong
 /// value, so only its released words tell these apart.
-pub fn lacks(call: &Call, refusal: &Error) -> bool {
-    let Error::Problem { status, detail, .. } = refusal else {
+pub fn lacks(call: &ApiCall, refusal: &ClientError) -> bool {
+    let ClientError::Problem { status, detail, .. } = refusal else {
         return false;
     };
     match status {

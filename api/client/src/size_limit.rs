@@ -9,7 +9,7 @@ use muster_types::{Code, Problem};
 use reqwest::{Body, Method, Response, StatusCode, header};
 
 use super::cause::Way;
-use super::{Call, Client, Error};
+use super::{ApiCall, ApiClient, ClientError};
 
 /// A shorter body is sent at once, so the answer to it is not lost.
 const PROBED_BYTES_MIN: u64 = 64 << 10;
@@ -24,14 +24,14 @@ pub(super) fn is_refusal(response: &Response) -> bool {
 }
 
 /// The error for such a refusal by `target`.
-pub(super) async fn error(target: &str, call: &Call) -> Error {
+pub(super) async fn error(target: &str, call: &ApiCall) -> ClientError {
     let bytes = call.payload.length().await;
     let detail = format!(
         "the request has {bytes} bytes, which is over the size limit of the proxy at {target} (it answered 413); \
          raise that limit (nginx: `client_max_body_size`), or use the address of a node as the endpoint"
     );
     let problem = Problem::new(Code::TooLarge, detail);
-    Error::Problem {
+    ClientError::Problem {
         status: problem.status.as_u16(),
         code: problem.code.word().to_owned(),
         body: problem.to_value(),
@@ -39,13 +39,13 @@ pub(super) async fn error(target: &str, call: &Call) -> Error {
     }
 }
 
-impl Client {
+impl ApiClient {
     /// Whether a connection has broken because of a size limit. It announces the same length again and sends no body,
     /// so that the answer can be read. The method is OPTIONS, which changes nothing if it reaches a node.
     pub(super) async fn has_hit_size_limit(
         &self,
         base: &str,
-        call: &Call,
+        call: &ApiCall,
         error: &reqwest::Error,
     ) -> bool {
         if self.way == Way::Socket || error.is_builder() || error.is_connect() || error.is_timeout()

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 
-use super::{Call, Client, Error};
+use super::{ApiCall, ApiClient, ClientError};
 
 const MEDIA_TYPE: &str = "text/event-stream";
 
@@ -27,8 +27,8 @@ pub struct Event {
 
 /// Events of the cluster. Continues with another node when one fails.
 pub struct Events<'a> {
-    client: &'a Client,
-    call: Call,
+    client: &'a ApiClient,
+    call: ApiCall,
     /// A watch sends its first id itself, after the list.
     sends_first_id: bool,
     last: Option<String>,
@@ -38,21 +38,21 @@ pub struct Events<'a> {
     current: Event,
 }
 
-impl Client {
+impl ApiClient {
     /// Follows events. `query` filters them, and `after` says where to start.
     pub fn events(&self, query: &[(&str, &str)], after: Option<String>) -> Events<'_> {
-        self.stream(Call::to(&GET_EVENTS, &[]).cast(), query, after)
+        self.stream(ApiCall::to(&GET_EVENTS, &[]).cast(), query, after)
     }
 
-    /// As [`Client::events`], with the filters of `/watch`.
+    /// As [`ApiClient::events`], with the filters of `/watch`.
     pub fn watch(&self, query: &[(&str, &str)], after: Option<String>) -> Events<'_> {
         Events {
             sends_first_id: true,
-            ..self.stream(Call::to(&WATCH, &[]).cast(), query, after)
+            ..self.stream(ApiCall::to(&WATCH, &[]).cast(), query, after)
         }
     }
 
-    fn stream(&self, call: Call, query: &[(&str, &str)], after: Option<String>) -> Events<'_> {
+    fn stream(&self, call: ApiCall, query: &[(&str, &str)], after: Option<String>) -> Events<'_> {
         let mut call = call.header("accept", MEDIA_TYPE).streamed();
         for (name, value) in query {
             call = call.query(name, *value);
@@ -75,7 +75,7 @@ impl Events<'_> {
     ///
     /// # Errors
     /// When no node can be reached in time, or the history no longer goes back that far.
-    pub async fn next(&mut self) -> Result<Event, Error> {
+    pub async fn next(&mut self) -> Result<Event, ClientError> {
         loop {
             if let Some(event) = self.ready.pop_front() {
                 if event.id.is_some() {

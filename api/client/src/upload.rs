@@ -11,7 +11,7 @@ use muster_model::Sha256;
 use muster_types::uploads::{self, Announcement, File};
 use reqwest::Response;
 
-use super::{Call, Client, Error, Part, Payload, no_endpoint};
+use super::{ApiCall, ApiClient, ClientError, FilePart, Payload, no_endpoint};
 
 /// How long to wait for a node that already has a part of the file, when there is no other node.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -39,27 +39,31 @@ pub struct Upload<'a> {
     pub size: u64,
 }
 
-impl Client {
+impl ApiClient {
     /// Announces files before their upload, by path and length. The cluster refuses now what it could not
     /// take. The uploads continue even if the login expires meanwhile.
-    pub async fn announce(&self, files: &[(String, u64)]) -> Result<(), Error> {
+    pub async fn announce(&self, files: &[(String, u64)]) -> Result<(), ClientError> {
         self.announce_with(files, false).await
     }
 
-    /// As [`Client::announce`], and each live node must have room for all files.
-    pub async fn announce_everywhere(&self, files: &[(String, u64)]) -> Result<(), Error> {
+    /// As [`ApiClient::announce`], and each live node must have room for all files.
+    pub async fn announce_everywhere(&self, files: &[(String, u64)]) -> Result<(), ClientError> {
         self.announce_with(files, true).await
     }
 
-    async fn announce_with(&self, files: &[(String, u64)], everywhere: bool) -> Result<(), Error> {
+    async fn announce_with(
+        &self,
+        files: &[(String, u64)],
+        everywhere: bool,
+    ) -> Result<(), ClientError> {
         for part in files.chunks(ANNOUNCED_MAX) {
             let files = part
                 .iter()
                 .cloned()
                 .map(|(path, size)| File { path, size })
                 .collect();
-            let call =
-                Call::to(&uploads::ANNOUNCE_UPLOADS, &[]).body(&Announcement { files, everywhere });
+            let call = ApiCall::to(&uploads::ANNOUNCE_UPLOADS, &[])
+                .body(&Announcement { files, everywhere });
             self.send(call).await?;
         }
         Ok(())
@@ -70,7 +74,7 @@ impl Client {
         &self,
         upload: &Upload<'_>,
         at: impl Fn(u64) + Send + Sync + 'static,
-    ) -> Result<(), Error> {
+    ) -> Result<(), ClientError> {
         let at: Arc<dyn Fn(u64) + Send + Sync> = Arc::new(at);
         let mut nodes = self.each();
         let (began, mut begun) = (Instant::now(), false);
@@ -113,7 +117,7 @@ impl Client {
         upload: &Upload<'_>,
         patience: Duration,
         at: &Arc<dyn Fn(u64) + Send + Sync>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), ClientError> {
         // Counted from the first failure, because sending a large file takes longer than any patience.
         let mut stuck_since = None;
         loop {
@@ -124,7 +128,7 @@ impl Client {
             };
             // A node that answers gets less time than one that may be restarting.
             let patience = match error {
-                Error::Problem { .. } => self.timeout,
+                ClientError::Problem { .. } => self.timeout,
                 _ => patience,
             };
             // Ask how much the node has, as soon as it answers.
@@ -142,7 +146,7 @@ impl Client {
                         break;
                     }
                     // The node has forgotten the upload.
-                    Err(error @ Error::Problem { status: 404, .. }) => return Err(error),
+                    Err(error @ ClientError::Problem { status: 404, .. }) => return Err(error),
                     Err(error) if may_pass(&error) => {}
                     Err(error) => return Err(error),
                 }
@@ -151,10 +155,10 @@ impl Client {
     }
 
     /// The id of the upload, and how many bytes the node has from an earlier attempt.
-    async fn begin_upload(&self, upload: &Upload<'_>) -> Result<(String, u64), Error> {
+    async fn begin_upload(&self, upload: &Upload<'_>) -> Result<(String, u64), ClientError> {
         let path = STANDARD.encode(upload.path);
         let sha256 = STANDARD.encode(upload.sha256.to_string());
-        let call = Call::to(&uploads::BEGIN_UPLOAD, &[])
+        let call = ApiCall::to(&uploads::BEGIN_UPLOAD, &[])
             .header(RESUMABLE.0, RESUMABLE.1)
             .header("upload-length", upload.size.to_string())
             .header(
@@ -168,7 +172,7 @@ impl Client {
             Some(id) if !id.is_empty() => {
                 Ok((id.to_owned(), offset_in(&response).unwrap_or_default()))
             }
-            _ => Err(Error::Setup(
+            _ => Err(ClientError::Setup(
                 "the node did not say where to send the file".to_owned(),
             )),
         }
@@ -180,18 +184,18 @@ impl Client {
         upload: &Upload<'_>,
         offset: u64,
         at: &Arc<dyn Fn(u64) + Send + Sync>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), ClientError> {
         let reached = std::sync::atomic::AtomicU64::new(offset);
         let at = Arc::clone(at);
         at(offset);
         let sent = move |more| {
             at(reached.fetch_add(more, std::sync::atomic::Ordering::Relaxed) + more);
         };
-        let call = Call::to(&uploads::CONTINUE_UPLOAD, &[id])
+        let call = ApiCall::to(&uploads::CONTINUE_UPLOAD, &[id])
             .header(RESUMABLE.0, RESUMABLE.1)
             .header("upload-offset", offset.to_string())
             .header("content-type", uploads::TUS_MEDIA_TYPE)
-            .payload(Payload::Part(Part {
+            .payload(Payload::Part(FilePart {
                 path: upload.file.to_owned(),
                 from: offset,
                 sent: Arc::new(sent),
@@ -200,14 +204,14 @@ impl Client {
         self.send(call).await.map(drop)
     }
 
-    async fn offset(&self, id: &str) -> Result<u64, Error> {
-        let call = Call::to(&uploads::GET_UPLOAD, &[id])
+    async fn offset(&self, id: &str) -> Result<u64, ClientError> {
+        let call = ApiCall::to(&uploads::GET_UPLOAD, &[id])
             .header(RESUMABLE.0, RESUMABLE.1)
             .query("consistency", "local")
             .once();
         let response = self.send(call).await?;
         offset_in(&response).ok_or_else(|| {
-            Error::Setup("the node did not say how much of the file it has".to_owned())
+            ClientError::Setup("the node did not say how much of the file it has".to_owned())
         })
     }
 }
@@ -221,10 +225,13 @@ fn header<'r>(response: &'r Response, name: &str) -> Option<&'r str> {
 }
 
 /// Whether another attempt may succeed, a moment later or at another node.
-fn may_pass(error: &Error) -> bool {
+fn may_pass(error: &ClientError) -> bool {
     match error {
-        Error::Unreachable { .. } | Error::Unknown { .. } => true,
-        Error::Problem { status, .. } => matches!(status, 404 | 408 | 409 | 503 | 504),
-        Error::OlderNode(_) | Error::Unreadable(_) | Error::Setup(_) | Error::File { .. } => false,
+        ClientError::Unreachable { .. } | ClientError::Unknown { .. } => true,
+        ClientError::Problem { status, .. } => matches!(status, 404 | 408 | 409 | 503 | 504),
+        ClientError::OlderNode(_)
+        | ClientError::Unreadable(_)
+        | ClientError::Setup(_)
+        | ClientError::File { .. } => false,
     }
 }

@@ -1,13 +1,13 @@
 //! Turns the files of one folder into content. `docs/reference/content-packs.md` describes them.
 
 use muster_input::Draft;
-use muster_input::read::{self, Fault, Node};
+use muster_input::read::{self, InputFault, InputNode};
 use muster_model::{Content, Object, ObjectKind, Template};
 
-use super::{Error, MANIFEST};
+use super::{ContentError, MANIFEST};
 
 /// The content whose files begin with `prefix`.
-pub fn read(prefix: &str, files: &[(&str, &[u8])]) -> Result<Content, Error> {
+pub fn read(prefix: &str, files: &[(&str, &[u8])]) -> Result<Content, ContentError> {
     let own = files
         .iter()
         .filter_map(|(path, bytes)| Some((path.strip_prefix(prefix)?, *bytes)));
@@ -16,7 +16,7 @@ pub fn read(prefix: &str, files: &[(&str, &[u8])]) -> Result<Content, Error> {
     let mut content = Content::default();
     for (path, bytes) in own {
         add(&mut content, path, bytes)
-            .map_err(|problem| Error::new(format!("{prefix}{path}"), problem))?;
+            .map_err(|problem| ContentError::new(format!("{prefix}{path}"), problem))?;
     }
     Ok(content)
 }
@@ -74,20 +74,20 @@ fn add_objects(content: &mut Content, kind: ObjectKind, bytes: &[u8]) -> Result<
     Ok(())
 }
 
-fn object(kind: ObjectKind, node: Node) -> Result<Object, String> {
+fn object(kind: ObjectKind, node: InputNode) -> Result<Object, String> {
     let line = node.line;
     let object = Draft::new(Some(kind), node).and_then(Draft::parse);
     object.map_err(|problem| format!("the {kind} at line {line}: {}", problem.detail))
 }
 
-fn documents(bytes: &[u8]) -> Result<Vec<Node>, String> {
+fn documents(bytes: &[u8]) -> Result<Vec<InputNode>, String> {
     let mut documents = read::documents(bytes)
         .map_err(|faults| Vec::from_iter(faults.into_iter().map(located)).join("; "))?;
     documents.retain(|document| !document.is_nothing());
     Ok(documents)
 }
 
-fn only_document(bytes: &[u8]) -> Result<Node, String> {
+fn only_document(bytes: &[u8]) -> Result<InputNode, String> {
     let [only] =
         <[_; 1]>::try_from(documents(bytes)?).map_err(|_| "it must have exactly one document")?;
     Ok(only)
@@ -98,6 +98,6 @@ fn text(bytes: &[u8]) -> Result<String, String> {
     Ok(read::text(bytes).map_err(located)?.replace("\r\n", "\n"))
 }
 
-fn located(Fault { line, problem, .. }: Fault) -> String {
+fn located(InputFault { line, problem, .. }: InputFault) -> String {
     format!("line {line}: {problem}")
 }

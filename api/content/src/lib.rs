@@ -8,7 +8,7 @@ mod names;
 mod plan;
 mod walk;
 
-pub use names::{Names, copy};
+pub use names::{PackNames, copy};
 pub use plan::{Catalogs, age};
 
 use std::collections::BTreeMap;
@@ -25,12 +25,12 @@ pub const MANIFEST: &str = "content.yaml";
 /// Why content cannot be read.
 #[derive(Debug, thiserror::Error)]
 #[error("{file}: {problem}")]
-pub struct Error {
+pub struct ContentError {
     file: String,
     problem: String,
 }
 
-impl Error {
+impl ContentError {
     fn new(file: impl ToString, problem: impl ToString) -> Self {
         Self {
             file: file.to_string(),
@@ -41,7 +41,7 @@ impl Error {
 
 /// Why content cannot be chosen, or a medium cannot be made.
 #[derive(Debug, thiserror::Error)]
-pub enum Refusal {
+pub enum ContentRefusal {
     /// What was asked for or given is wrong.
     #[error("{0}")]
     Usage(String),
@@ -70,29 +70,29 @@ pub struct Catalog(BTreeMap<String, Content>);
 
 impl Catalog {
     /// The content that this binary carries.
-    pub fn built_in() -> Result<Self, Error> {
+    pub fn built_in() -> Result<Self, ContentError> {
         Self::of(BUILT_IN)
     }
 
     /// The content in a folder, a folder of such folders, or a tar archive of either.
-    pub fn read(path: &Path) -> Result<Self, Error> {
-        let files = files::read(path).map_err(|error| Error::new(path.display(), error))?;
+    pub fn read(path: &Path) -> Result<Self, ContentError> {
+        let files = files::read(path).map_err(|error| ContentError::new(path.display(), error))?;
         let files: Vec<_> = files
             .iter()
             .map(|(path, bytes)| (&**path, &**bytes))
             .collect();
         let catalog = Self::of(&files)
-            .map_err(|error| Error::new(path.join(error.file).display(), error.problem))?;
+            .map_err(|error| ContentError::new(path.join(error.file).display(), error.problem))?;
         if catalog.0.is_empty() {
             let problem = format!(
                 "there is no {MANIFEST}; `muster content copy` makes a folder to begin with"
             );
-            return Err(Error::new(path.display(), problem));
+            return Err(ContentError::new(path.display(), problem));
         }
         Ok(catalog)
     }
 
-    fn of(files: &[(&str, &[u8])]) -> Result<Self, Error> {
+    fn of(files: &[(&str, &[u8])]) -> Result<Self, ContentError> {
         let mut catalog = Self::default();
         let folders = files
             .iter()
@@ -103,7 +103,7 @@ impl Catalog {
             let content = folder::read(prefix, files)?;
             if let Some(Content { name, .. }) = catalog.0.insert(content.name.clone(), content) {
                 let problem = format!("another folder has the name `{name}` too");
-                return Err(Error::new(format!("{prefix}{MANIFEST}"), problem));
+                return Err(ContentError::new(format!("{prefix}{MANIFEST}"), problem));
             }
         }
         Ok(catalog)
@@ -131,7 +131,7 @@ impl FromIterator<Content> for Catalog {
 mod tests {
     use serde_json::json;
 
-    use super::{BUILT_IN, Catalog, Content, Names};
+    use super::{BUILT_IN, Catalog, Content, PackNames};
 
     /// Commands install it by themselves, also in a cluster that is upgraded and not finalized.
     #[test]
@@ -162,9 +162,9 @@ mod tests {
             )
             .unwrap()
         };
-        let names = Names {
+        let names = PackNames {
             renamed: [("param/size".to_owned(), "c-size".to_owned())].into(),
-            ..Names::default()
+            ..PackNames::default()
         };
         assert_eq!(names.applied_to(&content("size")), content("c-size"));
     }

@@ -8,14 +8,14 @@ use super::Catalog;
 
 /// How content avoids the names of the site.
 #[derive(Clone, Debug, Default)]
-pub struct Names {
+pub struct PackNames {
     /// New names, by `KIND/NAME`.
     pub renamed: BTreeMap<String, String>,
     /// The params for which content uses the site's declarations.
     pub site_params: BTreeSet<String>,
 }
 
-impl Names {
+impl PackNames {
     /// What was chosen for the installed content.
     pub fn of(installed: &Catalog) -> Self {
         Self {
@@ -177,7 +177,7 @@ pub fn copy(original: &Content, name: &str, catalog: &Catalog) -> Content {
         .iter()
         .map(|it| it.name.as_str())
         .collect();
-    let mut names = Names::default();
+    let mut names = PackNames::default();
     for bootenv in &original.bootenvs {
         open.extend(bootenv.templates().map(String::as_str));
         open.extend(Template::quoted(&bootenv.kernel_args));

@@ -6,7 +6,7 @@ use muster_model::Content;
 
 use muster_types::nearest::advice;
 
-use crate::{Catalog, Names, Refusal};
+use crate::{Catalog, ContentRefusal, PackNames};
 
 /// How the version of one content compares with that of another.
 pub fn age(one: &Content, other: &Content) -> Ordering {
@@ -38,17 +38,17 @@ impl Catalogs {
     }
 
     /// The refusal of a name that no content has.
-    pub fn unknown(&self, name: &str) -> Refusal {
+    pub fn unknown(&self, name: &str) -> ContentRefusal {
         let all = self.all();
         let names: Vec<&str> = all.iter().map(|it| it.name.as_str()).collect();
-        Refusal::NotFound(format!(
+        ContentRefusal::NotFound(format!(
             "there is no content pack `{name}`; {}",
             advice(name, &names)
         ))
     }
 
     /// These names with all that they require, each after what it requires.
-    pub fn with_required(&self, names: &[String]) -> Result<Vec<&Content>, Refusal> {
+    pub fn with_required(&self, names: &[String]) -> Result<Vec<&Content>, ContentRefusal> {
         let mut found = Vec::new();
         for name in names {
             self.visit(name, &mut Vec::new(), &mut found)?;
@@ -61,9 +61,9 @@ impl Catalogs {
         name: &str,
         path: &mut Vec<&'a str>,
         found: &mut Vec<&'a Content>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ContentRefusal> {
         if path.contains(&name) {
-            return Err(Refusal::Usage(format!(
+            return Err(ContentRefusal::Usage(format!(
                 "a content pack requires itself: {} > {name}",
                 path.join(" > ")
             )));
@@ -83,7 +83,7 @@ impl Catalogs {
     }
 
     /// What is missing of this content. An install never changes what is installed.
-    pub fn to_install(&self, names: &[String]) -> Result<Vec<&Content>, Refusal> {
+    pub fn to_install(&self, names: &[String]) -> Result<Vec<&Content>, ContentRefusal> {
         let all = self.with_required(names)?.into_iter();
         let (missing, there): (Vec<_>, Vec<_>) =
             all.partition(|it| self.installed.get(&it.name).is_none());
@@ -94,7 +94,7 @@ impl Catalogs {
             .into_iter()
             .find(|it| is_needed(it) && self.is_newer_than_installed(it))
         {
-            Some(Content { name, version, .. }) => Err(Refusal::Conflict(format!(
+            Some(Content { name, version, .. }) => Err(ContentRefusal::Conflict(format!(
                 "this needs content pack `{name}` {version}, and an older version is installed; run `muster content upgrade` first"
             ))),
             None => Ok(missing),
@@ -103,7 +103,11 @@ impl Catalogs {
 
     /// These names, and installed content of the same source that is older and shares something with them. Content that
     /// comes together was tested together.
-    fn with_older_users(&self, names: &[String], source: &Catalog) -> Result<Vec<String>, Refusal> {
+    fn with_older_users(
+        &self,
+        names: &[String],
+        source: &Catalog,
+    ) -> Result<Vec<String>, ContentRefusal> {
         let is_older = |it: &&Content| {
             self.installed
                 .get(&it.name)
@@ -135,7 +139,7 @@ impl Catalogs {
     /// The installed packs that are older than the built-in ones, or differ from them in the same version. A pack that was
     /// installed before an upgrade was finalized may be stored without the fields of the newer schema.
     pub fn behind_built_in(&self) -> Vec<String> {
-        let chosen = Names::of(&self.installed);
+        let chosen = PackNames::of(&self.installed);
         let differs = |pack: &Content| {
             let installed = self.installed.get(&pack.name);
             installed
@@ -156,9 +160,9 @@ impl Catalogs {
     pub fn to_upgrade(
         &self,
         names: &[String],
-        chosen: &Names,
+        chosen: &PackNames,
         downgrade: bool,
-    ) -> Result<Vec<&Content>, Refusal> {
+    ) -> Result<Vec<&Content>, ContentRefusal> {
         let is_from_file = self.own.iter().next().is_some();
         let source = if is_from_file {
             &self.own
@@ -167,12 +171,12 @@ impl Catalogs {
         };
         for name in names {
             if self.installed.get(name).is_none() {
-                return Err(Refusal::NotFound(format!(
+                return Err(ContentRefusal::NotFound(format!(
                     "content pack `{name}` is not installed; run `muster content install {name}`"
                 )));
             }
             if source.get(name).is_none() {
-                return Err(Refusal::Usage(format!(
+                return Err(ContentRefusal::Usage(format!(
                     "there is no other version of content pack `{name}`; give its folder with -f"
                 )));
             }
@@ -190,7 +194,7 @@ impl Catalogs {
             match self.installed.get(&new.name) {
                 Some(old) if source.get(&new.name).is_none() || *old == chosen.applied_to(new) => {}
                 Some(old) if age(new, old).is_lt() && !downgrade => {
-                    return Err(Refusal::Conflict(format!(
+                    return Err(ContentRefusal::Conflict(format!(
                         "content pack `{}` {} is installed, which is newer than {}; to go back, add --downgrade",
                         old.name, old.version, new.version
                     )));

@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::shape::{Shape, words};
 use crate::Form;
 use crate::params::{self, ssh_keys};
-use crate::read::{Content, Field, Node};
+use crate::read::{Content, Field, InputNode};
 use crate::steps;
 
 /// Fields of names and addresses. None has a space at its ends or a comma in it, and people and
@@ -77,13 +77,13 @@ pub enum Empty {
 }
 
 /// What an object of a kind is made of.
-struct Known {
+struct KnownShape {
     fields: Vec<(String, Shape)>,
     /// Fields without a default.
     required: Vec<String>,
 }
 
-static KINDS: LazyLock<BTreeMap<ObjectKind, Known>> = LazyLock::new(|| {
+static KINDS: LazyLock<BTreeMap<ObjectKind, KnownShape>> = LazyLock::new(|| {
     let known = ObjectKind::ALL.into_iter().map(|kind| {
         let schema = kind.schema();
         let fields = match Shape::of(schema.as_value()).form {
@@ -91,7 +91,7 @@ static KINDS: LazyLock<BTreeMap<ObjectKind, Known>> = LazyLock::new(|| {
             _ => Vec::new(),
         };
         let required = words(schema.get("required"));
-        (kind, Known { fields, required })
+        (kind, KnownShape { fields, required })
     });
     known.collect()
 });
@@ -107,7 +107,11 @@ pub fn shapes(kind: ObjectKind) -> &'static [(String, Shape)] {
 }
 
 /// Fits an object to its kind, which is `kind` unless it says another one; the kind that it has then.
-pub fn fit_object(kind: Option<ObjectKind>, node: &mut Node, empty: Empty) -> Option<ObjectKind> {
+pub fn fit_object(
+    kind: Option<ObjectKind>,
+    node: &mut InputNode,
+    empty: Empty,
+) -> Option<ObjectKind> {
     let Content::Map(fields) = &mut node.content else {
         return kind;
     };
@@ -134,7 +138,7 @@ pub fn fit_object(kind: Option<ObjectKind>, node: &mut Node, empty: Empty) -> Op
         // No key has spaces around it, and spreadsheets add them.
         *key = key.trim().to_owned();
     }
-    if let Some(Known {
+    if let Some(KnownShape {
         fields: known,
         required,
     }) = KINDS.get(&kind)
@@ -155,13 +159,13 @@ pub fn fit_object(kind: Option<ObjectKind>, node: &mut Node, empty: Empty) -> Op
 }
 
 /// Fits what is no object to the type that reads it.
-pub fn fit_to<T: JsonSchema>(mut node: Node) -> Value {
+pub fn fit_to<T: JsonSchema>(mut node: InputNode) -> Value {
     let shape = Shape::of(schema_of::<T>().as_value());
     fit(&mut node, &shape.form, Empty::Kept);
     node.into()
 }
 
-fn fit(node: &mut Node, form: &Form, empty: Empty) {
+fn fit(node: &mut InputNode, form: &Form, empty: Empty) {
     match form {
         Form::Any => {}
         Form::TextOr(other) => {
@@ -212,7 +216,7 @@ fn fit(node: &mut Node, form: &Form, empty: Empty) {
                 // One without the list around it.
                 let line = node.line;
                 let content = std::mem::replace(&mut node.content, Content::List(Vec::new()));
-                node.content = Content::List(vec![Node { line, content }]);
+                node.content = Content::List(vec![InputNode { line, content }]);
             }
             let empty = match empty {
                 Empty::Removes => Empty::Absent,
@@ -298,7 +302,7 @@ fn fit_fields(
 }
 
 /// Makes one text of each list in a map, as options of DHCP have them: with commas.
-fn join_lists(node: &mut Node) {
+fn join_lists(node: &mut InputNode) {
     let Content::Map(fields) = &mut node.content else {
         return;
     };
@@ -312,7 +316,7 @@ fn join_lists(node: &mut Node) {
 }
 
 /// Takes names as they are meant: without spaces around them, and one by one.
-fn tidy(node: &mut Node, is_list: bool) {
+fn tidy(node: &mut InputNode, is_list: bool) {
     let line = node.line;
     match &mut node.content {
         Content::List(items) => items.iter_mut().for_each(|item| tidy(item, false)),
@@ -323,7 +327,7 @@ fn tidy(node: &mut Node, is_list: bool) {
         Content::Text(_) | Content::Plain { .. } => {
             let Some(text) = typed(node) else { return };
             if is_list && text.contains(',') {
-                let item = |name: &str| Node {
+                let item = |name: &str| InputNode {
                     line,
                     content: Content::Text(name.trim().to_owned()),
                 };
@@ -368,7 +372,7 @@ fn nearest<'a>(text: &str, mut words: impl Iterator<Item = &'a str> + Clone) -> 
 }
 
 /// What stands there, if it is one value.
-pub fn typed(node: &Node) -> Option<String> {
+pub fn typed(node: &InputNode) -> Option<String> {
     match &node.content {
         Content::Text(text) => Some(text.clone()),
         Content::Plain { value, .. } if value.is_null() => None,
@@ -380,12 +384,12 @@ pub fn typed(node: &Node) -> Option<String> {
     }
 }
 
-fn is_whole(node: &Node) -> bool {
+fn is_whole(node: &InputNode) -> bool {
     matches!(&node.content, Content::Plain { value, .. } if value.is_u64() || value.is_i64())
 }
 
 /// Nothing, or a text with nothing in it.
-fn is_empty(node: &Node) -> bool {
+fn is_empty(node: &InputNode) -> bool {
     match &node.content {
         Content::Text(text) => text.trim().is_empty(),
         Content::Plain { value, .. } => value.is_null(),
@@ -420,7 +424,7 @@ mod tests {
     use super::*;
 
     fn fitted(kind: ObjectKind, value: Value, empty: Empty) -> Value {
-        let mut node = Node::from(value);
+        let mut node = InputNode::from(value);
         fit_object(Some(kind), &mut node, empty);
         node.into()
     }
@@ -546,7 +550,7 @@ mod tests {
     #[test]
     fn a_kind_is_known_in_any_case_and_number() {
         for said in ["machine", "Machine", "MACHINES"] {
-            let mut node = Node::from(json!({"Kind": said, "name": 1}));
+            let mut node = InputNode::from(json!({"Kind": said, "name": 1}));
             let kind = fit_object(None, &mut node, Empty::Kept);
             assert_eq!(kind, Some(ObjectKind::Machine));
             assert_eq!(Value::from(node), json!({"kind": "machine", "name": "1"}));

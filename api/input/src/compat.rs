@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use muster_model::{ObjectKind, Revision, State};
 use serde_json::{Value, json};
 
-use crate::merge::Fields;
+use crate::merge::MergedFields;
 use crate::shape::{Form, Shape};
 use crate::{Draft, shapes};
 
@@ -24,7 +24,7 @@ impl Draft {
 }
 
 /// Adds the empty value of each stored field that a PUT of `fields` would keep, so that it removes them.
-pub fn keep_nothing(kind: ObjectKind, stored: &Fields, fields: &mut Fields) {
+pub fn keep_nothing(kind: ObjectKind, stored: &MergedFields, fields: &mut MergedFields) {
     fill(shapes(kind), fields, stored, |shape, stored| match stored {
         _ if shape.optional => Value::Null,
         Value::Bool(_) => json!(false),
@@ -38,7 +38,12 @@ pub fn keep_nothing(kind: ObjectKind, stored: &Fields, fields: &mut Fields) {
 type Filler = fn(&Shape, &Value) -> Value;
 
 /// Adds the kept fields that are stored and not sent, at any depth. Returns whether there were any.
-fn fill(shapes: &[(String, Shape)], sent: &mut Fields, stored: &Fields, filler: Filler) -> bool {
+fn fill(
+    shapes: &[(String, Shape)],
+    sent: &mut MergedFields,
+    stored: &MergedFields,
+    filler: Filler,
+) -> bool {
     let mut is_changed = false;
     for (name, shape) in shapes {
         let added = match (sent.get_mut(name), stored.get(name)) {
@@ -83,7 +88,7 @@ fn fill_inside(shape: &Shape, sent: &mut Value, stored: &Value, filler: Filler) 
 }
 
 /// Removes the fields that this version does not know from an answer, at any depth. Never use it on what people write.
-pub fn retain_known(shapes: &[(String, Shape)], fields: &mut Fields) {
+pub fn retain_known(shapes: &[(String, Shape)], fields: &mut MergedFields) {
     fields.retain(|name, value| {
         let known = shapes.iter().find(|(known, _)| known == name);
         known

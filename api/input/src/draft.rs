@@ -15,7 +15,7 @@ use uuid::Uuid;
 use crate::coercion::fit_to;
 use crate::findings::LISTED_MAX;
 use crate::params::{self, Fitted};
-use crate::read::{Content, Node};
+use crate::read::{Content, InputNode};
 use crate::{Empty, Finding, fit_object, refusal, required, rules, steps};
 
 /// The field in which people send the password of a user.
@@ -47,21 +47,25 @@ pub struct Draft {
     /// Whether a new user must have a password. So the copy of a person does not become a robot.
     needs_password: bool,
     /// The values of params that have numbers which lose their spelling, as they were typed.
-    respelled: Vec<(String, Node)>,
+    respelled: Vec<(String, InputNode)>,
 }
 
 impl Draft {
     /// Reads what was sent. `kind` comes from the path. Without it, the object must have a `kind`.
-    pub fn new(kind: Option<ObjectKind>, value: impl Into<Node>) -> Result<Self, Problem> {
+    pub fn new(kind: Option<ObjectKind>, value: impl Into<InputNode>) -> Result<Self, Problem> {
         Self::fitted(kind, value.into(), Empty::Absent)
     }
 
     /// As [`Draft::new`], for changes to an object. Here an empty field removes the stored value.
-    pub fn changes(kind: Option<ObjectKind>, value: impl Into<Node>) -> Result<Self, Problem> {
+    pub fn changes(kind: Option<ObjectKind>, value: impl Into<InputNode>) -> Result<Self, Problem> {
         Self::fitted(kind, value.into(), Empty::Removes)
     }
 
-    fn fitted(kind: Option<ObjectKind>, mut node: Node, empty: Empty) -> Result<Self, Problem> {
+    fn fitted(
+        kind: Option<ObjectKind>,
+        mut node: InputNode,
+        empty: Empty,
+    ) -> Result<Self, Problem> {
         let needs_password = is_person(&node);
         fit_object(kind, &mut node, empty);
         let respelled = params::values_in(&mut node)
@@ -371,7 +375,7 @@ fn is_sealed(field: &str) -> bool {
 }
 
 /// Whether what was sent as a user is not meant to be a robot. An empty or hidden password says so too.
-fn is_person(user: &Node) -> bool {
+fn is_person(user: &InputNode) -> bool {
     let Content::Map(fields) = &user.content else {
         return false;
     };
@@ -393,7 +397,7 @@ fn options_to_text(options: Option<&mut Value>) {
 }
 
 /// As [`parse`], for request bodies that are not objects. Accepts the same spellings as for objects.
-pub fn read_as<T: DeserializeOwned + JsonSchema>(value: Node) -> Result<T, Problem> {
+pub fn read_as<T: DeserializeOwned + JsonSchema>(value: InputNode) -> Result<T, Problem> {
     parse(fit_to::<T>(value))
 }
 

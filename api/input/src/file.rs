@@ -10,7 +10,7 @@ use crate::read;
 
 /// Why a file cannot be read.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum InputFileError {
     /// The system does not give it.
     #[error("cannot read {name}: {source}")]
     Unreadable {
@@ -43,8 +43,8 @@ pub fn size(path: &Path) -> u64 {
 }
 
 /// All of a file, or of standard input, if it has at most `limit` bytes.
-pub fn bytes(path: &Path, limit: usize) -> Result<Vec<u8>, Error> {
-    let unreadable = |source| Error::Unreadable {
+pub fn bytes(path: &Path, limit: usize) -> Result<Vec<u8>, InputFileError> {
+    let unreadable = |source| InputFileError::Unreadable {
         name: name(path),
         source,
     };
@@ -62,9 +62,9 @@ pub fn bytes(path: &Path, limit: usize) -> Result<Vec<u8>, Error> {
     }
 }
 
-fn too_large(path: &Path, limit: usize) -> Error {
+fn too_large(path: &Path, limit: usize) -> InputFileError {
     let mebibytes = limit as f64 / f64::from(1_u32 << 20);
-    Error::Refused(format!(
+    InputFileError::Refused(format!(
         "{}: this is larger than the limit of {mebibytes:.2} MiB; check that it is the right file. Files that \
          machines fetch go to `muster artifacts upload`",
         name(path)
@@ -72,19 +72,19 @@ fn too_large(path: &Path, limit: usize) -> Error {
 }
 
 /// A text from a file or standard input.
-pub fn text(path: &Path) -> Result<String, Error> {
+pub fn text(path: &Path) -> Result<String, InputFileError> {
     text_within(path, BODY_MAX)
 }
 
 /// As [`text`], if it has at most `limit` bytes.
-pub fn text_within(path: &Path, limit: usize) -> Result<String, Error> {
+pub fn text_within(path: &Path, limit: usize) -> Result<String, InputFileError> {
     decoded(path, &bytes(path, limit)?)
 }
 
 /// The text in the bytes of a file.
-pub fn decoded(path: &Path, bytes: &[u8]) -> Result<String, Error> {
+pub fn decoded(path: &Path, bytes: &[u8]) -> Result<String, InputFileError> {
     let text = read::text(bytes).map_err(|fault| {
-        Error::Refused(format!("{}:{}: {}", name(path), fault.line, fault.problem))
+        InputFileError::Refused(format!("{}:{}: {}", name(path), fault.line, fault.problem))
     })?;
     Ok(text.into_owned())
 }

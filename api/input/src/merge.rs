@@ -6,7 +6,7 @@ use muster_model::{AppliedField, AppliedFields};
 use serde_json::{Map, Value};
 
 /// Fields of an object, or of a map in it.
-pub type Fields = Map<String, Value>;
+pub type MergedFields = Map<String, Value>;
 
 /// Whether a field is one value, also when that is a map: a param's schema and default. Of two schemas that
 /// are mixed comes one that nothing fits.
@@ -21,11 +21,16 @@ fn holds_null(path: &str) -> bool {
 
 /// Writes what the file names into an object, and takes out what the last apply wrote and the file no
 /// longer names. Everything else stays as it is.
-pub fn merge(known: &mut Fields, file: &Fields, last: Option<&AppliedFields>) {
+pub fn merge(known: &mut MergedFields, file: &MergedFields, last: Option<&AppliedFields>) {
     merge_map(known, file, last, "");
 }
 
-fn merge_map(known: &mut Fields, file: &Fields, last: Option<&AppliedFields>, path: &str) {
+fn merge_map(
+    known: &mut MergedFields,
+    file: &MergedFields,
+    last: Option<&AppliedFields>,
+    path: &str,
+) {
     let nulls = holds_null(path);
     for (name, said) in file {
         let path = join(path, name);
@@ -33,7 +38,7 @@ fn merge_map(known: &mut Fields, file: &Fields, last: Option<&AppliedFields>, pa
             match known.get_mut(name) {
                 // `labels:` with nothing below it names no label.
                 Some(Value::Object(inner)) if !is_one_value(&path) => {
-                    merge_map(inner, &Fields::new(), fields_in(last, name), &path);
+                    merge_map(inner, &MergedFields::new(), fields_in(last, name), &path);
                 }
                 _ => {
                     known.remove(name);
@@ -49,7 +54,7 @@ fn merge_map(known: &mut Fields, file: &Fields, last: Option<&AppliedFields>, pa
                 merge_map(inner, said, fields_in(last, name), &path);
             }
             (Value::Object(said), _) => {
-                let mut inner = Fields::new();
+                let mut inner = MergedFields::new();
                 merge_map(&mut inner, said, None, &path);
                 known.insert(name.clone(), inner.into());
             }
@@ -74,7 +79,7 @@ fn fields_in<'a>(last: Option<&'a AppliedFields>, name: &str) -> Option<&'a Appl
 }
 
 /// Takes out what an apply wrote, and leaves what others put beside it.
-fn take(known: &mut Fields, name: &str, wrote: &AppliedField) {
+fn take(known: &mut MergedFields, name: &str, wrote: &AppliedField) {
     if let (Some(Value::Object(inner)), AppliedField::Fields(fields)) = (known.get_mut(name), wrote)
     {
         for (name, wrote) in fields {
@@ -92,17 +97,26 @@ pub type Digest<'a> = &'a dyn Fn(&str, &Value) -> u64;
 
 /// What the next apply is to know of this one: the fields that the file names, with digests of the
 /// values that they have now. Names are told only of what is a map in the object, too: a secret is none.
-pub fn remembered(file: &Fields, written: &Fields, digest: Digest<'_>) -> AppliedFields {
+pub fn remembered(
+    file: &MergedFields,
+    written: &MergedFields,
+    digest: Digest<'_>,
+) -> AppliedFields {
     remembered_of(file, written, "", digest)
 }
 
-fn remembered_of(file: &Fields, written: &Fields, path: &str, digest: Digest<'_>) -> AppliedFields {
+fn remembered_of(
+    file: &MergedFields,
+    written: &MergedFields,
+    path: &str,
+    digest: Digest<'_>,
+) -> AppliedFields {
     let nulls = holds_null(path);
     let named = file.iter().filter(|(_, said)| nulls || !said.is_null());
     let fields = named.map(|(name, said)| {
         let path = join(path, name);
         // Maps of an object that are empty may be absent.
-        let none = Value::Object(Fields::new());
+        let none = Value::Object(MergedFields::new());
         let value = written.get(name).or(said.is_object().then_some(&none));
         let field = match (said, value) {
             (Value::Object(said), Some(Value::Object(inner))) if !is_one_value(&path) => {
@@ -122,8 +136,8 @@ pub fn edited(
     named: AppliedFields,
     last: Option<&AppliedFields>,
     is_comparable: bool,
-    known: &Fields,
-    written: &Fields,
+    known: &MergedFields,
+    written: &MergedFields,
 ) -> AppliedFields {
     let kept = named.into_iter().filter_map(|(name, field)| {
         let (old, new) = (known.get(&name), written.get(&name));
@@ -145,7 +159,7 @@ pub fn edited(
 
 /// A field that an apply changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Change {
+pub struct MergedChange {
     /// Its path, by points.
     pub field: String,
     /// Whether others have changed it since the last apply.
@@ -157,25 +171,29 @@ pub struct Change {
 /// What was there before an apply.
 pub struct Before<'a> {
     /// What the file says.
-    pub file: &'a Fields,
+    pub file: &'a MergedFields,
     /// What the last one wrote; none if that is not known.
     pub last: Option<&'a AppliedFields>,
     /// An object in which nothing was said.
-    pub blank: &'a Fields,
+    pub blank: &'a MergedFields,
     /// As for [`remembered`].
     pub digest: Digest<'a>,
 }
 
 /// The fields that differ.
-pub fn changes(known: &Fields, written: &Fields, before: &Before<'_>) -> Vec<Change> {
+pub fn changes(
+    known: &MergedFields,
+    written: &MergedFields,
+    before: &Before<'_>,
+) -> Vec<MergedChange> {
     let mut found = Vec::new();
     compare(known, written, before, "", &mut found);
     found
 }
 
 /// The names of the fields that differ.
-pub fn changed_fields(known: &Fields, written: &Fields) -> Vec<String> {
-    let none = &Fields::new();
+pub fn changed_fields(known: &MergedFields, written: &MergedFields) -> Vec<String> {
+    let none = &MergedFields::new();
     let before = Before {
         file: none,
         last: None,
@@ -187,11 +205,11 @@ pub fn changed_fields(known: &Fields, written: &Fields) -> Vec<String> {
 }
 
 fn compare(
-    known: &Fields,
-    written: &Fields,
+    known: &MergedFields,
+    written: &MergedFields,
     before: &Before<'_>,
     path: &str,
-    found: &mut Vec<Change>,
+    found: &mut Vec<MergedChange>,
 ) {
     let names: BTreeSet<&String> = known.keys().chain(written.keys()).collect();
     for name in names {
@@ -201,7 +219,7 @@ fn compare(
         }
         let wrote = before.last.and_then(|last| last.get(name));
         let field = join(path, name);
-        let none = Fields::new();
+        let none = MergedFields::new();
         let maps = match (old, new) {
             _ if is_one_value(&field) => None,
             (Some(Value::Object(old)), Some(Value::Object(new))) => Some((old, new)),
@@ -231,7 +249,7 @@ fn compare(
             },
             (old, Some(wrote)) => is_as_written(old, wrote, &field, before.digest),
         };
-        found.push(Change {
+        found.push(MergedChange {
             field,
             over_others: before.last.is_some() && !untouched,
             taken_back: !before.file.contains_key(name),
@@ -266,7 +284,7 @@ fn is_as_written(
 }
 
 /// The fields that somebody set and the file does not name.
-pub fn left(written: &Fields, file: &Fields, blank: &Fields) -> Vec<String> {
+pub fn left(written: &MergedFields, file: &MergedFields, blank: &MergedFields) -> Vec<String> {
     let mut found = Vec::new();
     left_in(written, file, blank, "", &mut found);
     // Nodes write this one.
@@ -274,8 +292,14 @@ pub fn left(written: &Fields, file: &Fields, blank: &Fields) -> Vec<String> {
     found
 }
 
-fn left_in(written: &Fields, file: &Fields, blank: &Fields, path: &str, found: &mut Vec<String>) {
-    let none = Fields::new();
+fn left_in(
+    written: &MergedFields,
+    file: &MergedFields,
+    blank: &MergedFields,
+    path: &str,
+    found: &mut Vec<String>,
+) {
+    let none = MergedFields::new();
     for (name, value) in written {
         let (field, said) = (join(path, name), file.get(name));
         let maps = match (value, said) {
@@ -295,7 +319,7 @@ fn left_in(written: &Fields, file: &Fields, blank: &Fields, path: &str, found: &
     }
 }
 
-fn map_in<'a>(fields: &'a Fields, name: &str) -> Option<&'a Fields> {
+fn map_in<'a>(fields: &'a MergedFields, name: &str) -> Option<&'a MergedFields> {
     fields.get(name)?.as_object()
 }
 
@@ -314,7 +338,7 @@ mod tests {
 
     use super::*;
 
-    fn fields(value: Value) -> Fields {
+    fn fields(value: Value) -> MergedFields {
         value.as_object().unwrap().clone()
     }
 

@@ -207,10 +207,10 @@ pub fn machine_names_boot_file(state: &State, machine: &Machine) -> bool {
 }
 
 /// An option as people wrote it: the field that contains it, its name, its value.
-pub type Written<'a> = (String, &'a str, &'a str);
+pub type WrittenOption<'a> = (String, &'a str, &'a str);
 
 /// The options that people wrote into an object.
-pub fn written(object: &Object) -> Vec<Written<'_>> {
+pub fn written(object: &Object) -> Vec<WrittenOption<'_>> {
     let (field, own, classes) = match object {
         Object::Subnet(subnet) => ("", &subnet.options, subnet.classes.as_slice()),
         Object::Settings(settings) => (
@@ -237,7 +237,7 @@ pub fn written(object: &Object) -> Vec<Written<'_>> {
 }
 
 /// As [`written`], with the options of DHCPv6. These have other numbers, but their values are templates too.
-pub fn of_both_families(object: &Object) -> Vec<Written<'_>> {
+pub fn of_both_families(object: &Object) -> Vec<WrittenOption<'_>> {
     let Object::Subnet6(subnet) = object else {
         return written(object);
     };

@@ -6,7 +6,7 @@ pub mod ssh_keys;
 use muster_model::netplan::truth;
 use serde_json::Value;
 
-use crate::read::{Content, Node};
+use crate::read::{Content, InputNode};
 
 /// How many parts of a schema may apply to one value. References can form a circle.
 const PARTS_MAX: usize = 64;
@@ -24,7 +24,7 @@ pub enum Fitted {
 }
 
 /// Reads values without quotes as the schema of their param wants them: as the text that was typed, or `yes` as true.
-pub fn fit(value: &mut Node, schema: &Value, which: Fitted) {
+pub fn fit(value: &mut InputNode, schema: &Value, which: Fitted) {
     if netplan::is_wanted_by(schema)
         && let Content::Map(fields) = &mut value.content
         && let Some(top) = fields.iter_mut().find(|it| it.name == netplan::TOP)
@@ -35,7 +35,7 @@ pub fn fit(value: &mut Node, schema: &Value, which: Fitted) {
 }
 
 /// Whether [`fit`] could change the value.
-pub fn may_change(value: &Node, which: Fitted) -> bool {
+pub fn may_change(value: &InputNode, which: Fitted) -> bool {
     match &value.content {
         Content::Text(_) => false,
         Content::List(items) => items.iter().any(|it| may_change(it, which)),
@@ -50,7 +50,7 @@ pub fn may_change(value: &Node, which: Fitted) -> bool {
 }
 
 /// The values of params in an object that is fitted to its kind, each with the name of its param.
-pub fn values_in(object: &mut Node) -> Vec<(String, &mut Node)> {
+pub fn values_in(object: &mut InputNode) -> Vec<(String, &mut InputNode)> {
     let own = object.text("name").unwrap_or_default().to_owned();
     let Content::Map(fields) = &mut object.content else {
         return Vec::new();
@@ -92,7 +92,7 @@ fn is_respelled(typed: &str, value: &Value) -> bool {
     value.as_number().is_some_and(|it| it.to_string() != typed)
 }
 
-fn fit_to<'a>(node: &mut Node, schemas: Vec<&'a Value>, root: &'a Value, which: Fitted) {
+fn fit_to<'a>(node: &mut InputNode, schemas: Vec<&'a Value>, root: &'a Value, which: Fitted) {
     if schemas.is_empty() && which != Fitted::Typed || !may_change(node, which) {
         return;
     }

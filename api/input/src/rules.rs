@@ -1,6 +1,6 @@
 //! Reads the rules of a role. What is empty or misspelled is refused, because it must never mean "all".
 
-use muster_model::access::{Rule, Scope};
+use muster_model::access::{AccessRule, Scope};
 use muster_model::{ObjectKind, Role};
 use muster_types::Problem;
 use muster_types::fields::{
@@ -92,7 +92,7 @@ pub fn check_words(role: &Role) -> Result<(), Vec<Problem>> {
     }))
 }
 
-fn unknown_kind(rule: &Rule) -> Option<String> {
+fn unknown_kind(rule: &AccessRule) -> Option<String> {
     let word = rule
         .kinds
         .iter()
@@ -108,7 +108,7 @@ fn unknown_kind(rule: &Rule) -> Option<String> {
     Some(format!("`{word}` is not a kind; {advice}"))
 }
 
-fn unknown_field(rule: &Rule) -> Option<String> {
+fn unknown_field(rule: &AccessRule) -> Option<String> {
     let patterns = rule.fields.as_ref()?;
     let is_named = |kind: &ObjectKind| {
         rule.kinds

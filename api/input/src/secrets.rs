@@ -14,7 +14,7 @@ use muster_model::{BIOS_PARAM, HIDDEN, ObjectKind, PowerDriver, WebhookFormat};
 use muster_types::bearer;
 use serde_json::Value;
 
-use crate::merge::Fields;
+use crate::merge::MergedFields;
 use urls::{Syntax, masked, split_chat_url, urls_in};
 
 /// How the names of the fields and params end that have scripts or templates, without a final `s`.
@@ -32,7 +32,7 @@ const CODE_NAMES: [&str; 7] = [
 const CODE_MARKS: [&str; 5] = ["#!/", "#cloud-config", "curl ", "wget ", "git clone "];
 
 /// Puts [`HIDDEN`] in place of the secrets in the fields of an object.
-pub fn hide(kind: ObjectKind, fields: &mut Fields) {
+pub fn hide(kind: ObjectKind, fields: &mut MergedFields) {
     for &name in credential_fields(kind) {
         let is_credential = match kind {
             ObjectKind::Webhook => is_chat(fields),
@@ -78,7 +78,7 @@ pub fn hidden_text(text: &str) -> String {
     masked(text, Syntax::Plain)
 }
 
-fn hide_fields(fields: &mut Fields) {
+fn hide_fields(fields: &mut MergedFields) {
     let own_name = fields.get("name").cloned();
     for (name, value) in fields {
         hide_inside(subject(name, own_name.as_ref()), value);
@@ -128,7 +128,7 @@ pub fn has_hidden_part(name: &str, value: &Value) -> bool {
 }
 
 /// The names of the fields that have a hidden part.
-pub fn with_hidden_parts(fields: &Fields) -> impl Iterator<Item = &String> {
+pub fn with_hidden_parts(fields: &MergedFields) -> impl Iterator<Item = &String> {
     let hidden = fields
         .iter()
         .filter(move |(name, value)| has_hidden_part(subject(name, fields.get("name")), value));
@@ -136,7 +136,7 @@ pub fn with_hidden_parts(fields: &Fields) -> impl Iterator<Item = &String> {
 }
 
 /// Whether a field of this map is [`HIDDEN`], as a whole or in part.
-pub fn is_hidden(fields: &Fields, name: &str) -> bool {
+pub fn is_hidden(fields: &MergedFields, name: &str) -> bool {
     let is_hidden = |value: &Value| {
         value == HIDDEN || has_hidden_part(subject(name, fields.get("name")), value)
     };
@@ -161,7 +161,7 @@ fn credential_fields(kind: ObjectKind) -> &'static [&'static str] {
 }
 
 /// Whether a webhook posts to a chat. Chats check no signature, so the URL is all that somebody needs.
-fn is_chat(webhook: &Fields) -> bool {
+fn is_chat(webhook: &MergedFields) -> bool {
     let format = webhook.get("format").cloned().map(serde_json::from_value);
     let url = webhook.get("url").and_then(Value::as_str);
     matches!(

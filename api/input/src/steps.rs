@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::coercion::typed;
 use crate::params::{self, Fitted};
-use crate::read::{Content, Node};
+use crate::read::{Content, InputNode};
 
 /// What to write in place of a word of Ansible.
 pub fn in_place_of(word: &str) -> Option<&'static str> {
@@ -21,7 +21,7 @@ pub fn in_place_of(word: &str) -> Option<&'static str> {
 }
 
 /// Makes one text of a condition that is written as in Ansible: `yes`, or a list of which all must hold.
-pub fn fit_condition(node: &mut Node) {
+pub fn fit_condition(node: &mut InputNode) {
     let text = match &node.content {
         Content::List(items) if !items.is_empty() => {
             let parts = items.iter().map(|it| Some(format!("({})", condition(it)?)));
@@ -34,7 +34,7 @@ pub fn fit_condition(node: &mut Node) {
     }
 }
 
-fn condition(node: &Node) -> Option<String> {
+fn condition(node: &InputNode) -> Option<String> {
     let text = typed(node)?;
     Some(match text.trim().to_lowercase().as_str() {
         "true" | "yes" => "true".to_owned(),
@@ -44,7 +44,7 @@ fn condition(node: &Node) -> Option<String> {
 }
 
 /// Takes numbers in the params of steps as texts where they would lose their spelling, as the version `1.30` would.
-pub fn keep_spellings(workflow: &mut Node) {
+pub fn keep_spellings(workflow: &mut InputNode) {
     let text = json!({"type": "string"});
     for list in values_of(workflow, &["steps", "always"]) {
         let Content::List(steps) = &mut list.content else {
@@ -61,7 +61,7 @@ pub fn keep_spellings(workflow: &mut Node) {
 }
 
 /// The values of these fields of a map.
-fn values_of<'a>(node: &'a mut Node, names: &[&str]) -> Vec<&'a mut Node> {
+fn values_of<'a>(node: &'a mut InputNode, names: &[&str]) -> Vec<&'a mut InputNode> {
     let Content::Map(fields) = &mut node.content else {
         return Vec::new();
     };

@@ -6,7 +6,7 @@ mod encoding;
 mod multipart;
 mod part;
 
-use crate::read::{self, Fault, Room};
+use crate::read::{self, InputFault, Room};
 use serde_json::Value;
 
 /// The most bytes of user data, with the keys and the params that come with it. Clouds allow 16 to 256 KiB.
@@ -36,9 +36,9 @@ pub enum UserDataError {
     #[error("the MIME message has more than {0} parts; join some of them")]
     TooManyParts(usize),
     #[error(transparent)]
-    Syntax(#[from] Fault),
+    Syntax(#[from] InputFault),
     #[error("part {0}, {1}")]
-    Part(usize, Fault),
+    Part(usize, InputFault),
     #[error("the Ignition config is not valid JSON: {0}")]
     Json(#[from] serde_json::Error),
     #[error("`ignition.version` must be 3.x; create the config with a current `butane`")]
@@ -101,7 +101,7 @@ fn is_talos(text: &str) -> bool {
             .any(|line| line.starts_with("version: v1alpha1"))
 }
 
-fn check_yaml(text: &str) -> Result<(), Fault> {
+fn check_yaml(text: &str) -> Result<(), InputFault> {
     let faults = read::documents_within(text.as_bytes(), read::SMALL_ROOM).err();
     faults.into_iter().flatten().next().map_or(Ok(()), Err)
 }

@@ -107,7 +107,7 @@ impl<'a> Image<'a> {
 }
 
 /// The fields of a record.
-pub(super) trait Fields {
+pub(super) trait RecordFields {
     fn field(&self, at: usize, length: usize) -> Result<&[u8]>;
 
     /// A little-endian number of up to 8 bytes.
@@ -122,7 +122,7 @@ pub(super) trait Fields {
     }
 }
 
-impl Fields for [u8] {
+impl RecordFields for [u8] {
     fn field(&self, at: usize, length: usize) -> Result<&[u8]> {
         let field = self.get(at..at.saturating_add(length));
         field.ok_or_else(|| damaged("a record is shorter than its fields"))

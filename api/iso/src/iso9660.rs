@@ -1,9 +1,9 @@
 //! The volume descriptors and folder records of ISO 9660 (ECMA-119), and the names of Joliet.
 
 use super::error::{IsoError, Result, damaged};
-use super::image::{Extent, Fields as _, Image, SECTOR, text, utf16};
+use super::image::{Extent, Image, RecordFields as _, SECTOR, text, utf16};
 use super::rock_ridge::RockRidge;
-use super::walk::{FileSystem, Found};
+use super::walk::{FileSystem, FoundIsoName};
 
 /// The sectors in which volume descriptors are looked for.
 const DESCRIPTORS: std::ops::Range<u64> = 16..80;
@@ -19,7 +19,7 @@ const MORE_EXTENTS: u64 = 128;
 
 /// Where names are taken from.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Names {
+enum IsoNameSource {
     /// Its fields begin `skip` bytes into the system use area of each record.
     RockRidge {
         skip: usize,
@@ -33,7 +33,7 @@ pub(super) struct Volume {
     pub name: String,
     pub publisher: String,
     root: Extent,
-    names: Names,
+    names: IsoNameSource,
 }
 
 impl Volume {
@@ -66,18 +66,18 @@ impl Volume {
         }
         let size = primary.number(80, 4)? * SECTOR;
         image.check(Extent { offset: 0, size })?;
-        let root_of = |descriptor: &[u8]| Record::read(descriptor, 156).map(|it| it.extent);
+        let root_of = |descriptor: &[u8]| Iso9660Record::read(descriptor, 156).map(|it| it.extent);
         let root = root_of(primary)?;
         let first = image.sector(root.offset / SECTOR)?;
-        let (root, names) = match (Record::read(&first, 0)?.system_use, joliet) {
+        let (root, names) = match (Iso9660Record::read(&first, 0)?.system_use, joliet) {
             ([b'S', b'P', _, _, 0xbe, 0xef, skip, ..], _) => (
                 root,
-                Names::RockRidge {
+                IsoNameSource::RockRidge {
                     skip: usize::from(*skip),
                 },
             ),
-            (_, Some(joliet)) => (root_of(joliet)?, Names::Joliet),
-            (_, None) => (root, Names::Plain),
+            (_, Some(joliet)) => (root_of(joliet)?, IsoNameSource::Joliet),
+            (_, None) => (root, IsoNameSource::Plain),
         };
         Ok(Self {
             name: text(primary.field(40, 32)?),
@@ -88,11 +88,15 @@ impl Volume {
     }
 
     pub fn has_rock_ridge(&self) -> bool {
-        matches!(self.names, Names::RockRidge { .. })
+        matches!(self.names, IsoNameSource::RockRidge { .. })
     }
 
     /// What the records of one name say: a large file has several. None if it is to be left out.
-    fn entry(&self, image: &Image<'_>, records: &[Record<'_>]) -> Result<Option<(String, Found)>> {
+    fn entry(
+        &self,
+        image: &Image<'_>,
+        records: &[Iso9660Record<'_>],
+    ) -> Result<Option<(String, FoundIsoName)>> {
         let Some(first) = records.first().filter(|it| it.is_listed()) else {
             return Ok(None);
         };
@@ -103,25 +107,25 @@ impl Volume {
             return Err(damaged("the last part of a large file is missing"));
         }
         let unix = match self.names {
-            Names::RockRidge { skip } => {
+            IsoNameSource::RockRidge { skip } => {
                 RockRidge::read(image, first.system_use.get(skip..).unwrap_or_default())?
             }
-            Names::Joliet | Names::Plain => RockRidge::default(),
+            IsoNameSource::Joliet | IsoNameSource::Plain => RockRidge::default(),
         };
         let found = if unix.is_moved_here {
             return Ok(None);
         } else if let Some(sector) = unix.moved_to {
-            Found::Folder(Record::read(&image.sector(sector)?, 0)?.extent)
+            FoundIsoName::Folder(Iso9660Record::read(&image.sector(sector)?, 0)?.extent)
         } else if first.flags & FOLDER != 0 {
-            Found::Folder(first.extent)
+            FoundIsoName::Folder(first.extent)
         } else if let Some(target) = unix.link() {
-            Found::Link(target)
+            FoundIsoName::Link(target)
         } else if unix.is_compressed {
-            Found::Unsupported("compressed (zisofs)")
+            FoundIsoName::Unsupported("compressed (zisofs)")
         } else if records.iter().any(|it| it.is_interleaved) {
-            Found::Unsupported("interleaved")
+            FoundIsoName::Unsupported("interleaved")
         } else {
-            Found::file(&records.iter().map(|it| it.extent).collect::<Vec<_>>())
+            FoundIsoName::file(&records.iter().map(|it| it.extent).collect::<Vec<_>>())
         };
         Ok(Some((
             unix.name().unwrap_or_else(|| self.own_name(first)),
@@ -130,10 +134,10 @@ impl Volume {
     }
 
     /// The name in the record itself, without the version and an empty extension (§7.5.1).
-    fn own_name(&self, record: &Record<'_>) -> String {
+    fn own_name(&self, record: &Iso9660Record<'_>) -> String {
         let name = match self.names {
-            Names::Joliet => utf16(record.name),
-            Names::RockRidge { .. } | Names::Plain => text(record.name),
+            IsoNameSource::Joliet => utf16(record.name),
+            IsoNameSource::RockRidge { .. } | IsoNameSource::Plain => text(record.name),
         };
         let name = name.strip_suffix(";1").unwrap_or(&name);
         name.strip_suffix('.').unwrap_or(name).to_owned()
@@ -149,7 +153,7 @@ impl FileSystem for Volume {
         &self,
         image: &Image<'_>,
         folder: Extent,
-        mut each: impl FnMut(String, Found) -> Result<()>,
+        mut each: impl FnMut(String, FoundIsoName) -> Result<()>,
     ) -> Result<()> {
         let bytes = image.read(&[folder])?;
         for records in records(&bytes)?.split_inclusive(|it| it.flags & MORE_EXTENTS == 0) {
@@ -162,12 +166,12 @@ impl FileSystem for Volume {
 }
 
 /// The records of a folder. None of them crosses the end of a sector (§6.8.1.1).
-fn records(folder: &[u8]) -> Result<Vec<Record<'_>>> {
+fn records(folder: &[u8]) -> Result<Vec<Iso9660Record<'_>>> {
     let mut records = Vec::new();
     for sector in folder.chunks(SECTOR as usize) {
         let mut at = 0;
         while let Some(length @ 1..) = sector.get(at) {
-            records.push(Record::read(sector, at)?);
+            records.push(Iso9660Record::read(sector, at)?);
             at += usize::from(*length);
         }
     }
@@ -178,7 +182,7 @@ fn records(folder: &[u8]) -> Result<Vec<Record<'_>>> {
 }
 
 /// §9.1.
-struct Record<'a> {
+struct Iso9660Record<'a> {
     extent: Extent,
     flags: u64,
     is_interleaved: bool,
@@ -186,7 +190,7 @@ struct Record<'a> {
     system_use: &'a [u8],
 }
 
-impl<'a> Record<'a> {
+impl<'a> Iso9660Record<'a> {
     fn read(sector: &'a [u8], at: usize) -> Result<Self> {
         let record = sector.field(at, sector.length(at, 1)?)?;
         let name = record.field(33, record.length(32, 1)?)?;

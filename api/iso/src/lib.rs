@@ -18,7 +18,7 @@ use std::path::Path;
 
 pub use error::IsoError;
 pub use image::{Extent, ReadAt};
-pub use table::{Entry, Table};
+pub use table::{IsoEntry, Table};
 
 /// The largest file that is read into memory.
 const SMALL_FILE_MAX: u64 = 16 << 20;
@@ -42,7 +42,7 @@ impl Iso {
 
     /// The bytes of a small file. None if there is no such file.
     pub fn read(&self, path: &str) -> Result<Option<Vec<u8>>, IsoError> {
-        let Some(Entry::File(Extent { offset, size })) = self.find(path) else {
+        let Some(IsoEntry::File(Extent { offset, size })) = self.find(path) else {
             return Ok(None);
         };
         if size > SMALL_FILE_MAX {

@@ -1,7 +1,7 @@
 //! What Rock Ridge (IEEE P1282) adds to a record of ISO 9660: long names, symbolic links and deep folders.
 
 use super::error::{Result, damaged};
-use super::image::{Extent, Fields as _, Image, SECTOR, text};
+use super::image::{Extent, Image, RecordFields as _, SECTOR, text};
 
 /// The areas over which the fields of one record may be spread. An area can name itself as the next one.
 const AREAS_MAX: usize = 64;

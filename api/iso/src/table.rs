@@ -6,14 +6,14 @@ use super::error::{IsoError, Result};
 use super::image::{Extent, Image, ReadAt};
 use super::iso9660::Volume;
 use super::udf::Udf;
-use super::walk::{self, Folder, Node, ROOT};
+use super::walk::{self, Folder, IsoNode, ROOT};
 
 /// The symbolic links that are followed for one path. Links can form a circle.
 const LINKS_MAX: usize = 16;
 
 /// What is at a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Entry {
+pub enum IsoEntry {
     /// A file, and where its bytes are.
     File(Extent),
     /// A folder.
@@ -27,7 +27,7 @@ pub struct Table {
     publisher: String,
     folders: Vec<Folder>,
     /// For each folder, its children by their names in lower case. Empty if case matters.
-    lower_case: Vec<HashMap<String, Node>>,
+    lower_case: Vec<HashMap<String, IsoNode>>,
 }
 
 impl Table {
@@ -74,13 +74,13 @@ impl Table {
     }
 
     /// What is at a path. Follows symbolic links that stay inside the image. Case matters only with Rock Ridge.
-    pub fn find(&self, path: &str) -> Option<Entry> {
+    pub fn find(&self, path: &str) -> Option<IsoEntry> {
         entry(self.resolve(ROOT, path, &mut 0)?)
     }
 
     /// What is in a folder, sorted by name. Links that lead nowhere are left out.
-    pub fn list(&self, path: &str) -> Option<Vec<(&str, Entry)>> {
-        let Node::Folder(folder) = self.resolve(ROOT, path, &mut 0)? else {
+    pub fn list(&self, path: &str) -> Option<Vec<(&str, IsoEntry)>> {
+        let IsoNode::Folder(folder) = self.resolve(ROOT, path, &mut 0)? else {
             return None;
         };
         let names = self.folders.get(folder)?.children.keys();
@@ -92,41 +92,44 @@ impl Table {
     }
 
     /// The file or folder at a path that begins in the folder `from`. Counts the `links` that it follows.
-    fn resolve(&self, from: usize, path: &str, links: &mut usize) -> Option<Node> {
-        path.split('/').try_fold(Node::Folder(from), |node, name| {
-            let Node::Folder(folder) = node else {
-                return None;
-            };
-            match name {
-                "" | "." => Some(node),
-                ".." => self.folders.get(folder)?.parent.map(Node::Folder),
-                _ => match self.child(folder, name)? {
-                    Node::Link(target) if target.starts_with('/') || *links == LINKS_MAX => None,
-                    Node::Link(target) => {
-                        *links += 1;
-                        self.resolve(folder, target, links)
-                    }
-                    child => Some(child.clone()),
-                },
-            }
-        })
+    fn resolve(&self, from: usize, path: &str, links: &mut usize) -> Option<IsoNode> {
+        path.split('/')
+            .try_fold(IsoNode::Folder(from), |node, name| {
+                let IsoNode::Folder(folder) = node else {
+                    return None;
+                };
+                match name {
+                    "" | "." => Some(node),
+                    ".." => self.folders.get(folder)?.parent.map(IsoNode::Folder),
+                    _ => match self.child(folder, name)? {
+                        IsoNode::Link(target) if target.starts_with('/') || *links == LINKS_MAX => {
+                            None
+                        }
+                        IsoNode::Link(target) => {
+                            *links += 1;
+                            self.resolve(folder, target, links)
+                        }
+                        child => Some(child.clone()),
+                    },
+                }
+            })
     }
 
-    fn child(&self, folder: usize, name: &str) -> Option<&Node> {
+    fn child(&self, folder: usize, name: &str) -> Option<&IsoNode> {
         let exact = self.folders.get(folder)?.children.get(name);
         exact.or_else(|| self.lower_case.get(folder)?.get(&name.to_lowercase()))
     }
 }
 
-fn entry(node: Node) -> Option<Entry> {
+fn entry(node: IsoNode) -> Option<IsoEntry> {
     match node {
-        Node::File(extent) => Some(Entry::File(extent)),
-        Node::Folder(_) => Some(Entry::Folder),
-        Node::Link(_) => None,
+        IsoNode::File(extent) => Some(IsoEntry::File(extent)),
+        IsoNode::Folder(_) => Some(IsoEntry::Folder),
+        IsoNode::Link(_) => None,
     }
 }
 
-fn in_lower_case(folder: &Folder) -> HashMap<String, Node> {
+fn in_lower_case(folder: &Folder) -> HashMap<String, IsoNode> {
     let mut children: Vec<_> = folder.children.iter().collect();
     // Of names that differ only in case, every node has to take the same.
     children.sort_unstable_by_key(|(name, _)| *name);
@@ -141,7 +144,7 @@ fn in_lower_case(folder: &Folder) -> HashMap<String, Node> {
 fn with_sizes(mut folders: Vec<Folder>, of_udf: &[Folder]) -> Vec<Folder> {
     let mut large = HashMap::default();
     for (name, node) in of_udf.iter().flat_map(|it| &it.children) {
-        if let Node::File(extent) = node
+        if let IsoNode::File(extent) = node
             && extent.size > u64::from(u32::MAX)
         {
             large.insert(extent.offset, (name, extent.size));
@@ -149,7 +152,7 @@ fn with_sizes(mut folders: Vec<Folder>, of_udf: &[Folder]) -> Vec<Folder> {
     }
     for (name, node) in folders.iter_mut().flat_map(|it| &mut it.children) {
         // An empty file may have the offset of its neighbour.
-        if let Node::File(extent) = node
+        if let IsoNode::File(extent) = node
             && let Some((udf_name, size)) = large.get(&extent.offset)
             && (extent.size > 0 || name == *udf_name)
         {

@@ -1,8 +1,8 @@
 //! UDF up to version 2.01 (ECMA-167), with one partition. Symbolic links and devices are left out.
 
 use super::error::{IsoError, Result, damaged};
-use super::image::{Extent, Fields as _, Image, SECTOR, latin1, utf16};
-use super::walk::{FileSystem, Found};
+use super::image::{Extent, Image, RecordFields as _, SECTOR, latin1, utf16};
+use super::walk::{FileSystem, FoundIsoName};
 
 /// One of these sectors says that the image has UDF.
 const SIGNS: std::ops::Range<u64> = 16..32;
@@ -163,7 +163,7 @@ impl FileSystem for Udf {
         &self,
         image: &Image<'_>,
         folder: Extent,
-        mut each: impl FnMut(String, Found) -> Result<()>,
+        mut each: impl FnMut(String, FoundIsoName) -> Result<()>,
     ) -> Result<()> {
         let (_, extents) = self.file(image, folder)?;
         let bytes = image.read(&extents.ok_or_else(|| missing("folder"))?)?;
@@ -180,9 +180,9 @@ impl FileSystem for Udf {
             }
             let block = self.block(record.number(24, 4)?);
             let found = match self.file(image, block)? {
-                (FOLDER, _) => Found::Folder(block),
-                (FILE, Some(extents)) => Found::file(&extents),
-                (FILE, None) => Found::Unsupported("stored with holes"),
+                (FOLDER, _) => FoundIsoName::Folder(block),
+                (FILE, Some(extents)) => FoundIsoName::file(&extents),
+                (FILE, None) => FoundIsoName::Unsupported("stored with holes"),
                 _ => continue,
             };
             each(name(encoded), found)?;

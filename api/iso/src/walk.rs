@@ -20,7 +20,7 @@ const TEXT_MAX: usize = 64 << 20;
 pub(super) const ROOT: usize = 0;
 
 /// What a file system says about a name.
-pub(super) enum Found {
+pub(super) enum FoundIsoName {
     File(Extent),
     /// Where the file system describes it.
     Folder(Extent),
@@ -29,7 +29,7 @@ pub(super) enum Found {
     Unsupported(&'static str),
 }
 
-impl Found {
+impl FoundIsoName {
     /// The file that consists of these ranges.
     pub fn file(extents: &[Extent]) -> Self {
         let joined = extents
@@ -50,12 +50,12 @@ pub(super) trait FileSystem {
         &self,
         image: &Image<'_>,
         folder: Extent,
-        each: impl FnMut(String, Found) -> Result<()>,
+        each: impl FnMut(String, FoundIsoName) -> Result<()>,
     ) -> Result<()>;
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum Node {
+pub(super) enum IsoNode {
     File(Extent),
     /// Its index.
     Folder(usize),
@@ -65,7 +65,7 @@ pub(super) enum Node {
 #[derive(Debug)]
 pub(super) struct Folder {
     pub parent: Option<usize>,
-    pub children: HashMap<String, Node>,
+    pub children: HashMap<String, IsoNode>,
 }
 
 /// All folders of a file system. Each index in them is valid.
@@ -100,18 +100,24 @@ struct Walk {
 }
 
 impl Walk {
-    fn node(&mut self, image: &Image<'_>, parent: usize, path: &str, found: Found) -> Result<Node> {
+    fn node(
+        &mut self,
+        image: &Image<'_>,
+        parent: usize,
+        path: &str,
+        found: FoundIsoName,
+    ) -> Result<IsoNode> {
         match found {
-            Found::File(extent) => image.check(extent).map(|()| Node::File(extent)),
-            Found::Folder(extent) => self.add_folder(Some(parent), path, extent),
-            Found::Link(target) => Ok(Node::Link(target)),
-            Found::Unsupported(how) => {
+            FoundIsoName::File(extent) => image.check(extent).map(|()| IsoNode::File(extent)),
+            FoundIsoName::Folder(extent) => self.add_folder(Some(parent), path, extent),
+            FoundIsoName::Link(target) => Ok(IsoNode::Link(target)),
+            FoundIsoName::Unsupported(how) => {
                 Err(IsoError::Unsupported(format!("its file `{path}` is {how}")))
             }
         }
     }
 
-    fn add_folder(&mut self, parent: Option<usize>, path: &str, extent: Extent) -> Result<Node> {
+    fn add_folder(&mut self, parent: Option<usize>, path: &str, extent: Extent) -> Result<IsoNode> {
         if !self.seen.insert(extent.offset) {
             return Err(damaged(format!(
                 "folder `{path}` is in two places, or inside itself"
@@ -121,13 +127,13 @@ impl Walk {
         let (index, children) = (self.folders.len(), HashMap::default());
         self.folders.push(Folder { parent, children });
         self.waiting.push((index, path.to_owned(), extent));
-        Ok(Node::Folder(index))
+        Ok(IsoNode::Folder(index))
     }
 
-    fn count(&mut self, path: &str, found: &Found) -> Result<()> {
+    fn count(&mut self, path: &str, found: &FoundIsoName) -> Result<()> {
         let target = match found {
-            Found::Link(target) => target.len(),
-            Found::File(_) | Found::Folder(_) | Found::Unsupported(_) => 0,
+            FoundIsoName::Link(target) => target.len(),
+            FoundIsoName::File(_) | FoundIsoName::Folder(_) | FoundIsoName::Unsupported(_) => 0,
         };
         self.entries += 1;
         self.text += path.len() + target;

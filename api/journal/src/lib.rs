@@ -13,9 +13,9 @@ pub mod webhooks;
 
 pub use files::store as store_blob;
 pub use index::{IndexTerm, KeyIndex};
-pub use reader::{Found, Reader};
+pub use reader::{FoundEntry, JournalReader};
 pub use seal::{describe_metrics, keep};
-pub use search::{Filter, Place, Search};
+pub use search::{Filter, Search, SearchPosition};
 pub use show::{reads_everything, shown, shown_tenure};
 pub use verify::verify;
 

@@ -29,7 +29,7 @@ const MENTION_MAX: usize = 64;
 
 /// An entry that was read.
 #[derive(Clone, Debug)]
-pub struct Found {
+pub struct FoundEntry {
     /// Its stream.
     pub stream: Stream,
     /// The entry.
@@ -38,7 +38,7 @@ pub struct Found {
     pub digest: Sha256,
 }
 
-impl Found {
+impl FoundEntry {
     /// Its name, as in `audit-17`.
     pub fn id(&self) -> String {
         format!("{}-{}", self.stream.word(), self.entry.number)
@@ -54,7 +54,7 @@ impl Found {
 }
 
 /// A place in a stream. Entries that were trimmed or are lost are skipped, so numbers can jump.
-pub struct Reader {
+pub struct JournalReader {
     cluster: Cluster,
     stream: Stream,
     is_forward: bool,
@@ -65,18 +65,18 @@ pub struct Reader {
     /// With the hash of the term that the wanted entries have.
     index: Option<(KeyIndex, u32)>,
     loaded: VecDeque<Bytes>,
-    decoded: VecDeque<Found>,
+    decoded: VecDeque<FoundEntry>,
     lost: Vec<String>,
 }
 
 /// Where the next entries are.
-enum Source {
+enum EntrySource {
     /// In the tail. They are in the order of reading.
     Tail(Vec<Arc<TailEntry>>),
     Files(Vec<JournalFile>),
 }
 
-impl Reader {
+impl JournalReader {
     /// Reads the entry with this number and all newer ones. At the end it can be asked again later.
     pub fn forward(cluster: &Cluster, stream: Stream, from: u64) -> Self {
         Self {
@@ -145,12 +145,12 @@ impl Reader {
     }
 
     /// The next entry. Nothing is skipped if the call is cancelled or fails.
-    pub async fn next(&mut self) -> Result<Option<Found>, Problem> {
+    pub async fn next(&mut self) -> Result<Option<FoundEntry>, Problem> {
         while self.decoded.is_empty() {
             if self.loaded.is_empty() {
                 match self.cluster.read(|state| self.source(state)) {
-                    Some(Source::Tail(entries)) => self.load_tail(&entries),
-                    Some(Source::Files(files)) => self.load_files(&files).await?,
+                    Some(EntrySource::Tail(entries)) => self.load_tail(&entries),
+                    Some(EntrySource::Files(files)) => self.load_files(&files).await?,
                     None => return Ok(None),
                 }
             }
@@ -159,7 +159,7 @@ impl Reader {
         Ok(self.decoded.pop_front())
     }
 
-    fn source(&self, state: &State) -> Option<Source> {
+    fn source(&self, state: &State) -> Option<EntrySource> {
         let (from, to) = (*self.numbers.start(), *self.numbers.end());
         // A file may have entries from before and after the time was set back.
         let slack = state.time_set_back();
@@ -179,7 +179,8 @@ impl Reader {
             let entries = state.tail(self.stream, start).take(STEP);
             entries.take_while(|it| it.number <= to).cloned().collect()
         };
-        let unless_empty = |entries: Vec<_>| (!entries.is_empty()).then_some(Source::Tail(entries));
+        let unless_empty =
+            |entries: Vec<_>| (!entries.is_empty()).then_some(EntrySource::Tail(entries));
         if self.is_forward {
             return self.next_files(files).or_else(|| unless_empty(tail(from)));
         }
@@ -193,14 +194,19 @@ impl Reader {
     }
 
     /// The first file, and those after it of which only a few entries are wanted.
-    fn next_files<'a>(&self, mut files: impl Iterator<Item = &'a JournalFile>) -> Option<Source> {
+    fn next_files<'a>(
+        &self,
+        mut files: impl Iterator<Item = &'a JournalFile>,
+    ) -> Option<EntrySource> {
         let first = files.next()?;
         let has_few = |file: &&JournalFile| {
             self.positions(file)
                 .is_some_and(|positions| positions.len() <= STEP / FILES_AT_ONCE)
         };
         let all = [first].into_iter().chain(files.take_while(has_few));
-        Some(Source::Files(all.take(FILES_AT_ONCE).cloned().collect()))
+        Some(EntrySource::Files(
+            all.take(FILES_AT_ONCE).cloned().collect(),
+        ))
     }
 
     fn load_tail(&mut self, entries: &[Arc<TailEntry>]) {
@@ -276,10 +282,10 @@ impl Reader {
             let wanted = rest
                 .by_ref()
                 .filter(|stored| mentions.iter().all(|it| it.is_match(stored)));
-            let decoded: Result<VecDeque<Found>, _> = wanted
+            let decoded: Result<VecDeque<FoundEntry>, _> = wanted
                 .take(STEP)
                 .map(|stored| {
-                    JournalEntry::decode(&stored).map(|entry| Found {
+                    JournalEntry::decode(&stored).map(|entry| FoundEntry {
                         stream,
                         entry,
                         digest: Sha256::of(&stored),

@@ -36,7 +36,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(30);
 
 const FAILURES: &str = "muster_journal_seal_failures_total";
 
-type Failure = Box<dyn std::error::Error + Send + Sync>;
+type SealFailure = Box<dyn std::error::Error + Send + Sync>;
 
 /// Describes the metrics of the journal.
 pub fn describe_metrics() {
@@ -66,7 +66,7 @@ pub async fn keep(cluster: &Cluster) {
 }
 
 /// Works until nothing is due.
-async fn catch_up(cluster: &Cluster) -> Result<(), Failure> {
+async fn catch_up(cluster: &Cluster) -> Result<(), SealFailure> {
     while cluster.is_leader() && cluster.has_quorum() {
         let now = cluster.now();
         // Trimming comes first, because it makes room on a full disk.
@@ -115,7 +115,7 @@ fn due(state: &State, stream: Stream, now: Timestamp) -> Vec<Arc<TailEntry>> {
     taken.cloned().collect()
 }
 
-async fn seal(cluster: &Cluster, entries: Vec<Arc<TailEntry>>) -> Result<(), Failure> {
+async fn seal(cluster: &Cluster, entries: Vec<Arc<TailEntry>>) -> Result<(), SealFailure> {
     let (Some(first), Some(last)) = (entries.first().cloned(), entries.last().cloned()) else {
         return Ok(());
     };
@@ -143,7 +143,7 @@ async fn seal(cluster: &Cluster, entries: Vec<Arc<TailEntry>>) -> Result<(), Fai
     write(cluster, Command::SealJournal(file)).await
 }
 
-async fn write(cluster: &Cluster, command: Command) -> Result<(), Failure> {
+async fn write(cluster: &Cluster, command: Command) -> Result<(), SealFailure> {
     commit::propose(cluster, command)
         .await
         .map_err(|problem| problem.detail)?;

@@ -1,14 +1,14 @@
 //! Searches the audit record: its streams, merged in the order in which they were written.
 
 use muster_raft::Cluster;
-use muster_storage::journal::{Act, Ending, Proof, Stream};
+use muster_storage::journal::{Act, ActEnding, Proof, Stream};
 use muster_storage::{Revision, Timestamp};
 use muster_types::Problem;
 use muster_types::query::Order;
 
 use super::RECORD;
 use super::index::{IndexTerm, KeyIndex};
-use super::reader::{Found, Reader};
+use super::reader::{FoundEntry, JournalReader};
 
 /// Which entries are wanted. All that is set must match.
 #[derive(Clone, Debug)]
@@ -22,7 +22,7 @@ pub struct Filter {
     /// The action, or its beginning: `delete` also finds `deleted`.
     pub action: Option<String>,
     /// The outcome.
-    pub outcome: Option<Ending>,
+    pub outcome: Option<ActEnding>,
     /// The earliest time.
     pub since: Timestamp,
     /// The latest time.
@@ -62,7 +62,7 @@ const WORDS_OF_REFUSALS: [(&str, &str); 9] = [
 
 /// Whether a word of either vocabulary means what was not done.
 fn is_other_word(word: &str, act: &Act) -> bool {
-    if act.outcome == Ending::Done {
+    if act.outcome == ActEnding::Done {
         return false;
     }
     let of_route = |end: &str| is_of_route(act, end);
@@ -101,7 +101,7 @@ fn broader_kind(act: &Act) -> Option<&'static str> {
     let stands_for_sign_on = act.action == "signed_on" && !act.detail.ends_with(Act::OF_SIGN_ON);
     match act.kind.as_str() {
         "token" if is_by_provider && stands_for_sign_on => Some("user"),
-        _ if act.outcome == Ending::Done => None,
+        _ if act.outcome == ActEnding::Done => None,
         "install" | "lock" | "power" | "console" | "secret" | "job" | "agent" | "discovered" => {
             Some("machine")
         }
@@ -114,12 +114,12 @@ fn broader_kind(act: &Act) -> Option<&'static str> {
 }
 
 /// For each stream of the record, the number of an entry.
-pub type Place = [u64; RECORD.len()];
+pub type SearchPosition = [u64; RECORD.len()];
 
 /// One stream of a search, with its next match.
 struct Lane {
-    reader: Reader,
-    next: Option<Found>,
+    reader: JournalReader,
+    next: Option<FoundEntry>,
     is_done: bool,
 }
 
@@ -137,12 +137,12 @@ impl Search {
         index: &KeyIndex,
         filter: Filter,
         order: Order,
-        place: Option<Place>,
+        place: Option<SearchPosition>,
     ) -> Self {
         let lane = |stream: Stream, from: Option<u64>| {
             let reader = match order {
-                Order::Newest => Reader::backward(cluster, stream, from.unwrap_or(u64::MAX)),
-                Order::Oldest => Reader::forward(cluster, stream, from.unwrap_or(1)),
+                Order::Newest => JournalReader::backward(cluster, stream, from.unwrap_or(u64::MAX)),
+                Order::Oldest => JournalReader::forward(cluster, stream, from.unwrap_or(1)),
             };
             let reader = match &filter.key {
                 Some(key) => reader.about(index, IndexTerm::Key(key)),
@@ -156,7 +156,7 @@ impl Search {
             let reader = texts.fold(reader, |reader, text| reader.mentioning(text.as_bytes()));
             let has_none = filter
                 .outcome
-                .is_some_and(|it| (it == Ending::Done) != is_of_done);
+                .is_some_and(|it| (it == ActEnding::Done) != is_of_done);
             Lane {
                 reader: reader.between(filter.since, filter.until),
                 next: None,
@@ -172,7 +172,7 @@ impl Search {
     }
 
     /// The next match. It stays the next one until [`Search::advance`] is called.
-    pub async fn peek(&mut self) -> Result<Option<&Found>, Problem> {
+    pub async fn peek(&mut self) -> Result<Option<&FoundEntry>, Problem> {
         for lane in &mut self.lanes {
             while lane.next.is_none() && !lane.is_done {
                 match lane.reader.next().await? {
@@ -199,13 +199,13 @@ impl Search {
 
     /// After [`Search::peek`]: for each stream the number of its next match, or 0 if it has no more. So no page reads
     /// what an earlier one has searched in vain.
-    pub fn place(&self) -> Place {
+    pub fn place(&self) -> SearchPosition {
         self.lanes
             .each_ref()
             .map(|lane| lane.next.as_ref().map_or(0, |it| it.entry.number))
     }
 
-    /// As [`Reader::lost`].
+    /// As [`JournalReader::lost`].
     pub fn lost(&self) -> Vec<&String> {
         self.lanes
             .iter()

@@ -3,17 +3,17 @@
 use muster_input::secrets;
 use muster_site::{view, visible};
 use muster_storage::State;
-use muster_storage::access::{Rights, Scope, Target};
+use muster_storage::access::{AccessTarget, Rights, Scope};
 use muster_storage::event::Subject;
-use muster_storage::journal::{Act, Body, Ending, JournalEntry, LeasePeriod};
+use muster_storage::journal::{Act, ActEnding, Body, JournalEntry, LeasePeriod};
 use muster_storage::model::{HIDDEN, Object};
 use muster_types::audit::{AuditEntry, FieldChange};
 use muster_types::bearer;
 use muster_types::leases::PastLease;
-use muster_types::values::Fields;
+use muster_types::values::OpenFields;
 use serde_json::{Map, Value};
 
-use super::reader::Found;
+use super::reader::FoundEntry;
 
 /// Whether no entry and no part of one is hidden from these rights.
 pub fn reads_everything(rights: &Rights) -> bool {
@@ -23,7 +23,7 @@ pub fn reads_everything(rights: &Rights) -> bool {
 
 /// An entry as somebody may see it. None if it is hidden. Who acted and from where, and all refusals, need `read` on
 /// the audit record.
-pub fn shown(rights: &Rights, state: &State, found: &Found) -> Option<AuditEntry> {
+pub fn shown(rights: &Rights, state: &State, found: &FoundEntry) -> Option<AuditEntry> {
     let entry = &found.entry;
     let mut shown = match &entry.body {
         Body::Act(act) => shown_act(rights, state, entry, act)?,
@@ -33,8 +33,8 @@ pub fn shown(rights: &Rights, state: &State, found: &Found) -> Option<AuditEntry
                 action: tenure.ended.to_string(),
                 kind: "lease".to_owned(),
                 key: tenure.address.to_string(),
-                outcome: Ending::Done.into(),
-                object: Some(Fields::of(&shown_tenure(&tenure))),
+                outcome: ActEnding::Done.into(),
+                object: Some(OpenFields::of(&shown_tenure(&tenure))),
                 ..AuditEntry::default()
             }
         }
@@ -70,7 +70,7 @@ fn shown_act(
     act: &Act,
 ) -> Option<AuditEntry> {
     let audits = visible::all(rights, Scope::Audit);
-    if !visible::act(rights, state, entry, act) || !audits && act.outcome != Ending::Done {
+    if !visible::act(rights, state, entry, act) || !audits && act.outcome != ActEnding::Done {
         return None;
     }
     let params = params(state, entry, act);
@@ -83,7 +83,7 @@ fn shown_act(
             };
             let after = version(object);
             let changes = act.before.as_deref().map(|before| {
-                let target = Target::object(state, object);
+                let target = AccessTarget::object(state, object);
                 changes(
                     rights,
                     &target,
@@ -113,7 +113,7 @@ fn shown_act(
         outcome: act.outcome.into(),
         detail: secrets::hidden_text(&act.detail) + &in_detail(&params),
         count: act.count,
-        object: object.map(masked).map(Fields),
+        object: object.map(masked).map(OpenFields),
         changes,
         ..AuditEntry::default()
     })
@@ -162,7 +162,7 @@ fn masked(value: Value) -> Value {
 /// The readable fields that an update changed, each with its two values.
 fn changes(
     rights: &Rights,
-    target: &Target<'_>,
+    target: &AccessTarget<'_>,
     act: &Act,
     before: Option<&Value>,
     after: Option<&Value>,

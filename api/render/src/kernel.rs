@@ -114,11 +114,11 @@ impl fmt::Display for Language {
 
 /// The arguments of a kernel.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Line {
+pub struct KernelLine {
     words: Vec<String>,
 }
 
-impl Line {
+impl KernelLine {
     /// Reads arguments as people write them, on one line or several.
     pub fn read(text: &str) -> Result<Self, String> {
         let odd = |c: &char| !c.is_whitespace() && !c.is_ascii_graphic();
@@ -237,7 +237,7 @@ impl Line {
     }
 }
 
-impl fmt::Display for Line {
+impl fmt::Display for KernelLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.words.join(" "))
     }
@@ -329,7 +329,7 @@ mod tests {
     use super::*;
 
     fn check(text: &str, line: &str) {
-        assert_eq!(Line::read(text).unwrap().to_string(), line, "{text}");
+        assert_eq!(KernelLine::read(text).unwrap().to_string(), line, "{text}");
     }
 
     #[test]
@@ -374,7 +374,7 @@ mod tests {
                 "are 2047 bytes long, and kernels take at most 2046",
             ),
         ] {
-            let problem = Line::read(text).unwrap_err();
+            let problem = KernelLine::read(text).unwrap_err();
             assert!(problem.contains(reason), "{problem}");
         }
         for text in [
@@ -393,7 +393,7 @@ mod tests {
     #[test]
     fn what_one_loader_does_not_hand_over_says_which() {
         let reason = |text: &str, language: Language| {
-            let line = Line::read(text).unwrap();
+            let line = KernelLine::read(text).unwrap();
             line.problem(language, "kernel", &["initrd.img".to_owned()])
         };
         let held = |text: &str| {

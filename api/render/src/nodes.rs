@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
 use muster_raft::Cluster;
 use muster_storage::State;
-use muster_storage::model::{Machine, Member, Step};
+use muster_storage::model::{Machine, Member, TimelineStep};
 use muster_storage::state::AddressSource;
 
 /// A node as a template and a machine see it.
@@ -117,15 +117,18 @@ pub fn boot_address6(state: &State, machine: &Machine) -> Option<Ipv6Addr> {
     let facts = state
         .timeline(machine.uuid)
         .map_or(&[][..], |timeline| &timeline.facts);
-    let last_ipv4 = facts
-        .iter()
-        .rposition(|fact| matches!(fact.step, Step::Bound { .. } | Step::ProxyOffered));
+    let last_ipv4 = facts.iter().rposition(|fact| {
+        matches!(
+            fact.step,
+            TimelineStep::Bound { .. } | TimelineStep::ProxyOffered
+        )
+    });
     // iPXE takes addresses of both families before its script, so only one after that belongs to a later boot.
     let has_moved_on = |position: usize| {
         let steps = facts.iter().skip(position).map(|fact| &fact.step);
         steps
-            .skip_while(|step| !matches!(step, Step::Script { .. }))
-            .any(|step| matches!(step, Step::Bound6 { .. }))
+            .skip_while(|step| !matches!(step, TimelineStep::Script { .. }))
+            .any(|step| matches!(step, TimelineStep::Bound6 { .. }))
     };
     let address = state.taken_addresses6(machine).first().copied();
     address.filter(|_| last_ipv4.is_none_or(has_moved_on))

@@ -104,7 +104,7 @@ pub async fn on_pool<T: Send + 'static>(
 
 /// Renders a template by name, as `machine` gets it from `node`.
 pub fn render(state: &State, context: &RenderContext<'_>, name: &str) -> Result<String, Problem> {
-    Job::named(state, context, name).run()
+    RenderJob::named(state, context, name).run()
 }
 
 /// Renders a text that may include templates: kernel arguments, values of DHCP options.
@@ -113,7 +113,7 @@ pub fn render_text(
     context: &RenderContext<'_>,
     text: &str,
 ) -> Result<String, Problem> {
-    Job::text(state, context, text).run()
+    RenderJob::text(state, context, text).run()
 }
 
 /// The params of a machine with decrypted secrets. Secrets that cannot be decrypted are left out.
@@ -130,7 +130,7 @@ pub fn params(state: &State, machine: &Machine, keyring: &Keyring) -> Map<String
 /// A rendering with all its input. It does not need the state any more, so a slow template does not block
 /// writes.
 #[derive(Clone, Debug)]
-pub struct Job {
+pub struct RenderJob {
     sources: Sources,
     seen: Seen,
     /// Decrypts secrets, for texts that may contain them.
@@ -141,16 +141,16 @@ pub struct Job {
 }
 
 impl Seen {
-    fn named(&self, sources: &Sources, name: &str) -> Job {
+    fn named(&self, sources: &Sources, name: &str) -> RenderJob {
         self.job(sources, What::Named(name.to_owned()))
     }
 
-    fn text(&self, sources: &Sources, text: &str) -> Job {
+    fn text(&self, sources: &Sources, text: &str) -> RenderJob {
         self.job(sources, What::Text(text.to_owned()))
     }
 
-    fn job(&self, sources: &Sources, what: What) -> Job {
-        Job {
+    fn job(&self, sources: &Sources, what: What) -> RenderJob {
+        RenderJob {
             sources: sources.clone(),
             seen: self.clone(),
             keyring: None,
@@ -176,7 +176,7 @@ enum What {
     Refusal(String),
 }
 
-impl Job {
+impl RenderJob {
     /// A template by name.
     pub fn named(state: &State, context: &RenderContext<'_>, name: &str) -> Self {
         let seen = context.seen(
@@ -305,8 +305,8 @@ impl Job {
 }
 
 /// Renders all jobs, those with the same templates together. Blocks, so do not call it from an async task.
-pub fn run_all(mut jobs: Vec<Job>) -> Vec<Result<String, Problem>> {
-    let lacking: Vec<_> = jobs.iter_mut().map(Job::open_secrets).collect();
+pub fn run_all(mut jobs: Vec<RenderJob>) -> Vec<Result<String, Problem>> {
+    let lacking: Vec<_> = jobs.iter_mut().map(RenderJob::open_secrets).collect();
     let mut rendered = render_all(&jobs);
     let mut again = Vec::new();
     for (job, text) in jobs.iter().zip(&rendered) {
@@ -332,7 +332,7 @@ pub fn run_all(mut jobs: Vec<Job>) -> Vec<Result<String, Problem>> {
         .collect()
 }
 
-fn render_all(jobs: &[Job]) -> Vec<Result<String, Problem>> {
+fn render_all(jobs: &[RenderJob]) -> Vec<Result<String, Problem>> {
     let mut rendered = Vec::with_capacity(jobs.len());
     for group in jobs.chunk_by(|a, b| a.sources.same(&b.sources)) {
         let wanted: Vec<_> = group

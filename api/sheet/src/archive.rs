@@ -8,7 +8,7 @@ use std::io::{self, BufReader, Cursor, Read, Seek, SeekFrom};
 
 use quick_xml::events::{BytesStart, Event};
 
-use crate::Fault;
+use crate::SheetFault;
 
 /// The most bytes of a workbook when it is unpacked. A small archive can unpack to gigabytes, whatever sizes it names.
 const UNPACKED_MAX: u64 = 128 << 20;
@@ -34,12 +34,12 @@ const DEPTH_MAX: usize = 10_000;
 /// How often the same bytes may be read. A worksheet is read twice, but many can name the same part.
 const READS_MAX: usize = 10;
 
-pub fn not_xlsx() -> Fault {
-    Fault::of_file("this is not a workbook that can be read; save it as xlsx or as CSV")
+pub fn not_xlsx() -> SheetFault {
+    SheetFault::of_file("this is not a workbook that can be read; save it as xlsx or as CSV")
 }
 
-fn too_large(what: &str) -> Fault {
-    Fault::of_file(format!(
+fn too_large(what: &str) -> SheetFault {
+    SheetFault::of_file(format!(
         "the workbook is too large: it has {what}; save the list of machines as CSV"
     ))
 }
@@ -52,7 +52,7 @@ pub struct Bounded<'a> {
 }
 
 impl<'a> Bounded<'a> {
-    pub fn check(bytes: &'a [u8]) -> Result<Self, Fault> {
+    pub fn check(bytes: &'a [u8]) -> Result<Self, SheetFault> {
         let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(|_| not_xlsx())?;
         let mut counts = Counts::default();
         let mut packed_left = bytes.len() as u64;
@@ -112,7 +112,7 @@ struct Counts {
 
 impl Counts {
     /// Counts up to the first error, at which the library stops too. A picture has one at its start.
-    fn add_part(&mut self, part: impl Read) -> Result<(), Fault> {
+    fn add_part(&mut self, part: impl Read) -> Result<(), SheetFault> {
         let mut xml = quick_xml::Reader::from_reader(BufReader::new(part));
         // As the library has it.
         xml.config_mut().check_end_names = false;
@@ -136,7 +136,7 @@ impl Counts {
         }
     }
 
-    fn add(&mut self, tag: &BytesStart<'_>) -> Result<(), Fault> {
+    fn add(&mut self, tag: &BytesStart<'_>) -> Result<(), SheetFault> {
         let local_name = tag.local_name();
         let name: &str = local_name.as_ref();
         match name {
@@ -159,7 +159,7 @@ impl Counts {
         self.check()
     }
 
-    fn check(&self) -> Result<(), Fault> {
+    fn check(&self) -> Result<(), SheetFault> {
         let texts = self.texts.max(self.announced_texts);
         let copied = self.styles * self.longest_style + self.sheets * self.longest_path;
         let limits = [

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::grid::{COLUMNS_MAX, Row, TITLES_MAX};
+use crate::grid::{COLUMNS_MAX, GridRow, TITLES_MAX};
 use crate::headers::{
     EITHER, Header, KNOWN, Meaning, is_either, is_guess, is_second_choice, meaning_of,
     names_controller, plain,
 };
 use crate::rows::{address, is_error, is_ipv6, is_nothing, macs};
-use crate::{Fault, Guesses};
+use crate::{Guesses, SheetFault};
 
 /// The most characters of a header that are read. Each fault and each label of its column repeats it.
 const HEADER_MAX: usize = 256;
@@ -19,7 +19,7 @@ const PORT_MIN: u16 = 443;
 /// A sheet without its titles.
 pub struct Table {
     pub columns: Vec<(String, Meaning)>,
-    pub rows: Vec<Row>,
+    pub rows: Vec<GridRow>,
 }
 
 impl Table {
@@ -29,7 +29,7 @@ impl Table {
 }
 
 /// Whether a row has a MAC, an address or a URL. It is then no header, although some of its values may be the words of one.
-fn is_data(row: &Row) -> bool {
+fn is_data(row: &GridRow) -> bool {
     let is_value = |text: &str| is_macs(text) || address(text).is_ok() || is_url(text);
     row.cells.iter().any(|it| is_value(it.text.trim()))
 }
@@ -44,7 +44,7 @@ fn is_macs(text: &str) -> bool {
 }
 
 /// How many cells of a row are known headers.
-pub fn score(row: &Row) -> usize {
+pub fn score(row: &GridRow) -> usize {
     if is_data(row) {
         return 0;
     }
@@ -62,23 +62,23 @@ pub fn score(row: &Row) -> usize {
 }
 
 /// Reads the word for a meaning that somebody gives a column.
-fn told_meaning(header: &str, word: &str) -> Result<Meaning, Fault> {
+fn told_meaning(header: &str, word: &str) -> Result<Meaning, SheetFault> {
     let known = KNOWN
         .iter()
         .find(|(_, it, _)| *it == word)
         .map(|(it, ..)| it.clone());
     known.or_else(|| meaning_of(word)).ok_or_else(|| {
         let words = Vec::from_iter(KNOWN.iter().map(|(_, word, _)| *word)).join(", ");
-        Fault::of_file(format!(
+        SheetFault::of_file(format!(
             "column `{header}` cannot mean `{word}`; there are labels.NAME, {words}"
         ))
     })
 }
 
 /// The words that somebody gives to columns, by their headers in lower case. Of two for one header the first counts.
-fn by_header(told: &BTreeMap<String, String>) -> Result<BTreeMap<String, &str>, Fault> {
+fn by_header(told: &BTreeMap<String, String>) -> Result<BTreeMap<String, &str>, SheetFault> {
     if told.len() > COLUMNS_MAX || told.values().any(|word| word.len() > HEADER_MAX) {
-        return Err(Fault::of_file(format!(
+        return Err(SheetFault::of_file(format!(
             "give meanings to at most {COLUMNS_MAX} columns, each with at most {HEADER_MAX} bytes"
         )));
     }
@@ -91,14 +91,14 @@ fn by_header(told: &BTreeMap<String, String>) -> Result<BTreeMap<String, &str>, 
 }
 
 pub fn find(
-    mut rows: Vec<Row>,
+    mut rows: Vec<GridRow>,
     told: &BTreeMap<String, String>,
     notes: &mut Vec<String>,
     guesses: &mut Guesses,
-) -> Result<Table, Vec<Fault>> {
+) -> Result<Table, Vec<SheetFault>> {
     let meanings = by_header(told).map_err(|fault| vec![fault])?;
     let told_for = |header: &str| meanings.get(&header.trim().to_lowercase());
-    let weight = |row: &Row| {
+    let weight = |row: &GridRow| {
         score(row)
             + row
                 .cells
@@ -114,7 +114,7 @@ pub fn find(
                 "no row names the columns; put a row above the machines, such as: name,mac,address,rack"
             }
         };
-        return Err(vec![Fault::of_file(problem)]);
+        return Err(vec![SheetFault::of_file(problem)]);
     };
     let header = rows.remove(place);
     let mut faults = Vec::from_iter(against_titles(rows.drain(..place).as_slice(), &header));
@@ -144,7 +144,7 @@ pub fn find(
                     "column `{text}` may be about the machine or about its BMC; {}",
                     advice(&text, "bmc.address")
                 );
-                faults.push(Fault::at(header.number, problem));
+                faults.push(SheetFault::at(header.number, problem));
                 None
             }
             None => {
@@ -158,10 +158,12 @@ pub fn find(
     let unused = told
         .keys()
         .filter(|it| !headers.contains(&it.trim().to_lowercase()));
-    faults.extend(unused.map(|it| Fault::at(header.number, format!("there is no column `{it}`"))));
+    faults.extend(
+        unused.map(|it| SheetFault::at(header.number, format!("there is no column `{it}`"))),
+    );
     // A second page of a printed list repeats the header.
     let texts =
-        |row: &Row| Vec::from_iter(row.cells.iter().map(|it| it.text.trim().to_lowercase()));
+        |row: &GridRow| Vec::from_iter(row.cells.iter().map(|it| it.text.trim().to_lowercase()));
     let repeated = texts(&header);
     rows.retain(|row| texts(row) != repeated);
     let comments = Vec::from_iter(rows.extract_if(.., |it| is_comment(it)).map(|it| it.number));
@@ -187,7 +189,7 @@ pub fn find(
         table
             .doubts()
             .into_iter()
-            .map(|it| Fault::at(header.number, it)),
+            .map(|it| SheetFault::at(header.number, it)),
     );
     if faults.is_empty() {
         Ok(table)
@@ -197,14 +199,15 @@ pub fn find(
 }
 
 /// What is above the header is not read, so it must not be a machine or a part of the header.
-fn against_titles(titles: &[Row], header: &Row) -> Option<Fault> {
-    let is_machine = |row: &&Row| !is_comment(row) && row.cells.iter().any(|it| is_macs(&it.text));
+fn against_titles(titles: &[GridRow], header: &GridRow) -> Option<SheetFault> {
+    let is_machine =
+        |row: &&GridRow| !is_comment(row) && row.cells.iter().any(|it| is_macs(&it.text));
     if let Some(row) = titles.iter().find(is_machine) {
         let problem = format!(
             "it has a MAC, but the columns are named only in row {}; give each table a file of its own",
             header.number
         );
-        return Some(Fault::at(row.number, problem));
+        return Some(SheetFault::at(row.number, problem));
     }
     let above = titles.last().filter(|it| it.number + 1 == header.number)?;
     let mut pairs = above.cells.iter().zip(&header.cells).skip(1);
@@ -217,7 +220,7 @@ fn against_titles(titles: &[Row], header: &Row) -> Option<Fault> {
             is_controller && matches!(meaning_of(&own.text), Some(Meaning::Address | Meaning::Mac))
         })
         .then(|| {
-            Fault::at(
+            SheetFault::at(
                 above.number,
                 "the header has two rows; make one of them, with headers such as `BMC IP`",
             )
@@ -225,7 +228,7 @@ fn against_titles(titles: &[Row], header: &Row) -> Option<Fault> {
 }
 
 /// Not `#1`, and not `#REF!` or `#N/A`, which a spreadsheet puts in place of a value.
-fn is_comment(row: &Row) -> bool {
+fn is_comment(row: &GridRow) -> bool {
     let rest = row
         .cells
         .first()

@@ -4,7 +4,7 @@ use calamine::{DataRef, Dimensions, Reader as _, SheetVisible, Xlsx, XlsxError};
 
 use crate::archive::{Bounded, not_xlsx};
 use crate::columns::score;
-use crate::{Fault, ROWS_MAX};
+use crate::{ROWS_MAX, SheetFault};
 
 /// The most columns that are read.
 pub const COLUMNS_MAX: usize = 512;
@@ -22,7 +22,7 @@ pub const TITLES_MAX: usize = 50;
 
 /// A row that is not empty.
 #[derive(Clone)]
-pub struct Row {
+pub struct GridRow {
     /// As a spreadsheet counts.
     pub number: usize,
     pub cells: Vec<Cell>,
@@ -49,23 +49,23 @@ pub enum Form {
     Formula,
 }
 
-pub fn read(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
+pub fn read(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<GridRow>, SheetFault> {
     match bytes {
         [b'P', b'K', 3, 4, ..] => workbook(bytes, notes),
-        [0xd0, 0xcf, 0x11, 0xe0, ..] => Err(Fault::of_file(
+        [0xd0, 0xcf, 0x11, 0xe0, ..] => Err(SheetFault::of_file(
             "this is an old or an encrypted workbook; save it as xlsx without a password, or as CSV",
         )),
         _ => separated(&muster_input::read::text(bytes).map_err(no_text)?),
     }
 }
 
-fn no_text(fault: muster_input::read::Fault) -> Fault {
+fn no_text(fault: muster_input::read::InputFault) -> SheetFault {
     let advice = "in a spreadsheet, choose the format `CSV UTF-8` or xlsx";
-    Fault::at(fault.line, format!("{}; {advice}", fault.problem))
+    SheetFault::at(fault.line, format!("{}; {advice}", fault.problem))
 }
 
 /// The separator is the one with which some row has the most known headers.
-fn separated(text: &str) -> Result<Vec<Row>, Fault> {
+fn separated(text: &str) -> Result<Vec<GridRow>, SheetFault> {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let known = |separator: &u8| {
         let top = records(&text, *separator).take(TITLES_MAX);
@@ -83,7 +83,7 @@ fn separated(text: &str) -> Result<Vec<Row>, Fault> {
         check_size(rows.len(), cells)?;
     }
     let is_open = text.matches('"').count() % 2 == 1;
-    let swallows = |row: &&Row| {
+    let swallows = |row: &&GridRow| {
         // A quote that is never closed takes the rest of the file.
         let is_last = is_open && rows.last().is_some_and(|it| it.number == row.number);
         let least = if is_last {
@@ -96,7 +96,7 @@ fn separated(text: &str) -> Result<Vec<Row>, Fault> {
             .any(|it| has_rows(&it.text, separator, least))
     };
     match rows.iter().find(swallows) {
-        Some(row) => Err(Fault::at(
+        Some(row) => Err(SheetFault::at(
             row.number,
             "a quote is not closed, or a cell has lines that look like rows; write a quote in a cell twice, or save the \
              spreadsheet as xlsx",
@@ -115,7 +115,7 @@ fn has_rows(text: &str, separator: u8, least: usize) -> bool {
     all > 0 && text.matches(char::from(separator)).count() >= lines * least
 }
 
-fn records(text: &str, separator: u8) -> impl Iterator<Item = Row> {
+fn records(text: &str, separator: u8) -> impl Iterator<Item = GridRow> {
     let mut reader = csv::ReaderBuilder::new();
     let reader = reader
         .has_headers(false)
@@ -135,7 +135,7 @@ fn records(text: &str, separator: u8) -> impl Iterator<Item = Row> {
                 text: unguarded(text),
                 form: Form::Text,
             });
-            Row {
+            GridRow {
                 number,
                 cells: cells.collect(),
                 is_separated: true,
@@ -154,9 +154,9 @@ fn unguarded(text: &str) -> String {
     formula.or(spaced).unwrap_or(text).to_owned()
 }
 
-fn check_size(rows: usize, cells: usize) -> Result<(), Fault> {
+fn check_size(rows: usize, cells: usize) -> Result<(), SheetFault> {
     match rows > ROWS_MAX || cells > CELLS_MAX {
-        true => Err(Fault::of_file(format!(
+        true => Err(SheetFault::of_file(format!(
             "a spreadsheet can have at most {ROWS_MAX} rows and {CELLS_MAX} cells; split it"
         ))),
         false => Ok(()),
@@ -171,11 +171,11 @@ struct Spent {
 }
 
 impl Spent {
-    fn add(&mut self, cells: usize, text: &str) -> Result<(), Fault> {
+    fn add(&mut self, cells: usize, text: &str) -> Result<(), SheetFault> {
         self.cells += cells;
         self.text += text.len();
         if self.text > TEXT_MAX {
-            return Err(Fault::of_file(format!(
+            return Err(SheetFault::of_file(format!(
                 "the cells of a workbook can have at most {} MiB of text; split it",
                 TEXT_MAX >> 20
             )));
@@ -185,7 +185,7 @@ impl Spent {
 }
 
 /// Spreadsheets forgive more than the library, and repair a file when they save it. The library's own message can quote a cell.
-fn refused(error: XlsxError) -> Fault {
+fn refused(error: XlsxError) -> SheetFault {
     let cause = match error {
         XlsxError::ColumnNumberOverflow | XlsxError::RowNumberOverflow => {
             "names cells beyond the last possible row or column"
@@ -193,13 +193,13 @@ fn refused(error: XlsxError) -> Fault {
         XlsxError::Zip(_) => "is a damaged ZIP archive",
         _ => return not_xlsx(),
     };
-    Fault::of_file(format!(
+    SheetFault::of_file(format!(
         "this workbook {cause}; open it in a spreadsheet, and save it as xlsx or as CSV"
     ))
 }
 
 /// The rows of the visible worksheet with the most known headers.
-fn workbook(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
+fn workbook(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<GridRow>, SheetFault> {
     let mut book = Xlsx::new(Bounded::check(bytes)?).map_err(refused)?;
     let mut spent = Spent::default();
     let visible = book
@@ -207,7 +207,7 @@ fn workbook(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
         .iter()
         .filter(|it| it.visible == SheetVisible::Visible);
     let names = Vec::from_iter(visible.map(|it| it.name.clone()));
-    let mut best: Option<(usize, &String, Vec<Row>)> = None;
+    let mut best: Option<(usize, &String, Vec<GridRow>)> = None;
     for name in &names {
         let rows = worksheet(&mut book, name, &mut spent)?;
         let known = rows.iter().take(TITLES_MAX).map(score).max().unwrap_or(0);
@@ -229,7 +229,11 @@ fn workbook(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
 }
 
 /// A cell that is merged over several rows has its value only in the first of them.
-fn fill_down(rows: &mut [Row], merged: &[Dimensions], spent: &mut Spent) -> Result<(), Fault> {
+fn fill_down(
+    rows: &mut [GridRow],
+    merged: &[Dimensions],
+    spent: &mut Spent,
+) -> Result<(), SheetFault> {
     for Dimensions { start, end } in merged {
         let (top, bottom, column) = (start.0 as usize + 1, end.0 as usize + 1, start.1 as usize);
         let first = rows.partition_point(|it| it.number < top);
@@ -256,14 +260,14 @@ fn worksheet(
     book: &mut Xlsx<Bounded<'_>>,
     name: &str,
     spent: &mut Spent,
-) -> Result<Vec<Row>, Fault> {
+) -> Result<Vec<GridRow>, SheetFault> {
     let mut reader = match book.worksheet_cells_reader(name) {
         Ok(reader) => reader,
         // It is a chart, or only a name.
         Err(XlsxError::NotAWorksheet(_) | XlsxError::WorksheetNotFound(_)) => return Ok(Vec::new()),
         Err(error) => return Err(refused(error)),
     };
-    let mut rows = Vec::<Row>::new();
+    let mut rows = Vec::<GridRow>::new();
     while let Some(found) = reader.next_cell_with_formula_metadata().map_err(refused)? {
         let (text, form) = match &found.value {
             DataRef::String(text) | DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => {
@@ -285,7 +289,7 @@ fn worksheet(
             continue;
         }
         if rows.last().is_none_or(|it| it.number != number) {
-            rows.push(Row {
+            rows.push(GridRow {
                 number,
                 cells: Vec::new(),
                 is_separated: false,

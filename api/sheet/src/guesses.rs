@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::headers::{is_guess, names_provisioning};
-use crate::{Fault, Meaning};
+use crate::{Meaning, SheetFault};
 
 /// Only so many columns are tried one by one. Each attempt reads the whole sheet.
 const TRIED_MAX: usize = 4;
@@ -67,8 +67,11 @@ impl Omission {
     }
 
     /// `faults` are those of the sheet with these columns.
-    pub fn note(&self, faults: &[Fault]) -> String {
-        let why = faults.first().map(Fault::to_string).unwrap_or_default();
+    pub fn note(&self, faults: &[SheetFault]) -> String {
+        let why = faults
+            .first()
+            .map(SheetFault::to_string)
+            .unwrap_or_default();
         format!(
             "column `{}` was left out, because its meaning was only guessed, and it does not fit: {why}",
             self.0.join("` and `")

@@ -6,9 +6,9 @@ use std::net::IpAddr;
 use muster_model::{BmcAddress, Mac};
 
 use crate::columns::Table;
-use crate::grid::Row;
+use crate::grid::GridRow;
 use crate::rows::address;
-use crate::{Entry, Meaning};
+use crate::{Meaning, SheetEntry};
 
 /// What people put into the host name of a controller.
 const SIGNS: [&str; 9] = [
@@ -16,7 +16,7 @@ const SIGNS: [&str; 9] = [
 ];
 
 /// Why the address of a row's controller cannot be trusted.
-pub fn doubt(table: &Table, row: &Row, entry: &Entry) -> Option<String> {
+pub fn doubt(table: &Table, row: &GridRow, entry: &SheetEntry) -> Option<String> {
     let place = entry.bmc.address.as_deref()?;
     let password = entry.bmc.password.as_deref().unwrap_or_default();
     // A column that is not read may have passwords too.
@@ -49,7 +49,7 @@ fn is_literal(text: &str) -> bool {
 }
 
 /// As in `m1-bmc`, or with the name of the machine as in `m1-sp`.
-fn has_sign(text: &str, entry: &Entry) -> bool {
+fn has_sign(text: &str, entry: &SheetEntry) -> bool {
     let text = text.to_lowercase();
     let name = entry.name.as_deref().map(str::to_lowercase);
     SIGNS.iter().any(|sign| text.contains(sign))
@@ -65,7 +65,7 @@ fn is_usual_name(text: &str) -> bool {
 }
 
 /// Whether a row lacks so many cells that its password can have moved into the column of controllers.
-fn may_have_moved(table: &Table, row: &Row) -> bool {
+fn may_have_moved(table: &Table, row: &GridRow) -> bool {
     let missing = table.columns.len().saturating_sub(row.cells.len());
     let meanings = table.columns.iter().map(|(_, meaning)| meaning);
     let later = meanings

@@ -1,6 +1,6 @@
 //! Reads a list of machines from a spreadsheet: CSV with any usual separator, or xlsx.
 //!
-//! What could be read in two ways, and what a spreadsheet has spoiled, is a [`Fault`] with its row.
+//! What could be read in two ways, and what a spreadsheet has spoiled, is a [`SheetFault`] with its row.
 //! No text of this crate quotes a password.
 
 mod archive;
@@ -22,7 +22,7 @@ use muster_model::{BmcProtocol, Mac};
 pub use controllers::with_protocol;
 pub use guesses::{Guesses, Omission};
 pub use headers::Meaning;
-pub use networks::Network;
+pub use networks::SheetNetwork;
 
 /// The most rows of a sheet. A machine may have a row for each card.
 pub const ROWS_MAX: usize = 100_000;
@@ -33,9 +33,9 @@ pub struct Sheet {
     /// Its columns, each with its header.
     pub columns: Vec<(String, Meaning)>,
     /// Its machines.
-    pub machines: Vec<Entry>,
+    pub machines: Vec<SheetEntry>,
     /// Its networks, if it is Stacki's sheet of them.
-    pub networks: Vec<Network>,
+    pub networks: Vec<SheetNetwork>,
     /// What people should know of how it was read.
     pub notes: Vec<String>,
     /// The columns to leave out if the site refuses the sheet.
@@ -46,7 +46,7 @@ pub struct Sheet {
 
 /// What a sheet says of one machine. An empty cell says nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Entry {
+pub struct SheetEntry {
     /// Its first row, as a spreadsheet counts.
     pub row: usize,
     /// Its name.
@@ -66,12 +66,12 @@ pub struct Entry {
     /// Its labels.
     pub labels: BTreeMap<String, String>,
     /// Its controller.
-    pub bmc: Controller,
+    pub bmc: SheetBmc,
 }
 
 /// What a sheet says of the controller of a machine.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub struct Controller {
+pub struct SheetBmc {
     /// Its host or URL.
     pub address: Option<String>,
     /// Its MAC.
@@ -84,14 +84,14 @@ pub struct Controller {
     pub protocol: Option<BmcProtocol>,
 }
 
-impl Controller {
+impl SheetBmc {
     /// What the field `address` of a machine's controller gets.
     pub fn place(&self) -> Option<String> {
         self.address.clone().or(self.mac.map(|it| it.to_string()))
     }
 }
 
-impl std::fmt::Debug for Controller {
+impl std::fmt::Debug for SheetBmc {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
@@ -106,14 +106,14 @@ impl std::fmt::Debug for Controller {
 /// Something that is wrong with a sheet.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}{problem}", row.map(|it| format!("row {it}: ")).unwrap_or_default())]
-pub struct Fault {
+pub struct SheetFault {
     /// The row, as a spreadsheet counts. None if it is about the whole file.
     pub row: Option<usize>,
     /// What is wrong, and what to do.
     pub problem: String,
 }
 
-impl Fault {
+impl SheetFault {
     /// A fault of one row.
     pub fn at(row: usize, problem: impl Into<String>) -> Self {
         Self {
@@ -132,7 +132,7 @@ impl Fault {
 }
 
 /// Reads a file. `told` says what some columns mean, by their headers. Returns all faults at once.
-pub fn read(bytes: &[u8], told: &BTreeMap<String, String>) -> Result<Sheet, Vec<Fault>> {
+pub fn read(bytes: &[u8], told: &BTreeMap<String, String>) -> Result<Sheet, Vec<SheetFault>> {
     let mut notes = Vec::new();
     let grid = grid::read(bytes, &mut notes).map_err(|it| vec![it])?;
     if let Some(networks) = networks::read(&grid) {
@@ -142,7 +142,7 @@ pub fn read(bytes: &[u8], told: &BTreeMap<String, String>) -> Result<Sheet, Vec<
         let mut notes = notes.clone();
         let table = columns::find(grid.clone(), told, &mut notes, guesses)?;
         let machines = rows::read(&table, &mut notes)?;
-        Ok::<_, Vec<Fault>>(Sheet {
+        Ok::<_, Vec<SheetFault>>(Sheet {
             columns: table.columns,
             machines,
             networks: Vec::new(),

@@ -5,10 +5,10 @@ use std::net::Ipv4Addr;
 
 use ipnet::Ipv4Net;
 
-use crate::grid::{Row, TITLES_MAX};
+use crate::grid::{GridRow, TITLES_MAX};
 use crate::headers::meaning_of;
 use crate::rows::{address, is_nothing, is_true};
-use crate::{Fault, Meaning, Sheet};
+use crate::{Meaning, Sheet, SheetFault};
 
 /// The headers, with the fields of a subnet that they give. The first three are required.
 const HEADERS: [(&str, &str); 7] = [
@@ -23,7 +23,7 @@ const HEADERS: [(&str, &str); 7] = [
 
 /// What a sheet says of one network.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Network {
+pub struct SheetNetwork {
     /// Its row.
     pub row: usize,
     /// Its name.
@@ -41,13 +41,13 @@ pub struct Network {
 }
 
 /// None if this is no sheet of networks.
-pub fn read(rows: &[Row]) -> Option<Result<Sheet, Vec<Fault>>> {
-    let place = |row: &Row, name: &str| {
+pub fn read(rows: &[GridRow]) -> Option<Result<Sheet, Vec<SheetFault>>> {
+    let place = |row: &GridRow, name: &str| {
         row.cells
             .iter()
             .position(|it| it.text.trim().eq_ignore_ascii_case(name))
     };
-    let is_header = |row: &Row| {
+    let is_header = |row: &GridRow| {
         HEADERS
             .iter()
             .take(3)
@@ -81,17 +81,17 @@ pub fn read(rows: &[Row]) -> Option<Result<Sheet, Vec<Fault>>> {
         };
         match network(row.number, cell) {
             Ok(network) if !names.insert(network.name.clone()) => {
-                faults.push(Fault::at(
+                faults.push(SheetFault::at(
                     row.number,
                     format!("network `{}` is in an earlier row too", network.name),
                 ));
             }
             Ok(network) => sheet.networks.push(network),
-            Err(problem) => faults.push(Fault::at(row.number, problem)),
+            Err(problem) => faults.push(SheetFault::at(row.number, problem)),
         }
     }
     if rows.is_empty() {
-        faults.push(Fault::of_file(
+        faults.push(SheetFault::of_file(
             "the spreadsheet has a header, but no networks",
         ));
     }
@@ -105,14 +105,14 @@ pub fn read(rows: &[Row]) -> Option<Result<Sheet, Vec<Fault>>> {
 fn network<'a>(
     row: usize,
     cell: impl Fn(&'static str) -> Option<&'a str>,
-) -> Result<Network, String> {
+) -> Result<SheetNetwork, String> {
     let needed = |name| cell(name).ok_or(format!("column `{name}` is empty"));
     let (start, mask) = (address(needed("address")?)?, needed("mask")?);
     let cidr = match mask.trim_start_matches('/').parse() {
         Ok(length) => Ipv4Net::new(start, length),
         Err(_) => Ipv4Net::with_netmask(start, address(mask)?),
     };
-    Ok(Network {
+    Ok(SheetNetwork {
         row,
         name: needed("network")?.to_owned(),
         cidr: cidr

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-use crate::{Entry, Fault};
+use crate::{SheetEntry, SheetFault};
 
 /// What two machines, or a machine and a controller, cannot share.
-pub fn faults(entries: &[Entry]) -> Vec<Fault> {
+pub fn faults(entries: &[SheetEntry]) -> Vec<SheetFault> {
     let (mut seen, mut faults) = (BTreeMap::new(), Vec::new());
     for entry in entries {
         let macs = entry
@@ -28,13 +28,14 @@ pub fn faults(entries: &[Entry]) -> Vec<Fault> {
             .chain(name)
         {
             match seen.insert(what.clone(), entry.row) {
-                Some(row) if row == entry.row => faults.push(Fault::at(
+                Some(row) if row == entry.row => faults.push(SheetFault::at(
                     row,
                     format!("the machine and its BMC both have {what}"),
                 )),
-                Some(row) => {
-                    faults.push(Fault::at(entry.row, format!("{what} is in row {row} too")))
-                }
+                Some(row) => faults.push(SheetFault::at(
+                    entry.row,
+                    format!("{what} is in row {row} too"),
+                )),
                 None => {}
             }
         }
@@ -43,8 +44,8 @@ pub fn faults(entries: &[Entry]) -> Vec<Fault> {
 }
 
 /// Marks the machines that share a serial. Each needs something else by which it is found.
-pub fn share_serials(entries: &mut [Entry], notes: &mut Vec<String>) -> Vec<Fault> {
-    let mut by_serial = BTreeMap::<String, Vec<&mut Entry>>::new();
+pub fn share_serials(entries: &mut [SheetEntry], notes: &mut Vec<String>) -> Vec<SheetFault> {
+    let mut by_serial = BTreeMap::<String, Vec<&mut SheetEntry>>::new();
     for entry in entries {
         if let Some(serial) = entry.serial.as_deref().map(str::to_uppercase) {
             by_serial.entry(serial).or_default().push(entry);
@@ -67,7 +68,7 @@ pub fn share_serials(entries: &mut [Entry], notes: &mut Vec<String>) -> Vec<Faul
                 let problem = format!(
                     "the serial {serial} is in row {other} too; if they share a chassis, add a MAC or a BMC"
                 );
-                faults.push(Fault::at(entry.row, problem));
+                faults.push(SheetFault::at(entry.row, problem));
             }
         }
     }

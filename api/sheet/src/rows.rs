@@ -6,8 +6,8 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use muster_model::{BmcAddress, Mac, real_serial};
 
 use crate::columns::Table;
-use crate::grid::{Cell, Form, Row};
-use crate::{Controller, Entry, Fault, Meaning, controllers, leaked_passwords, repeats};
+use crate::grid::{Cell, Form, GridRow};
+use crate::{Meaning, SheetBmc, SheetEntry, SheetFault, controllers, leaked_passwords, repeats};
 
 /// What people write into a cell that has nothing.
 const NOTHING: [&str; 6] = ["", "-", "–", "—", "n/a", "n.a."];
@@ -32,8 +32,8 @@ const FAULTS_MAX: usize = 100_000;
 
 /// One row, which may be one card of a machine.
 #[derive(Default)]
-struct Line {
-    entry: Entry,
+struct SheetLine {
+    entry: SheetEntry,
     interface: Option<String>,
     is_default: bool,
     /// Whether its controller is of a kind that Muster cannot switch.
@@ -45,8 +45,9 @@ struct Line {
     padded_macs: Vec<Mac>,
 }
 
-pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fault>> {
-    let (mut faults, mut entries, mut by_name) = (Vec::new(), Vec::<Entry>::new(), BTreeMap::new());
+pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<SheetEntry>, Vec<SheetFault>> {
+    let (mut faults, mut entries, mut by_name) =
+        (Vec::new(), Vec::<SheetEntry>::new(), BTreeMap::new());
     let mut sheet_items = 0;
     let mut left_out = BTreeMap::<&str, Vec<usize>>::new();
     let mut padded_rows = Vec::new();
@@ -61,15 +62,15 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fa
         padded_rows.extend(line.padded_macs.first().map(|mac| (row.number, *mac)));
         sheet_items += item_count(&line.entry);
         if line.entry
-            == (Entry {
+            == (SheetEntry {
                 row: row.number,
-                ..Entry::default()
+                ..SheetEntry::default()
             })
         {
             continue;
         }
         if line.interface.is_some() && line.entry.name.is_none() && table.has(&Meaning::Name) {
-            faults.push(Fault::at(
+            faults.push(SheetFault::at(
                 row.number,
                 "a NIC needs the name of its machine; repeat it in each row",
             ));
@@ -83,9 +84,9 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fa
             *by_name.entry(name).or_insert(entries.len())
         });
         if at == entries.len() {
-            entries.push(Entry {
+            entries.push(SheetEntry {
                 row: row.number,
-                ..Entry::default()
+                ..SheetEntry::default()
             });
         }
         if let Some(entry) = entries.get_mut(at) {
@@ -95,7 +96,7 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fa
                 .zip(line.entry.serial.as_ref())
                 .is_some_and(|(one, other)| one != other)
             {
-                faults.push(Fault::at(
+                faults.push(SheetFault::at(
                     row.number,
                     format!("row {} has the same name, and another serial", entry.row),
                 ));
@@ -117,7 +118,7 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fa
     faults.sort_by_key(|it| it.row);
     match (faults.is_empty(), entries.is_empty()) {
         (true, false) => Ok(entries),
-        (true, true) => Err(vec![Fault::of_file(
+        (true, true) => Err(vec![SheetFault::of_file(
             "the spreadsheet has a header, but no machines",
         )]),
         (false, _) => Err(faults),
@@ -146,27 +147,27 @@ fn padded_macs(text: &str) -> Vec<Mac> {
     found
 }
 
-fn item_count(entry: &Entry) -> usize {
+fn item_count(entry: &SheetEntry) -> usize {
     entry.macs.len() + entry.profiles.len() + entry.labels.len()
 }
 
-fn check_items(entry: &Entry, sheet_items: usize) -> Result<(), Fault> {
+fn check_items(entry: &SheetEntry, sheet_items: usize) -> Result<(), SheetFault> {
     if item_count(entry) > MACHINE_ITEMS_MAX {
         let problem = format!(
             "a machine can have at most {MACHINE_ITEMS_MAX} MACs, profiles and labels; remove some"
         );
-        return Err(Fault::at(entry.row, problem));
+        return Err(SheetFault::at(entry.row, problem));
     }
     if sheet_items > SHEET_ITEMS_MAX {
-        return Err(Fault::of_file(format!(
+        return Err(SheetFault::of_file(format!(
             "a spreadsheet can have at most {SHEET_ITEMS_MAX} MACs, profiles and labels; split it"
         )));
     }
     Ok(())
 }
 
-fn line(table: &Table, row: &Row, faults: &mut Vec<Fault>) -> Line {
-    let mut line = Line::default();
+fn line(table: &Table, row: &GridRow, faults: &mut Vec<SheetFault>) -> SheetLine {
+    let mut line = SheetLine::default();
     line.entry.row = row.number;
     if row
         .cells
@@ -175,7 +176,7 @@ fn line(table: &Table, row: &Row, faults: &mut Vec<Fault>) -> Line {
         .any(|it| !it.text.trim().is_empty())
     {
         // The cells may have moved, so any of them may be a password.
-        faults.push(Fault::at(
+        faults.push(SheetFault::at(
             row.number,
             "it has more cells than the header; name their columns, or put a cell that has the separator in quotes",
         ));
@@ -198,29 +199,29 @@ fn line(table: &Table, row: &Row, faults: &mut Vec<Fault>) -> Line {
             _ => is_nothing(&cell.text),
         };
         if !is_empty && let Err(problem) = take(&mut line, meaning, cell) {
-            faults.push(Fault::at(
+            faults.push(SheetFault::at(
                 row.number,
                 format!("column `{header}`: {problem}"),
             ));
         }
     }
     if line.is_manual {
-        line.entry.bmc = Controller::default();
+        line.entry.bmc = SheetBmc::default();
     }
     if let Some(problem) = leaked_passwords::doubt(table, row, &line.entry) {
-        faults.push(Fault::at(row.number, problem));
-        line.entry.bmc = Controller::default();
+        faults.push(SheetFault::at(row.number, problem));
+        line.entry.bmc = SheetBmc::default();
     }
     if let (Some(address), Some(port)) = (&mut line.entry.bmc.address, line.bmc_port) {
         match controllers::with_port(address, port) {
             Ok(whole) => *address = whole,
-            Err(problem) => faults.push(Fault::at(row.number, problem)),
+            Err(problem) => faults.push(SheetFault::at(row.number, problem)),
         }
     }
     line
 }
 
-fn take(line: &mut Line, meaning: &Meaning, cell: &Cell) -> Result<(), String> {
+fn take(line: &mut SheetLine, meaning: &Meaning, cell: &Cell) -> Result<(), String> {
     if *meaning == Meaning::Ignored {
         return Ok(());
     }
@@ -465,7 +466,7 @@ pub fn is_ipv6(text: &str) -> bool {
 }
 
 /// Adds a row to its machine. Stacki lists the controller as a card named `ipmi`.
-fn join(entry: &mut Entry, line: Line, notes: &mut Vec<String>) {
+fn join(entry: &mut SheetEntry, line: SheetLine, notes: &mut Vec<String>) {
     let mut new = line.entry;
     if line.interface.as_deref().is_some_and(controllers::is_card) {
         (new.bmc.address, new.bmc.mac) = (
@@ -507,7 +508,7 @@ fn join(entry: &mut Entry, line: Line, notes: &mut Vec<String>) {
     new.labels.append(&mut entry.labels);
     entry.labels = new.labels;
     let (known, said) = (std::mem::take(&mut entry.bmc), new.bmc);
-    entry.bmc = Controller {
+    entry.bmc = SheetBmc {
         address: known.address.or(said.address),
         mac: known.mac.or(said.mac),
         user: known.user.or(said.user),

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::io::{Cursor, Write as _};
 
-use muster_sheet::{Entry, Sheet, read};
+use muster_sheet::{Sheet, SheetEntry, read};
 
 const PLAIN: &str = "name,mac,ip,rack,comment\n\
     m1,52:54:00:00:00:51,10.77.0.51,r1,Gerät\n\
@@ -15,9 +15,9 @@ fn sheet(file: impl AsRef<[u8]>) -> Sheet {
     read(file.as_ref(), &BTreeMap::new()).unwrap()
 }
 
-fn machines(file: impl AsRef<[u8]>) -> Vec<Entry> {
+fn machines(file: impl AsRef<[u8]>) -> Vec<SheetEntry> {
     let all = sheet(file).machines.into_iter();
-    all.map(|it| Entry { row: 0, ..it }).collect()
+    all.map(|it| SheetEntry { row: 0, ..it }).collect()
 }
 
 fn faults(file: impl AsRef<[u8]>) -> String {
@@ -275,7 +275,7 @@ fn a_header_that_is_understood_in_part_is_not_read() {
 
 /// The name, the last bytes of the MACs, the address and the controller of each machine.
 fn summary(text: &str) -> Vec<String> {
-    let line = |entry: Entry| {
+    let line = |entry: SheetEntry| {
         let macs = Vec::from_iter(entry.macs.iter().map(|it| it.0[5]));
         let address = entry.address.map_or("-".to_owned(), |it| it.to_string());
         let controller = entry.bmc.place().unwrap_or("-".to_owned());

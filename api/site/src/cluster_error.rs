@@ -1,21 +1,22 @@
 //! Turns errors of the cluster into problems of the API.
 
-use muster_raft::Error;
+use muster_raft::ClusterError;
 use muster_types::{Code, Problem};
 
 /// The problem that a client is told for an error of the cluster.
-pub fn problem(error: Error) -> Problem {
+pub fn problem(error: ClusterError) -> Problem {
     let detail = error.to_string();
     let code = match error {
-        Error::NoLeader | Error::Overloaded | Error::Stopped(_) | Error::NotYet(_) => {
-            Code::Unavailable
-        }
-        Error::Timeout => Code::Timeout,
-        Error::TokenRefused | Error::BadToken => Code::TokenRefused,
-        Error::NoSuchNode(_) | Error::NoSuchArtifact(_) => Code::NotFound,
-        Error::NoRoom => Code::NoSpace,
-        Error::SingleCopy(_) => Code::SingleCopy,
-        Error::Refused(_) | Error::NotAdmitted(_) => Code::Conflict,
+        ClusterError::NoLeader
+        | ClusterError::Overloaded
+        | ClusterError::Stopped(_)
+        | ClusterError::NotYet(_) => Code::Unavailable,
+        ClusterError::Timeout => Code::Timeout,
+        ClusterError::TokenRefused | ClusterError::BadToken => Code::TokenRefused,
+        ClusterError::NoSuchNode(_) | ClusterError::NoSuchArtifact(_) => Code::NotFound,
+        ClusterError::NoRoom => Code::NoSpace,
+        ClusterError::SingleCopy(_) => Code::SingleCopy,
+        ClusterError::Refused(_) | ClusterError::NotAdmitted(_) => Code::Conflict,
         other => {
             tracing::error!(error = %other, "request failed");
             Code::Internal
@@ -30,7 +31,7 @@ pub trait OrProblem<T> {
     fn or_problem(self) -> Result<T, Problem>;
 }
 
-impl<T> OrProblem<T> for Result<T, Error> {
+impl<T> OrProblem<T> for Result<T, ClusterError> {
     fn or_problem(self) -> Result<T, Problem> {
         self.map_err(problem)
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use muster_raft::Cluster;
-use muster_storage::{Command, Outcome, Proposal, Remember, State};
+use muster_storage::{Command, Proposal, ProposalOutcome, Remember, State};
 use muster_types::Problem;
 use tokio::time::timeout;
 
@@ -13,7 +13,7 @@ use crate::cluster_error::OrProblem as _;
 pub const WRITE_WAIT: Duration = Duration::from_secs(10);
 
 /// Writes a command in the name of this node. Returns when this node has applied it.
-pub async fn propose(cluster: &Cluster, command: Command) -> Result<Outcome, Problem> {
+pub async fn propose(cluster: &Cluster, command: Command) -> Result<ProposalOutcome, Problem> {
     commit(cluster, proposal(cluster, command), WRITE_WAIT).await
 }
 
@@ -31,7 +31,7 @@ pub async fn commit(
     cluster: &Cluster,
     proposal: Proposal,
     wait: Duration,
-) -> Result<Outcome, Problem> {
+) -> Result<ProposalOutcome, Problem> {
     let applied = async {
         let outcome = cluster.propose(proposal).await?;
         cluster.applied(outcome.revision).await;
@@ -39,7 +39,7 @@ pub async fn commit(
     };
     let outcome = timeout(wait, applied)
         .await
-        .unwrap_or(Err(muster_raft::Error::Timeout))
+        .unwrap_or(Err(muster_raft::ClusterError::Timeout))
         .or_problem()?;
     match &outcome.result {
         Ok(_) => Ok(outcome),

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use ipnet::Ipv4Net;
-use muster_raft::{Cluster, Error};
+use muster_raft::{Cluster, ClusterError};
 use muster_storage::command::DhcpClient;
 use muster_storage::model::Zone;
 use muster_storage::{Mac, NodeId, Timestamp};
-use muster_types::cluster::{Diagnosis, Failure};
+use muster_types::cluster::{Diagnosis, DrillFailure};
 use muster_types::dhcp::{ComparedClient, Exchange};
 use muster_types::leases::DhcpStory;
 use muster_types::zones::NameHandover;
@@ -79,7 +79,7 @@ pub enum Question {
     /// Tells the node to fail now, if the others can go on without it.
     Fail {
         /// How.
-        how: Failure,
+        how: DrillFailure,
     },
 }
 
@@ -127,7 +127,7 @@ pub struct HostNetwork {
 }
 
 /// The node's other services, as the API uses them.
-pub trait Node: Send + Sync + 'static {
+pub trait NodeServices: Send + Sync + 'static {
     /// Metrics in the text format of Prometheus.
     fn metrics(&self) -> String;
 
@@ -188,14 +188,18 @@ pub trait Node: Send + Sync + 'static {
     }
 
     /// Asks a node, this one or another.
-    fn ask(&self, node: NodeId, question: Question) -> BoxFuture<'_, Result<Value, Error>> {
+    fn ask(&self, node: NodeId, question: Question) -> BoxFuture<'_, Result<Value, ClusterError>> {
         let _ = (node, question);
-        Box::pin(async { Err(Error::Refused("this node cannot answer this".to_owned())) })
+        Box::pin(async {
+            Err(ClusterError::Refused(
+                "this node cannot answer this".to_owned(),
+            ))
+        })
     }
 }
 
 /// A node that has metrics and nothing else.
-impl<F: Fn() -> String + Send + Sync + 'static> Node for F {
+impl<F: Fn() -> String + Send + Sync + 'static> NodeServices for F {
     fn metrics(&self) -> String {
         self()
     }

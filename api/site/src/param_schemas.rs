@@ -16,9 +16,11 @@ use muster_input::read::{SMALL_ROOM, documents_within};
 use muster_input::secrets;
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::model::layout::{LAYOUT_FORMAT, StorageLayout};
-use muster_storage::model::{BIOS_PARAM, HIDDEN, Listed as _, Object, ObjectKind, Param, Record};
+use muster_storage::model::{
+    BIOS_PARAM, HIDDEN, Listed as _, Object, ObjectKind, Param, StoredRecord,
+};
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_types::Problem;
 use parking_lot::Mutex;
@@ -38,7 +40,7 @@ const UNFIT: &str = "does not fit its schema";
 
 /// The declared params of a state at one moment. Cheap to take.
 #[derive(Clone, Default)]
-pub struct Declared(Vec<Arc<Record<Object>>>);
+pub struct Declared(Vec<Arc<StoredRecord<Object>>>);
 
 impl Declared {
     /// All declarations of `state`.
@@ -221,7 +223,7 @@ impl Schemas {
 }
 
 /// Objects with values of params whose schemas are about to change.
-pub struct Affected(Vec<(Param, Vec<Arc<Record<Object>>>)>);
+pub struct Affected(Vec<(Param, Vec<Arc<StoredRecord<Object>>>)>);
 
 /// Takes it out of the state. Only values count that the user may read: a schema can be a guess of one.
 pub fn affected(rights: &Rights, state: &State, objects: &[Object]) -> Affected {
@@ -237,14 +239,14 @@ pub fn affected(rights: &Rights, state: &State, objects: &[Object]) -> Affected 
         let keys = objects.iter().map(|object| (object.kind(), object.key()));
         keys.collect::<BTreeSet<_>>()
     });
-    let written = |record: &Arc<Record<Object>>| {
+    let written = |record: &Arc<StoredRecord<Object>>| {
         let object = &record.object;
         sent.contains(&(object.kind(), object.key()))
     };
     let with_holders = changed.map(|param| {
         let holders = state.holders(&param.name).filter(|record| !written(record));
         let holders = holders.filter(|record| {
-            let target = Target::object(state, &record.object);
+            let target = AccessTarget::object(state, &record.object);
             match value_in(&record.object, &param.name) {
                 Some(Kept::Sealed(_)) => rights.may(Verb::Secrets, &target),
                 _ => rights.may(Verb::Read, &target.field(format!("params.{}", param.name))),

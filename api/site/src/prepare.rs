@@ -21,7 +21,7 @@ mod size;
 mod steps;
 mod warnings;
 
-pub use applying::{Applying, Step, became, editable};
+pub use applying::{ApplyStep, Applying, became, editable};
 pub use check::check_all;
 pub use content::{all_deleted, unpacked};
 pub use digests::Digests;

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use muster_raft::Cluster;
-use muster_storage::access::{Rights, Target};
+use muster_storage::access::{AccessTarget, Rights};
 use muster_storage::command::Admission;
 use muster_storage::listing::some_of;
-use muster_storage::model::{Bootenv, Credential, InstallPhase, Machine, ObjectKind, Step};
+use muster_storage::model::{Bootenv, Credential, InstallPhase, Machine, ObjectKind, TimelineStep};
 use muster_storage::state::DISCOVERY;
 use muster_storage::{State, Timestamp};
 use muster_types::agent::report_pause_secs;
@@ -155,7 +155,7 @@ impl Obstacles {
             if let Some(cause) = cause {
                 self.add(
                     cause,
-                    shown(rights.sees(&Target::machine(machine)), &machine.name),
+                    shown(rights.sees(&AccessTarget::machine(machine)), &machine.name),
                 );
             }
         }
@@ -238,7 +238,7 @@ fn cause_of_boot(state: &State, machine: &Machine, now: Timestamp) -> Option<Cau
     }
     let mut facts = state.timeline(machine.uuid)?.facts.iter();
     let has_just_booted = facts.any(|fact| {
-        matches!(&fact.step, Step::Script { boots, .. } if *boots == machine.bootenv)
+        matches!(&fact.step, TimelineStep::Script { boots, .. } if *boots == machine.bootenv)
             && now.secs_since(fact.until.unwrap_or(fact.at)) < BOOT_SECS
     });
     let needs_token = match state.is_diskless(&machine.bootenv) {
@@ -256,7 +256,7 @@ fn awaits_report(state: &State, machine: &Machine) -> bool {
         .into_iter()
         .flat_map(|timeline| &timeline.facts);
     facts.any(|fact| {
-        matches!(fact.step, Step::Script { .. }) && fact.until.or(Some(fact.at)) > reported
+        matches!(fact.step, TimelineStep::Script { .. }) && fact.until.or(Some(fact.at)) > reported
     })
 }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use muster_raft::Cluster;
-use muster_storage::model::{LOCAL, Mac, Machine, Settings, Step};
+use muster_storage::model::{LOCAL, Mac, Machine, Settings, TimelineStep};
 use muster_storage::state::{BootClient, BootTarget};
 use muster_storage::{State, Timestamp};
 use muster_types::machines::UnknownMachine;
@@ -160,7 +160,7 @@ fn similar_machine(state: &State, mac: Mac) -> Option<&Machine> {
             .timeline(machine.uuid)
             .into_iter()
             .flat_map(|timeline| &timeline.facts);
-        facts.any(|fact| !matches!(fact.step, Step::Install { .. }))
+        facts.any(|fact| !matches!(fact.step, TimelineStep::Install { .. }))
     };
     typos(mac)
         .filter_map(|typo| state.machine_with_mac(typo))

@@ -33,17 +33,17 @@ use std::sync::Arc;
 
 use muster_raft::Cluster;
 use muster_render::template::{Compiled, Sources, options_with_token};
-use muster_storage::event::{Change, Subject};
-use muster_storage::model::Step;
+use muster_storage::event::{StateChange, Subject};
+use muster_storage::model::TimelineStep;
 use muster_storage::model::{
     Alert, AlertKind, Artifact, DiskChoice, Fact, Install, Lease, Lock, Member, NodeId, Object,
-    ObjectKind, Record, Sha256,
+    ObjectKind, Sha256, StoredRecord,
 };
 use muster_storage::{Revision, State, Timestamp};
 use muster_types::events::Event;
 use muster_types::machines::{self, BootStep};
 use muster_types::objects::{InContent, OfMachine, OfUser, Stored, Usable};
-use muster_types::values::{Fields, to_json};
+use muster_types::values::{OpenFields, to_json};
 use muster_types::{cluster, leases};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -127,7 +127,7 @@ pub fn written(state: &State, object: &Object, revision: Revision) -> Value {
 }
 
 /// An object with all that the cluster adds. `checks` are those of about the same state.
-pub fn object(state: &State, checks: &Checks, record: &Record<Object>) -> Value {
+pub fn object(state: &State, checks: &Checks, record: &StoredRecord<Object>) -> Value {
     let (object, kind) = (&record.object, record.object.kind());
     let mut shown = with_record(public_fields(state, object), record);
     let problems = problems(state, checks, object);
@@ -266,20 +266,20 @@ pub fn fact(state: &State, fact: &Fact) -> BootStep {
         ..BootStep::default()
     };
     match fact.step.clone() {
-        Step::Offered { address } | Step::Bound { address } => {
+        TimelineStep::Offered { address } | TimelineStep::Bound { address } => {
             shown.address = Some(address.to_string())
         }
-        Step::Offered6 { address }
-        | Step::Bound6 { address }
-        | Step::OsBound6 { address }
-        | Step::Used6 { address } => shown.address6 = Some(address.to_string()),
-        Step::ProxyOffered => shown.proxy = Some(true),
-        Step::ExternallyBound { address } => {
+        TimelineStep::Offered6 { address }
+        | TimelineStep::Bound6 { address }
+        | TimelineStep::OsBound6 { address }
+        | TimelineStep::Used6 { address } => shown.address6 = Some(address.to_string()),
+        TimelineStep::ProxyOffered => shown.proxy = Some(true),
+        TimelineStep::ExternallyBound { address } => {
             shown.address = Some(address.to_string());
             shown.proxy = Some(true);
         }
-        Step::Loader { name } => shown.name = Some(name),
-        Step::Script {
+        TimelineStep::Loader { name } => shown.name = Some(name),
+        TimelineStep::Script {
             boots,
             revision,
             attempt,
@@ -288,11 +288,13 @@ pub fn fact(state: &State, fact: &Fact) -> BootStep {
             shown.why = why;
             (shown.boots, shown.revision, shown.attempt) = (Some(boots), Some(revision.0), attempt)
         }
-        Step::Kernel { path } | Step::Initrd { path } | Step::File { path } => {
-            shown.path = Some(path)
+        TimelineStep::Kernel { path }
+        | TimelineStep::Initrd { path }
+        | TimelineStep::File { path } => shown.path = Some(path),
+        TimelineStep::Install { phase, why } => {
+            (shown.phase, shown.why) = (Some(phase.into()), why)
         }
-        Step::Install { phase, why } => (shown.phase, shown.why) = (Some(phase.into()), why),
-        Step::Reported | Step::Stalled => {}
+        TimelineStep::Reported | TimelineStep::Stalled => {}
     }
     shown
 }
@@ -309,7 +311,7 @@ fn node_name(state: &State, node: NodeId) -> String {
     found.map_or_else(|| node.to_string(), |member| member.name.clone())
 }
 
-fn with_record(mut fields: Map<String, Value>, record: &Record<Object>) -> Value {
+fn with_record(mut fields: Map<String, Value>, record: &StoredRecord<Object>) -> Value {
     fields.insert("kind".to_owned(), record.object.kind().singular().into());
     let mut shown = fields.into();
     add(&mut shown, &Stored::from(record));
@@ -342,7 +344,7 @@ pub fn problems(state: &State, checks: &Checks, object: &Object) -> Vec<String> 
 }
 
 /// A lease, with the names of its node and machine.
-pub fn lease(state: &State, record: &Record<Lease>) -> leases::Lease {
+pub fn lease(state: &State, record: &StoredRecord<Lease>) -> leases::Lease {
     let mut shown = stored_lease(record);
     shown.binding.machine = record.object.machine.map(|uuid| machine_name(state, uuid));
     shown.binding.node = node_name(state, record.object.node);
@@ -350,8 +352,8 @@ pub fn lease(state: &State, record: &Record<Lease>) -> leases::Lease {
 }
 
 /// The record of a lease as a change has left it.
-pub fn as_changed(lease: &Lease, revision: Revision, at: Timestamp) -> Record<Lease> {
-    Record {
+pub fn as_changed(lease: &Lease, revision: Revision, at: Timestamp) -> StoredRecord<Lease> {
+    StoredRecord {
         revision,
         created_at: lease.bound_at,
         updated_at: at,
@@ -369,7 +371,7 @@ pub fn lease_owner(state: &State, lease: &Lease, field: &str) -> Option<Value> {
 }
 
 /// A lease without its machine and its node: what follows from its record alone.
-pub fn stored_lease(record: &Record<Lease>) -> leases::Lease {
+pub fn stored_lease(record: &StoredRecord<Lease>) -> leases::Lease {
     let lease = &record.object;
     let binding = leases::Binding {
         address: lease.address.to_string(),
@@ -396,7 +398,7 @@ pub fn stored_lease(record: &Record<Lease>) -> leases::Lease {
 
 /// The fields of an object that follow from its record alone. The state accepts no secure param in plain text, so
 /// it is enough to hide what is encrypted.
-pub fn stored_object(record: &Record<Object>) -> Value {
+pub fn stored_object(record: &StoredRecord<Object>) -> Value {
     with_record(
         record.object.clone().without_secrets(|_| false).fields(),
         record,
@@ -404,8 +406,8 @@ pub fn stored_object(record: &Record<Object>) -> Value {
 }
 
 /// A node as the replicated record has it.
-pub fn member(record: &Record<Member>) -> cluster::Node {
-    cluster::Node {
+pub fn member(record: &StoredRecord<Member>) -> cluster::NodeAnswer {
+    cluster::NodeAnswer {
         kind: "node".to_owned(),
         member: member_fields(&record.object),
         stored: record.into(),
@@ -413,8 +415,8 @@ pub fn member(record: &Record<Member>) -> cluster::Node {
     }
 }
 
-fn member_fields(member: &Member) -> cluster::Member {
-    cluster::Member {
+fn member_fields(member: &Member) -> cluster::MemberAnswer {
+    cluster::MemberAnswer {
         identity: cluster::NodeIdentity {
             id: member.id.0,
             name: member.name.clone(),
@@ -471,7 +473,7 @@ pub fn subject(state: &State, subject: &Subject, revision: Revision, at: Timesta
 }
 
 /// A change as an event.
-pub fn change(state: &State, change: &Change) -> Event {
+pub fn change(state: &State, change: &StateChange) -> Event {
     Event {
         action: change.action.into(),
         revision: change.revision.0,
@@ -479,7 +481,7 @@ pub fn change(state: &State, change: &Change) -> Event {
         actor: Some(change.actor.0.clone()),
         kind: Some(change.subject.kind().to_owned()),
         key: Some(change.subject.key()),
-        object: Some(Fields(subject(
+        object: Some(OpenFields(subject(
             state,
             &change.subject,
             change.revision,

@@ -15,10 +15,10 @@ pub use interfaces::{address_conflict, interfaces, network_omission, network_war
 
 use muster_input::secrets;
 use muster_storage::State;
-use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
 use muster_storage::journal::LeasePeriod;
 use muster_storage::model::{
-    Fact, HIDDEN, InstallPhase, Lease, Mac, Object, ObjectKind, Record, Step,
+    Fact, HIDDEN, InstallPhase, Lease, Mac, Object, ObjectKind, StoredRecord, TimelineStep,
 };
 use muster_types::fields::{
     ADDRESSES6, BOOTENV_BY_JOB, CONFIGURED_BOOTENV, DISK, DISKLESS, DISKS, HARDWARE, HOST_KEYS,
@@ -37,7 +37,7 @@ pub const HIDDEN_REASON: &str =
 
 /// Whether everything of a kind may be read.
 pub fn all(rights: &Rights, scope: impl Into<Scope>) -> bool {
-    rights.may(Verb::Read, &Target::all(scope))
+    rights.may(Verb::Read, &AccessTarget::all(scope))
 }
 
 /// Whether everything may be read that decides what a machine boots.
@@ -51,7 +51,7 @@ pub fn step(rights: &Rights, state: &State, uuid: Uuid, fact: &Fact) -> BootStep
     if hides_reason(rights, &fact.step) {
         HIDDEN_REASON.clone_into(&mut shown.why);
     }
-    if let Step::Install {
+    if let TimelineStep::Install {
         phase: InstallPhase::Failed,
         ..
     } = fact.step
@@ -64,8 +64,8 @@ pub fn step(rights: &Rights, state: &State, uuid: Uuid, fact: &Fact) -> BootStep
 }
 
 /// The reason for which a machine waits can name any template, param or medium.
-fn hides_reason(rights: &Rights, step: &Step) -> bool {
-    matches!(step, Step::Script { why, .. } if !why.is_empty()) && !booted(rights)
+fn hides_reason(rights: &Rights, step: &TimelineStep) -> bool {
+    matches!(step, TimelineStep::Script { why, .. } if !why.is_empty()) && !booted(rights)
 }
 
 /// Whether everything about the site may be read, so that no message about it can name something hidden.
@@ -79,7 +79,7 @@ pub fn site(rights: &Rights) -> bool {
 }
 
 /// Whether a field may be read. Who sees a thing may read what identifies it and its version.
-pub fn field(rights: &Rights, target: &Target<'_>, name: &str) -> bool {
+pub fn field(rights: &Rights, target: &AccessTarget<'_>, name: &str) -> bool {
     let may = |name| rights.may(Verb::Read, &target.field(name));
     match (target.scope, name) {
         (Scope::Objects(kind), _) if name == kind.key_field() => rights.sees(target),
@@ -99,7 +99,7 @@ pub fn field(rights: &Rights, target: &Target<'_>, name: &str) -> bool {
 
 /// The JSON form of an object, as far as it may be read. None if the object is hidden.
 pub fn object(rights: &Rights, state: &State, object: &Object, shown: Value) -> Option<Value> {
-    let target = Target::object(state, object);
+    let target = AccessTarget::object(state, object);
     let mut shown = readable_fields(rights, &target, shown)?;
     if let Some(Value::Array(problems)) = shown.get_mut("problems")
         && !problems.is_empty()
@@ -121,7 +121,7 @@ pub fn object(rights: &Rights, state: &State, object: &Object, shown: Value) -> 
 }
 
 /// Whether the whole URLs of a webhook or a driver may be read. True for all other kinds.
-pub fn reads_url(rights: &Rights, target: &Target<'_>) -> bool {
+pub fn reads_url(rights: &Rights, target: &AccessTarget<'_>) -> bool {
     let Scope::Objects(kind) = target.scope else {
         return true;
     };
@@ -150,7 +150,7 @@ pub fn url_without_path(text: &str) -> String {
     }
 }
 
-fn readable_fields(rights: &Rights, target: &Target<'_>, mut shown: Value) -> Option<Value> {
+fn readable_fields(rights: &Rights, target: &AccessTarget<'_>, mut shown: Value) -> Option<Value> {
     if rights.may(Verb::Read, target) {
         return Some(shown);
     }
@@ -175,7 +175,11 @@ fn reads_causes(rights: &Rights, kind: ObjectKind) -> bool {
 }
 
 /// A lease, without its machine if that is hidden. None if the lease is hidden.
-pub fn lease(rights: &Rights, state: &State, record: &Record<Lease>) -> Option<leases::Lease> {
+pub fn lease(
+    rights: &Rights,
+    state: &State,
+    record: &StoredRecord<Lease>,
+) -> Option<leases::Lease> {
     leases_of(rights, state, record.object.mac).then(|| {
         let mut shown = view::lease(state, record);
         shown
@@ -196,7 +200,7 @@ fn hides_machine(rights: &Rights, state: &State, lease: &Lease) -> bool {
 pub fn tenure(rights: &Rights, state: &State, mut tenure: LeasePeriod) -> Option<LeasePeriod> {
     tenure.machine.take_if(|name| {
         let labels = state.machine(name).map(|it| &it.labels);
-        !rights.sees(&Target::named(Scope::MACHINES, name.as_str()).labelled(labels))
+        !rights.sees(&AccessTarget::named(Scope::MACHINES, name.as_str()).labelled(labels))
     });
     leases_of(rights, state, tenure.mac).then_some(tenure)
 }
@@ -204,14 +208,14 @@ pub fn tenure(rights: &Rights, state: &State, mut tenure: LeasePeriod) -> Option
 /// Whether the leases of a client may be read.
 pub fn leases_of(rights: &Rights, state: &State, mac: Option<Mac>) -> bool {
     let machine = mac.and_then(|mac| state.machine_with_mac(mac));
-    rights.sees(&Target::all(Scope::Leases).labelled(machine.map(|it| &it.labels)))
+    rights.sees(&AccessTarget::all(Scope::Leases).labelled(machine.map(|it| &it.labels)))
 }
 
 /// A machine as a target. One that was deleted could have been any.
-fn machine(state: &State, uuid: Uuid) -> Target<'_> {
+fn machine(state: &State, uuid: Uuid) -> AccessTarget<'_> {
     state
         .machine_with_uuid(uuid)
-        .map_or_else(|| Target::all(Scope::MACHINES), Target::machine)
+        .map_or_else(|| AccessTarget::all(Scope::MACHINES), AccessTarget::machine)
 }
 
 /// Hides the secrets in what an event or an audit entry shows. These are copied to other systems.

@@ -3,7 +3,7 @@
 use axum::http::Method;
 use muster_storage::State;
 use muster_storage::access::Scope;
-use muster_storage::journal::{Act, Ending};
+use muster_storage::journal::{Act, ActEnding};
 use muster_types::routes::{DRY_RUN, ROOT};
 use muster_types::{Code, Problem};
 use serde_json::Value;
@@ -34,13 +34,13 @@ pub fn act(state: &State, sender: &Sender, problem: &Problem, method: &Method, p
         .machine(key)
         .filter(|_| scope == Some(Scope::MACHINES));
     let (outcome, why) = match problem.code {
-        Code::Forbidden | Code::Unauthorized => (Ending::Refused, problem.detail.as_str()),
+        Code::Forbidden | Code::Unauthorized => (ActEnding::Refused, problem.detail.as_str()),
         Code::Conflict | Code::Unavailable
             if matches!(scope, Some(Scope::Cluster | Scope::Backups)) =>
         {
-            (Ending::Failed, problem.detail.as_str())
+            (ActEnding::Failed, problem.detail.as_str())
         }
-        code => (Ending::Failed, code.word()),
+        code => (ActEnding::Failed, code.word()),
     };
     let kind = match scope {
         Some(Scope::Objects(kind)) => kind.singular(),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
 use std::time::Duration;
 
-use muster_storage::journal::{Act, Ending, Origin};
+use muster_storage::journal::{Act, ActEnding, Origin};
 use muster_storage::{Actor, Timestamp};
 use muster_types::bearer;
 use tokio::time::Instant;
@@ -60,10 +60,10 @@ impl Budget {
     /// The act that stands for all that had no room.
     fn dropped(self, node: &Actor) -> Act {
         let (outcome, what) = match self {
-            Self::Done => (Ending::Done, "acts without a quorum"),
-            Self::Machines => (Ending::Done, "fetches of secure params by machines"),
-            Self::Users => (Ending::Refused, "refused requests"),
-            Self::Strangers => (Ending::Refused, "failed sign-ons"),
+            Self::Done => (ActEnding::Done, "acts without a quorum"),
+            Self::Machines => (ActEnding::Done, "fetches of secure params by machines"),
+            Self::Users => (ActEnding::Refused, "refused requests"),
+            Self::Strangers => (ActEnding::Refused, "failed sign-ons"),
         };
         let detail = format!("too many different {what}; these were only counted");
         Act {
@@ -81,7 +81,7 @@ struct Cause {
     origin: Origin,
     action: String,
     kind: String,
-    outcome: Ending,
+    outcome: ActEnding,
     /// Key and detail of what was done. Those of a refusal do not count, because the sender can make up any number.
     done: Option<(String, String)>,
 }
@@ -96,7 +96,7 @@ impl Cause {
             action: act.action.clone(),
             kind: act.kind.clone(),
             outcome: act.outcome,
-            done: (act.outcome == Ending::Done).then(|| (act.key.clone(), act.detail.clone())),
+            done: (act.outcome == ActEnding::Done).then(|| (act.key.clone(), act.detail.clone())),
         }
     }
 }
@@ -219,8 +219,8 @@ impl Tallies {
 /// An act whose texts are short and have no tokens or control characters. Parts of them come from the sender.
 pub fn bounded(mut act: Act) -> Act {
     let detail_max = match act.outcome {
-        Ending::Done => DONE_DETAIL_MAX,
-        Ending::Refused | Ending::Failed => DETAIL_MAX,
+        ActEnding::Done => DONE_DETAIL_MAX,
+        ActEnding::Refused | ActEnding::Failed => DETAIL_MAX,
     };
     let texts = [
         (&mut act.actor.0, NAME_MAX),

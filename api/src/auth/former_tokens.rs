@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use muster_journal::Reader;
+use muster_journal::JournalReader;
 use muster_raft::Cluster;
 use muster_storage::journal::Stream;
 use muster_storage::model::{Sha256, Token};
@@ -39,8 +39,8 @@ impl Index {
         if self.through >= head {
             return Ok(());
         }
-        let mut reader =
-            Reader::forward(cluster, Stream::Audit, self.through + 1).mentioning(DETAIL.as_bytes());
+        let mut reader = JournalReader::forward(cluster, Stream::Audit, self.through + 1)
+            .mentioning(DETAIL.as_bytes());
         while let Some(found) = reader.next().await? {
             self.through = found.entry.number;
             if let Some(act) = found.act().filter(|it| it.kind == "token")

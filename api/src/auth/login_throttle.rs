@@ -42,7 +42,7 @@ const QUEUES: u64 = 64;
 const COUNTS_MAX: usize = 16_384;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum Key {
+enum ThrottleKey {
     Name(u64),
     Lane {
         network: Option<IpAddr>,
@@ -76,14 +76,14 @@ impl Count {
 /// The wrong passwords that this node has seen lately.
 #[derive(Default)]
 pub struct LoginThrottle {
-    counts: Mutex<HashMap<Key, Count>>,
+    counts: Mutex<HashMap<ThrottleKey, Count>>,
     names: RandomState,
 }
 
 /// The right to check one password. It counts as wrong when it is dropped, so also if the client hangs up.
 pub struct Turn<'a> {
     guesses: &'a LoginThrottle,
-    keys: Vec<Key>,
+    keys: Vec<ThrottleKey>,
     _gate: OwnedMutexGuard<()>,
 }
 
@@ -102,12 +102,12 @@ impl LoginThrottle {
         is_known: bool,
     ) -> Result<Turn<'_>, Problem> {
         let name = self.names.hash_one(name);
-        let lane = Key::Lane {
+        let lane = ThrottleKey::Lane {
             network: from.map(network),
             user: is_known.then_some(name),
         };
         let mut keys = vec![lane];
-        keys.extend((!is_known).then_some(Key::Name(name % NAMES)));
+        keys.extend((!is_known).then_some(ThrottleKey::Name(name % NAMES)));
         let gate = self.with(lane, |count| Arc::clone(&count.gate));
         let entering = async {
             // One attempt for each name stands at the gate, so a flood for one name keeps no other name out.
@@ -129,7 +129,7 @@ impl LoginThrottle {
     }
 
     /// When the pause of a lane ends, if it is slowed. The lane is the first key.
-    fn pause(&self, keys: &[Key]) -> Option<Instant> {
+    fn pause(&self, keys: &[ThrottleKey]) -> Option<Instant> {
         let counts = self.counts.lock();
         let lane = counts.get(keys.first()?).filter(|it| it.recent() > 0)?;
         let wrong = keys
@@ -142,7 +142,7 @@ impl LoginThrottle {
     }
 
     /// Works on a count, which may be new.
-    fn with<T>(&self, key: Key, work: impl FnOnce(&mut Count) -> T) -> T {
+    fn with<T>(&self, key: ThrottleKey, work: impl FnOnce(&mut Count) -> T) -> T {
         let mut counts = self.counts.lock();
         if counts.len() > COUNTS_MAX
             && let Some((&oldest, _)) = counts.iter().min_by_key(|(_, count)| count.last)

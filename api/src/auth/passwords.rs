@@ -9,7 +9,7 @@ use muster_types::{Code, Problem};
 use parking_lot::Mutex;
 use ring::hmac;
 
-use super::Memory;
+use super::AuthMemory;
 use super::hashing::is_password;
 use super::revocation_freshness::confirm;
 use crate::App;
@@ -30,7 +30,7 @@ pub async fn check_password(
     password: &str,
     from: Option<IpAddr>,
 ) -> Result<String, Problem> {
-    let Memory {
+    let AuthMemory {
         guesses,
         verified,
         sign_ons,

@@ -28,7 +28,7 @@ const ANSWER_WAIT: Duration = Duration::from_secs(5);
 
 /// The last fetch that a token has caused, by the name of the provider.
 #[derive(Default)]
-pub struct Memory(parking_lot::Mutex<BTreeMap<String, Arc<Mutex<Option<Fetch>>>>>);
+pub struct KeyFetches(parking_lot::Mutex<BTreeMap<String, Arc<Mutex<Option<Fetch>>>>>);
 
 struct Fetch {
     provider: Provider,

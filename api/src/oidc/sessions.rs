@@ -8,8 +8,8 @@ use muster_client::oidc::claims::{Claims, Purpose, quoted};
 use muster_client::oidc::remote::Remote;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::commit;
-use muster_storage::journal::{Act, Ending, Origin, Proof};
-use muster_storage::model::{Identity, Provider, Session, Sha256, Token, User};
+use muster_storage::journal::{Act, ActEnding, Origin, Proof};
+use muster_storage::model::{Identity, Provider, Sha256, SignOnSession, Token, User};
 use muster_storage::{Actor, Command, Proposal, Remember, RequestId, State};
 use muster_types::access as api;
 use muster_types::{Code, Problem, random};
@@ -112,7 +112,7 @@ pub async fn sign_on(
     app: &App,
     origin: Origin,
     given: &api::SignOn,
-) -> Result<api::Session, Problem> {
+) -> Result<api::NewSession, Problem> {
     let failed = |actor: &str, origin: &Origin, problem: &Problem| {
         gather(app, actor, origin, "signed_on", problem)
     };
@@ -260,7 +260,7 @@ async fn begin(
     verified: &Verified,
     person: &Person,
     doubt: Option<String>,
-) -> Result<api::Session, Problem> {
+) -> Result<api::NewSession, Problem> {
     let user = &person.name;
     if person.known.as_ref().is_some_and(|it| it.disabled) {
         return Err(Problem::new(
@@ -274,7 +274,7 @@ async fn begin(
         .session_secs
         .unwrap_or(Provider::SESSION_SECS_MAX);
     let expires_at = app.cluster.now().plus_secs(secs.into());
-    let session = Some(Session::Provider {
+    let session = Some(SignOnSession::Provider {
         id: verified.claim("sid"),
     });
     let token = Token {
@@ -307,7 +307,7 @@ async fn begin(
     if !verified.spend(app, user, hash, command).await? {
         return Err(refused("it was used already; log in again"));
     }
-    Ok(api::Session {
+    Ok(api::NewSession {
         token: secret,
         id,
         user: user.clone(),
@@ -338,9 +338,9 @@ fn refused(why: impl std::fmt::Display) -> Problem {
 
 fn gather(app: &App, actor: &str, origin: &Origin, action: &str, problem: &Problem) {
     let outcome = if problem.status.is_server_error() {
-        Ending::Failed
+        ActEnding::Failed
     } else {
-        Ending::Refused
+        ActEnding::Refused
     };
     let key = if actor.starts_with(User::PERSON) {
         actor

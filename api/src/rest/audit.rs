@@ -6,10 +6,10 @@ use std::net::Ipv4Addr;
 use axum::Json;
 use axum::extract::State;
 use muster_journal::webhooks::event_kinds;
-use muster_journal::{self as journal, Filter, Place, RECORD, Search};
+use muster_journal::{self as journal, Filter, RECORD, Search, SearchPosition};
 use muster_raft::Purpose;
 use muster_site::cluster_error::OrProblem as _;
-use muster_storage::access::{Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Scope, Verb};
 use muster_storage::journal::{Act, Stream};
 use muster_storage::model::ObjectKind;
 use muster_storage::{Revision, Timestamp};
@@ -23,7 +23,7 @@ use super::objects::search::PAGE_OCTETS;
 use super::request::extract::Params;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
-use crate::{App, Shared, audit, auth};
+use crate::{App, SharedApp, audit, auth};
 
 /// The longest text in a filter. Filters go into the record.
 const TEXT_MAX: usize = 512;
@@ -138,7 +138,7 @@ fn singular(word: &str) -> Result<String, Problem> {
 
 /// Where the next page begins.
 struct Cursor {
-    place: Place,
+    place: SearchPosition,
     through: Revision,
     /// Shows that the first page was recorded, for this reader and this filter.
     proof: Vec<u8>,
@@ -174,7 +174,7 @@ impl Cursor {
 async fn admit(app: &App, access: &Access) -> Result<(), Problem> {
     access
         .rights
-        .require(Verb::Read, &Target::all(Scope::Audit))?;
+        .require(Verb::Read, &AccessTarget::all(Scope::Audit))?;
     auth::informed_for(app, access).await
 }
 
@@ -205,7 +205,7 @@ async fn record_once(
 }
 
 async fn list(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(asked): Params<AuditQuery>,
 ) -> Result<Json<AuditPage>, Problem> {
@@ -275,7 +275,7 @@ async fn list(
 }
 
 async fn verify(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(noted): Params<VerifyQuery>,
 ) -> Result<Json<Verification>, Problem> {

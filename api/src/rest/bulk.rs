@@ -13,7 +13,7 @@ use axum::extract::State;
 use axum::http::Method;
 use futures::future::join_all;
 use muster_site::prepare;
-use muster_site::query::{self, Condition, Item, Order, Reader, Scan};
+use muster_site::query::{self, Condition, Item, ItemReader, Order, Scan};
 use muster_types::bulk::{self as api, Bulk, BulkItem, BulkResult, Outcome, Selector};
 use muster_types::fields::{MAINTENANCE, RETIRED};
 use muster_types::lifecycle::{self, PlannedMachine};
@@ -29,8 +29,8 @@ use super::request::body::Document;
 use super::write::{AuthenticatedCaller, Caller, kept_disks, write};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Forced, ResourcePath};
-use crate::{App, Shared, audit};
-use action::{Action, Change, Decision, Plan, PowerRequest};
+use crate::{App, SharedApp, audit};
+use action::{BulkAction, BulkChange, BulkPlan, Decision, PowerRequest};
 
 /// After this time a call begins no further write, so that its answer comes before the client gives up.
 const WORK_TIME: Duration = Duration::from_secs(8);
@@ -61,8 +61,8 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::BULK_LABEL_MACHINES, change::<api::LabelAll>);
 }
 
-async fn change<C: Change>(
-    State(app): State<Shared>,
+async fn change<C: BulkChange>(
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     ResourcePath(resource): ResourcePath,
     Forced(force): Forced,
@@ -77,7 +77,7 @@ async fn change<C: Change>(
         selector.label.as_deref(),
     )?;
     query::require(rights, resource, condition.fields())?;
-    let mut work = Work {
+    let mut work = BulkWork {
         app: &app,
         caller: &caller,
         resource,
@@ -92,18 +92,18 @@ async fn change<C: Change>(
         pending: Vec::new(),
         planned: 0,
         warning: None,
-        answer: Answer {
+        answer: BulkTally {
             finished: selector.after.clone(),
-            ..Answer::default()
+            ..BulkTally::default()
         },
     };
-    if matches!(work.action, Action::Power(PowerRequest::Password, _)) {
+    if matches!(work.action, BulkAction::Power(PowerRequest::Password, _)) {
         work.warning = muster_site::backups::warning_before_rotation(&app.cluster).await;
     }
     match selector.keys {
         Some(keys) => {
             Problem::if_too_many("select.keys", keys.len(), PIECE_MAX)?;
-            let mut reader = Reader::new(rights, &app.cluster, resource, condition.fields());
+            let mut reader = ItemReader::new(rights, &app.cluster, resource, condition.fields());
             reader.hear_agents(&app.cluster, None).await;
             for key in keys
                 .into_iter()
@@ -115,7 +115,7 @@ async fn change<C: Change>(
                         Code::Conflict,
                         "it does not match the selector",
                     )),
-                    None if matches!(work.action, Action::Delete) => Ok(None),
+                    None if matches!(work.action, BulkAction::Delete) => Ok(None),
                     None => Err(lookup::missing(rights, &app, resource, &key)),
                 };
                 work.take(key, item).await;
@@ -142,13 +142,13 @@ async fn change<C: Change>(
     Ok(Json(work.answer.result(&app)))
 }
 
-struct Work<'a> {
+struct BulkWork<'a> {
     app: &'a App,
     caller: &'a Caller,
     resource: Resource,
     /// For the audit record.
     path: String,
-    action: Action,
+    action: BulkAction,
     force: Force,
     spared_marks: Vec<&'static str>,
     until: Instant,
@@ -158,10 +158,10 @@ struct Work<'a> {
     planned: usize,
     /// What is told with the first of them.
     warning: Option<String>,
-    answer: Answer,
+    answer: BulkTally,
 }
 
-impl Work<'_> {
+impl BulkWork<'_> {
     async fn take(&mut self, key: String, item: Result<Option<Item>, Problem>) {
         let is_late = Instant::now() >= self.until
             && !(self.pending.is_empty() && self.answer.items.is_empty());
@@ -270,7 +270,7 @@ fn skipped(spared: PlannedMachine) -> BulkItem {
 }
 
 /// Writes, and returns what the answer says about it.
-async fn carry_out(app: &App, caller: &Caller, plan: Plan) -> Result<BulkItem, Problem> {
+async fn carry_out(app: &App, caller: &Caller, plan: BulkPlan) -> Result<BulkItem, Problem> {
     let outcome = write(app, caller.clone(), plan.if_match, plan.command).await?;
     let warnings = [
         caller.use_warnings.take(),
@@ -299,14 +299,14 @@ fn with_warnings(warnings: Vec<String>) -> BulkItem {
 }
 
 #[derive(Default)]
-struct Answer {
+struct BulkTally {
     items: Vec<BulkItem>,
     counts: BTreeMap<Outcome, usize>,
     /// The last key before the first object that is left.
     finished: Option<String>,
 }
 
-impl Answer {
+impl BulkTally {
     fn count(&self, outcome: &Outcome) -> usize {
         self.counts.get(outcome).copied().unwrap_or(0)
     }

@@ -29,7 +29,7 @@ use super::request::extract::Params;
 use super::write::{AuthenticatedCaller, Caller, write};
 use super::{DONE, lookup};
 use crate::access::Access;
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// How many machines a request can name: all of a large site.
 const NAMED_MAX: usize = 10_000;
@@ -44,7 +44,7 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn list(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(query): Params<ClaimsQuery>,
 ) -> Result<Json<Page<Claim>>, Problem> {
@@ -77,7 +77,7 @@ fn is_meant(ClaimsQuery { holder, pool }: &ClaimsQuery, pooled: &Pooled) -> bool
 }
 
 async fn release(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Release>,
 ) -> Result<Json<PooledMachinePage>, Problem> {
@@ -194,7 +194,7 @@ fn is_operator_release(rights: &Rights, state: &muster_storage::State, named: &[
 }
 
 async fn finish(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<FinishedClaim>,
 ) -> Result<StatusCode, Problem> {

@@ -20,7 +20,7 @@ use muster_site::{view, visible};
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, NodeId};
 use muster_types::cluster::{
-    self as api, Cluster, Finalized, JOIN_TTL_SECS_MAX, JoinToken, NewJoinToken, NodeChoice,
+    self as api, ClusterAnswer, Finalized, JOIN_TTL_SECS_MAX, JoinToken, NewJoinToken, NodeChoice,
     Nothing, Replacement, TimeCorrection, Upgrade, UpgradeQuery,
 };
 use muster_types::{Code, Problem};
@@ -32,7 +32,7 @@ use super::write::{AuthenticatedCaller, write};
 use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_CLUSTER, status);
@@ -51,7 +51,7 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 /// The state of the cluster as this node sees it, with or without a quorum.
-async fn status(State(app): State<Shared>, access: Access) -> Json<Cluster> {
+async fn status(State(app): State<SharedApp>, access: Access) -> Json<ClusterAnswer> {
     let status = app.cluster.status();
     let mut warnings = [app.node.reachability_warnings(), status.latency_warnings()].concat();
     if visible::all(&access.rights, ObjectKind::Reservation) {
@@ -61,7 +61,7 @@ async fn status(State(app): State<Shared>, access: Access) -> Json<Cluster> {
         .nodes
         .iter()
         .map(|node| view::node_status(node, status.leader));
-    Json(Cluster {
+    Json(ClusterAnswer {
         cluster_id: Some(status.cluster_id.to_string()),
         leader: status.leader.map(|leader| leader.0),
         revision: status.revision.0,
@@ -90,7 +90,7 @@ async fn status(State(app): State<Shared>, access: Access) -> Json<Cluster> {
 }
 
 async fn new_join_token(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NewJoinToken>,
 ) -> Result<Encoded<JoinToken>, Problem> {
@@ -112,7 +112,7 @@ async fn new_join_token(
 }
 
 async fn revoke_join_tokens(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
 ) -> Result<StatusCode, Problem> {
     write(&app, caller, None, Command::RevokeJoinTokens).await?;
@@ -127,7 +127,7 @@ fn chosen(app: &App, body: Document<NodeChoice>) -> Result<Option<NodeId>, Probl
 
 /// Hands leadership to a node, or to any other node if none is named.
 async fn transfer(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
@@ -140,7 +140,7 @@ async fn transfer(
 
 /// Replaces a dead node with a node that has joined.
 async fn replace(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Replacement>,
 ) -> Result<StatusCode, Problem> {
@@ -159,7 +159,7 @@ async fn replace(
 
 /// Gives one node or all nodes a new key and certificate.
 async fn renew_certificates(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
@@ -177,7 +177,7 @@ async fn renew_certificates(
 
 /// Prepares a node to be stopped; this one if none is named. It is no longer ready, and hands over leadership.
 async fn drain(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
@@ -191,7 +191,7 @@ async fn drain(
 
 /// Lets a node that is drained take work again; this one if none is named.
 async fn end_drain(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
@@ -204,7 +204,7 @@ async fn end_drain(
 
 /// Progress of an upgrade, as this node sees it: which nodes are left, and why none can be taken down now.
 async fn upgrade(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(UpgradeQuery { to }): Params<UpgradeQuery>,
 ) -> Json<Upgrade> {
@@ -233,7 +233,7 @@ async fn upgrade(
 
 /// Switches to the newest schema that all nodes support. This cannot be undone.
 async fn finalize(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Nothing>,
 ) -> Result<Json<Finalized>, Problem> {
@@ -249,7 +249,7 @@ async fn finalize(
 }
 
 async fn correct_time(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Nothing>,
 ) -> Result<Json<TimeCorrection>, Problem> {
@@ -263,7 +263,7 @@ async fn correct_time(
 }
 
 /// The certificate of the cluster's authority. It is no secret, and a client needs it before it can log in.
-async fn authority(State(app): State<Shared>) -> Result<Response, Problem> {
+async fn authority(State(app): State<SharedApp>) -> Result<Response, Problem> {
     let pem = app
         .cluster
         .read(|state| Some(state.cluster()?.ca_pem.clone()));

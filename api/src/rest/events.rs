@@ -17,7 +17,7 @@ use muster_raft::Follow;
 use muster_site::visible;
 use muster_storage::access::Rights;
 use muster_storage::model::ObjectKind;
-use muster_storage::{Change, Revision};
+use muster_storage::{Revision, StateChange};
 use muster_types::events::{self as api, EventQuery};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::resource::event_kinds;
@@ -31,7 +31,7 @@ use super::request::extract::{Params, text};
 use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// How many streams a node serves at the same time.
 const STREAMS_MAX: usize = 1000;
@@ -60,14 +60,14 @@ fn wants_kind(filter: &EventQuery, known: &str) -> bool {
     filter.kind.as_ref().is_none_or(|it| it.split(',').any(is))
 }
 
-fn wants(filter: &EventQuery, change: &Change) -> bool {
+fn wants(filter: &EventQuery, change: &StateChange) -> bool {
     let is = |key: &String| *key == change.subject.key();
     wants_kind(filter, change.subject.kind()) && filter.key.as_ref().is_none_or(is)
 }
 
 /// A stream of server-sent events; pages of history when the client accepts only JSON.
 async fn get(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(filter): Params<EventQuery>,
     headers: HeaderMap,
@@ -151,7 +151,7 @@ fn history(rights: &Rights, app: &App, filter: &EventQuery) -> Result<Page<api::
     let limit = filter.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let after = Revision(filter.after.unwrap_or_default());
     let now = app.cluster.now();
-    let is_recent = |it: &Change| {
+    let is_recent = |it: &StateChange| {
         filter
             .within_secs
             .is_none_or(|secs| it.at.plus_secs(secs) >= now)
@@ -182,7 +182,7 @@ fn history(rights: &Rights, app: &App, filter: &EventQuery) -> Result<Page<api::
 }
 
 struct Following {
-    app: Shared,
+    app: SharedApp,
     listener: Listener,
     follow: Follow,
     filter: EventQuery,
@@ -193,7 +193,7 @@ struct Following {
 }
 
 fn events(
-    app: Shared,
+    app: SharedApp,
     listener: Listener,
     follow: Follow,
     filter: EventQuery,
@@ -241,7 +241,7 @@ impl Following {
             self.ended = true;
             return Vec::new();
         };
-        let show = |change: &Change| {
+        let show = |change: &StateChange| {
             self.app
                 .cluster
                 .read(|state| visible::change(&rights, state, change))

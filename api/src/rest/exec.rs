@@ -5,13 +5,13 @@ use axum::extract::State;
 use muster_storage::model::Task;
 use muster_types::Problem;
 use muster_types::exec::{EXEC_JOB, NewCommand};
-use muster_types::jobs::{Job, NewJob};
+use muster_types::jobs::{JobAnswer, NewJob};
 
 use super::handlers::Handlers;
 use super::jobs::order;
 use super::request::body::Document;
 use super::write::AuthenticatedCaller;
-use crate::Shared;
+use crate::SharedApp;
 
 /// The name of the job and of its task.
 const NAME: &str = "exec";
@@ -27,10 +27,10 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn exec(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NewCommand>,
-) -> Result<Json<Job>, Problem> {
+) -> Result<Json<JobAnswer>, Problem> {
     let asked: NewCommand = body.read()?;
     let line = shell_line(&asked.command);
     check(&line).map_err(|why| Problem::invalid("command", why))?;

@@ -22,10 +22,10 @@ use muster_types::values::{Done, Raw};
 use serde::Serialize;
 
 use super::request::body::Document;
-use super::request::extract::{Forced, Key, Kind, Params, ResourcePath};
+use super::request::extract::{Forced, KeyInPath, KindInPath, Params, ResourcePath};
 use super::write::conditions::Conditions;
 use super::write::{AuthenticatedCaller, dry_run};
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 
 /// The routes by their whole path, as the router spells it. A key may contain slashes, unless a path goes on after it.
@@ -52,7 +52,7 @@ pub static TABLE: LazyLock<BTreeMap<String, Vec<&Route>>> = LazyLock::new(|| {
 
 /// The handlers, by the names of their endpoints.
 #[derive(Default)]
-pub struct Handlers(BTreeMap<&'static str, MethodRouter<Shared>>);
+pub struct Handlers(BTreeMap<&'static str, MethodRouter<SharedApp>>);
 
 impl Handlers {
     /// Lets a handler serve all routes of an endpoint.
@@ -61,7 +61,7 @@ impl Handlers {
         endpoint: &Endpoint<A, B, Q>,
         handler: H,
     ) where
-        H: Handler<T, Shared> + Fits<A, B, Q, Arguments>,
+        H: Handler<T, SharedApp> + Fits<A, B, Q, Arguments>,
     {
         let method = endpoint.declaration.method.to_uppercase().parse::<Method>();
         if let Some(filter) = method.ok().and_then(|it| MethodFilter::try_from(it).ok()) {
@@ -77,7 +77,7 @@ impl Handlers {
     }
 
     /// A router for some of the routes. The paths below [`ROOT`] are without it.
-    pub fn router(&self, app: &Shared, is_meant: fn(&Route) -> bool) -> Router<Shared> {
+    pub fn router(&self, app: &SharedApp, is_meant: fn(&Route) -> bool) -> Router<SharedApp> {
         let mut router = Router::new();
         for (path, routes) in TABLE.iter() {
             let meant = routes.iter().filter(|it| is_meant(it));
@@ -163,7 +163,7 @@ macro_rules! any_takes {
     ($($argument:ty),*) => { $(impl<B, Q> Takes<B, Q> for $argument {})* };
 }
 
-any_takes! { State<Shared>, Access, AuthenticatedCaller, Key, Kind, ResourcePath, Forced, Conditions, HeaderMap, Parts, OriginalUri }
+any_takes! { State<SharedApp>, Access, AuthenticatedCaller, KeyInPath, KindInPath, ResourcePath, Forced, Conditions, HeaderMap, Parts, OriginalUri }
 
 /// A function whose arguments and result fit an endpoint.
 pub trait Fits<A, B, Q, Arguments> {}

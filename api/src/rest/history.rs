@@ -10,20 +10,20 @@ mod versions;
 use axum::Json;
 use axum::extract::State;
 use muster_site::{view, visible};
-use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
 use muster_storage::model::Object;
 use muster_types::Problem;
 use muster_types::audit::{self as api, History, ObjectVersion};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::query::Paging;
-use muster_types::values::{Fields, json_len};
+use muster_types::values::{OpenFields, json_len};
 
 use super::objects::search::PAGE_OCTETS;
-use super::request::extract::{Key, Params};
-use crate::Shared;
+use super::request::extract::{KeyInPath, Params};
+use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
-use crate::rest::request::extract::Kind;
+use crate::rest::request::extract::KindInPath;
 use versions::{Version, Versions};
 
 pub fn bind(handlers: &mut Handlers) {
@@ -35,10 +35,10 @@ pub fn bind(handlers: &mut Handlers) {
 
 /// The versions of an object, newest first.
 async fn list(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Kind(kind): Kind,
-    Key(key): Key,
+    KindInPath(kind): KindInPath,
+    KeyInPath(key): KeyInPath,
     Params(page): Params<Paging>,
 ) -> Result<Json<History>, Problem> {
     let rights = &access.rights;
@@ -91,15 +91,15 @@ fn shown(
             muster_input::secrets::hide(object.kind(), fields);
         }
         let then = visible::object(rights, state, object, fields)?;
-        visible::object(rights, state, newest, then).map(Fields)
+        visible::object(rights, state, newest, then).map(OpenFields)
     };
     let act = version.act.as_ref();
     let before = act.and_then(|it| it.before.as_deref());
     let compared = [newest, &version.object].into_iter().chain(before);
-    let targets = Vec::from_iter(compared.map(|it| Target::object(state, it)));
+    let targets = Vec::from_iter(compared.map(|it| AccessTarget::object(state, it)));
     let fields = act.into_iter().flat_map(|it| &it.fields);
     let fields = fields.filter(|name| targets.iter().all(|it| visible::field(rights, it, name)));
-    let audits = rights.may(Verb::Read, &Target::all(Scope::Audit));
+    let audits = rights.may(Verb::Read, &AccessTarget::all(Scope::Audit));
     Some(ObjectVersion {
         kind: newest.kind().singular().to_owned(),
         key: newest.key(),

@@ -18,17 +18,19 @@ use muster_site::view;
 use muster_storage::access::Rights;
 use muster_storage::command::{JobCommand, Steering};
 use muster_storage::model::{self, JobStatus, Run, RunPhase};
-use muster_types::jobs::{self as api, Job, JobDecision, JobMachine, JobMachinesQuery, JobsQuery};
+use muster_types::jobs::{
+    self as api, JobAnswer, JobDecision, JobMachine, JobMachinesQuery, JobsQuery,
+};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::values::Page;
 use muster_types::{Code, Problem};
 
 use super::handlers::Handlers;
 use super::request::body::Document;
-use super::request::extract::{Key, Params};
+use super::request::extract::{KeyInPath, Params};
 use super::write::{AuthenticatedCaller, write};
 use super::{DONE, lookup};
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 
 pub fn bind(handlers: &mut Handlers) {
@@ -94,10 +96,10 @@ fn page<T: Default>(
 }
 
 async fn list(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(query): Params<JobsQuery>,
-) -> Result<Json<Page<Job>>, Problem> {
+) -> Result<Json<Page<JobAnswer>>, Problem> {
     let below = query
         .after
         .and_then(|it| it.parse().ok())
@@ -119,19 +121,19 @@ async fn list(
 }
 
 async fn show(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
-) -> Result<Json<Job>, Problem> {
+    KeyInPath(key): KeyInPath,
+) -> Result<Json<JobAnswer>, Problem> {
     app.cluster.read(|state| {
         find(&access.rights, state, &key).map(|(job, status)| Json(view::job(state, job, status)))
     })
 }
 
 async fn machines(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(query): Params<JobMachinesQuery>,
 ) -> Result<Json<Page<JobMachine>>, Problem> {
     let is_meant = |phase: &RunPhase| {
@@ -170,11 +172,11 @@ async fn machines(
 }
 
 async fn steer(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     body: Document<JobDecision>,
-) -> Result<Json<Job>, Problem> {
+) -> Result<Json<JobAnswer>, Problem> {
     let (JobDecision { action, machines }, rights) = (body.read()?, caller.rights());
     let command = app.cluster.read(|state| {
         let (found, _) = find(rights, state, &key)?;
@@ -199,9 +201,9 @@ async fn steer(
 }
 
 async fn delete(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<StatusCode, Problem> {
     let job = key.parse::<u64>().map_err(|_| missing(&key))?;
     // A request that comes again finds the job gone, and gets its first answer.

@@ -18,13 +18,13 @@ use muster_storage::model::Sha256;
 use muster_types::query::{Consistency, Freshness};
 use muster_types::routes::ROOT;
 use muster_types::{Code, Problem};
-use negotiate::Wanted;
+use negotiate::WantedFormat;
 use sha2::Digest as _;
 
 use super::request::body::{limit, whole};
 use super::request::extract::{Params, text};
 use super::write::IdempotencyKey;
-use crate::{App, Shared, auth};
+use crate::{App, SharedApp, auth};
 
 /// How long a read waits for a revision to arrive at this node.
 const READ_WAIT: Duration = Duration::from_secs(5);
@@ -51,11 +51,11 @@ const REQUESTS: &str = "muster_api_requests_total";
 const SECONDS: &str = "muster_api_request_seconds";
 
 /// Adds the headers with the node, the leader and the revision, and counts the request. It also calls [`cors`] and
-/// [`Wanted`], because each further layer would slow down all requests.
-pub async fn describe(State(app): State<Shared>, request: Request, next: Next) -> Response {
+/// [`WantedFormat`], because each further layer would slow down all requests.
+pub async fn describe(State(app): State<SharedApp>, request: Request, next: Next) -> Response {
     let method = name(request.method());
     let begun = Instant::now();
-    let wanted = Wanted::by(request.headers());
+    let wanted = WantedFormat::by(request.headers());
     let mut response = wanted.convert(cors::pass(&app, request, next).await).await;
     let status = response.status().as_u16().to_string();
     metrics::counter!(REQUESTS, "method" => method, "status" => status).increment(1);
@@ -144,7 +144,7 @@ fn is_local(uri: &Uri) -> bool {
 /// Refuses a read whose `min_revision` or `consistency=linear` cannot be met. Withdraws the refusal of a write if it
 /// may rest on old data.
 pub async fn consistency(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     Params(asked): Params<Freshness>,
     Extension(Knowledge { is_current, leads }): Extension<Knowledge>,
     request: Request,

@@ -16,14 +16,14 @@ use muster_types::Problem;
 use muster_types::leases::{self as api, Lease};
 use muster_types::values::to_json;
 
-use super::request::extract::Key;
+use super::request::extract::KeyInPath;
 use super::write::conditions::{Conditions, etag};
 use super::write::{AuthenticatedCaller, write};
 use super::{DONE, lookup};
 use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_LEASE, get_one);
@@ -41,9 +41,9 @@ fn address(app: &App, rights: &Rights, key: &str) -> Result<Ipv4Addr, Problem> {
 }
 
 async fn get_one(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Encoded<Lease>, Problem> {
     let address = address(&app, &access.rights, &key)?;
     let vouched = app.cluster.vouched_by_all();
@@ -60,9 +60,9 @@ async fn get_one(
 }
 
 async fn end(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
     let address = address(&app, caller.rights(), &key)?;

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use muster_site::query::Item;
 use muster_site::{view, visible};
 use muster_storage::State;
-use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
 use muster_storage::model::{
-    ClientKey, Lease, LeaseState, Mac, Machine, Object, ObjectKind, Record,
+    ClientKey, Lease, LeaseState, Mac, Machine, Object, ObjectKind, StoredRecord,
 };
 use muster_types::nearest::{advice, nearest, one_slip_from};
 use muster_types::resource::Resource;
@@ -27,10 +27,10 @@ pub fn stored<'a>(
     state: &'a State,
     kind: ObjectKind,
     key: &str,
-) -> Option<&'a Arc<Record<Object>>> {
+) -> Option<&'a Arc<StoredRecord<Object>>> {
     state
         .object(kind, key)
-        .filter(|record| rights.sees(&Target::object(state, &record.object)))
+        .filter(|record| rights.sees(&AccessTarget::object(state, &record.object)))
 }
 
 /// As [`stored`]. Finds a machine also by UUID, MAC or address.
@@ -39,7 +39,7 @@ pub fn find<'a>(
     state: &'a State,
     kind: ObjectKind,
     key: &str,
-) -> Option<&'a Arc<Record<Object>>> {
+) -> Option<&'a Arc<StoredRecord<Object>>> {
     match kind {
         ObjectKind::Machine => record(rights, state, key),
         _ => stored(rights, state, kind, key),
@@ -52,7 +52,7 @@ pub fn there<'a>(
     state: &'a State,
     kind: ObjectKind,
     key: &str,
-) -> Result<&'a Arc<Record<Object>>, Problem> {
+) -> Result<&'a Arc<StoredRecord<Object>>, Problem> {
     find(rights, state, kind, key).ok_or_else(|| not_found(rights, state, kind, key))
 }
 
@@ -66,10 +66,14 @@ pub fn name(rights: &Rights, app: &App, kind: ObjectKind, key: &str) -> String {
 }
 
 /// The record of a machine.
-pub fn record<'a>(rights: &Rights, state: &'a State, key: &str) -> Option<&'a Arc<Record<Object>>> {
+pub fn record<'a>(
+    rights: &Rights,
+    state: &'a State,
+    key: &str,
+) -> Option<&'a Arc<StoredRecord<Object>>> {
     // To find a machine by a field is to read that field.
-    let by = |field, record: &Record<Object>| {
-        visible::field(rights, &Target::object(state, &record.object), field)
+    let by = |field, record: &StoredRecord<Object>| {
+        visible::field(rights, &AccessTarget::object(state, &record.object), field)
     };
     let named = state.machine_record(key).filter(|it| {
         by("macs", it) || by("name", it) && (it.object.key() == key || key.parse::<Mac>().is_err())
@@ -92,7 +96,7 @@ pub fn not_found(rights: &Rights, state: &State, kind: ObjectKind, key: &str) ->
     let problem = Problem::not_found(kind.singular(), key);
     let known = state.objects_after(kind, None).take(COMPARED_MAX + 1);
     let known: Vec<&Object> = known.map(|record| &record.object).collect();
-    let sees = |object: &Object| rights.sees(&Target::object(state, object));
+    let sees = |object: &Object| rights.sees(&AccessTarget::object(state, object));
     let advice = match (kind, key.parse::<IpAddr>(), key.parse::<Mac>()) {
         (ObjectKind::Machine, Ok(IpAddr::V6(_)), _) => {
             Some("DHCPv6 gives this address to no machine".to_owned())
@@ -186,7 +190,7 @@ pub fn no_lease(rights: &Rights, state: &State, key: &str) -> Problem {
 
 /// The NIC to which DHCPv6 gives an address, unless the subnet is hidden.
 fn nic_at6(rights: &Rights, state: &State, address: Ipv6Addr) -> Option<Mac> {
-    let subnet = Target::named(ObjectKind::Subnet6, &state.subnet6_with(address)?.name);
+    let subnet = AccessTarget::named(ObjectKind::Subnet6, &state.subnet6_with(address)?.name);
     state.nic_at6(address).filter(|_| rights.sees(&subnet))
 }
 
@@ -202,14 +206,14 @@ pub fn machine<'a>(rights: &Rights, state: &'a State, key: &str) -> Result<&'a M
 /// named, else the one that last got an address.
 pub fn card(rights: &Rights, state: &State, key: &str) -> Result<Mac, Problem> {
     let lease = key.parse().ok().and_then(|address| bound(state, address));
-    let lease = lease.filter(|it| rights.sees(&Target::lease(state, it)));
+    let lease = lease.filter(|it| rights.sees(&AccessTarget::lease(state, it)));
     let named = key.parse().ok().or_else(|| card_of(lease?));
     let named = named.or_else(|| nic_at6(rights, state, key.parse().ok()?));
     let machine = match machine(rights, state, key) {
         Ok(machine) => machine,
         Err(unknown) => return named.ok_or(unknown),
     };
-    rights.require(Verb::Read, &Target::machine(machine).field("macs"))?;
+    rights.require(Verb::Read, &AccessTarget::machine(machine).field("macs"))?;
     let own = |mac: &Mac| machine.macs.contains(mac);
     let last = || {
         let leases = state.leases_on_cards(machine);

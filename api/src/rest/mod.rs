@@ -33,7 +33,7 @@ use muster_types::endpoint::Needs;
 use muster_types::routes::{ROOT, subject};
 use muster_types::{Code, Problem};
 
-use crate::Shared;
+use crate::SharedApp;
 use accounts::sign_on;
 use cluster::health;
 use handlers::Handlers;
@@ -118,7 +118,7 @@ pub(crate) fn handlers() -> Handlers {
 ///
 /// A request passes the layers of a tuple from first to last. Add a new layer to a tuple: each call of `layer` boxes
 /// the routes once more, and every layer clones all the boxes below it for each request.
-pub fn router(app: Shared) -> Router {
+pub fn router(app: SharedApp) -> Router {
     let handlers = handlers();
     let v1 = handlers.router(&app, |it| it.is_versioned).layer((
         middleware::from_fn_with_state(app.clone(), layers::consistency),
@@ -162,7 +162,7 @@ pub fn waiting(why: &'static str) -> Router {
 }
 
 /// The routes of a node whose data can no longer be trusted: the reason, and its metrics.
-pub fn out_of_service(app: Shared, why: String) -> Router {
+pub fn out_of_service(app: SharedApp, why: String) -> Router {
     let why = format!("this node is out of service: {why}");
     let problem = Problem::new(Code::NotReady, why.clone());
     let not_ready = move || std::future::ready(problem.clone());

@@ -24,17 +24,17 @@ use std::sync::Arc;
 use super::DONE;
 use super::lookup::{self, name, there};
 use super::request::body::Document;
-use super::request::extract::{Key, created, location};
+use super::request::extract::{KeyInPath, created, location};
 use super::write::conditions::{Conditions, etag};
 use super::write::settle::{Settled, admitted, settle};
-use super::write::trial::{self, Report};
+use super::write::trial::{self, WriteTrialReport};
 use super::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, permit, write};
 use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::Forced;
-use crate::rest::request::extract::Kind;
-use crate::{App, Shared};
+use crate::rest::request::extract::KindInPath;
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::CREATE_OBJECT, create);
@@ -48,7 +48,7 @@ pub fn bind(handlers: &mut Handlers) {
 /// What the answer to a write contains besides the object.
 #[derive(Default)]
 pub struct Told {
-    report: Option<Report>,
+    report: Option<WriteTrialReport>,
     warnings: Vec<Warning>,
 }
 
@@ -56,7 +56,7 @@ impl Told {
     fn add_to(&self, body: &mut Value) {
         let told = writes::Told {
             warnings: Some(prepare::told(&self.warnings)).filter(|it| !it.is_empty()),
-            trial: self.report.as_ref().map(Report::trial),
+            trial: self.report.as_ref().map(WriteTrialReport::trial),
         };
         view::add(body, &told);
     }
@@ -102,10 +102,10 @@ pub async fn show(
 
 /// Answers GET of one object.
 async fn get_one(
-    State(app): State<Shared>,
-    Kind(kind): Kind,
+    State(app): State<SharedApp>,
+    KindInPath(kind): KindInPath,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Encoded<Item>, Problem> {
     show(
         &access.rights,
@@ -119,9 +119,9 @@ async fn get_one(
 }
 
 async fn create(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Kind(kind): Kind,
+    KindInPath(kind): KindInPath,
     Forced(force): Forced,
     Document { node: body, .. }: Document<ObjectBody>,
 ) -> Result<Encoded<Item>, Problem> {
@@ -141,10 +141,10 @@ async fn create(
 }
 
 async fn put(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Kind(kind): Kind,
-    Key(key): Key,
+    KindInPath(kind): KindInPath,
+    KeyInPath(key): KeyInPath,
     Forced(force): Forced,
     conditions: Conditions,
     Document { node: body, .. }: Document<ObjectBody>,
@@ -232,7 +232,7 @@ pub async fn put_over<F: Future<Output = Result<Settled, Problem>>>(
     mode: PutMode,
     force: Force,
     prepare: impl Fn() -> F,
-) -> Result<(Written, Option<Report>), Problem> {
+) -> Result<(WrittenObject, Option<WriteTrialReport>), Problem> {
     for _ in 0..ATTEMPTS {
         let settled = prepare().await?;
         let read = settled.read;
@@ -249,10 +249,10 @@ pub async fn put_over<F: Future<Output = Result<Settled, Problem>>>(
 
 /// Answers DELETE of one object.
 async fn delete(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Kind(kind): Kind,
-    Key(key): Key,
+    KindInPath(kind): KindInPath,
+    KeyInPath(key): KeyInPath,
     Forced(force): Forced,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
@@ -277,7 +277,7 @@ async fn delete(
 }
 
 /// An object that was written.
-pub struct Written {
+pub struct WrittenObject {
     object: Object,
     /// The revision of the write.
     revision: Revision,
@@ -287,14 +287,14 @@ pub struct Written {
     hurts: Vec<Warning>,
 }
 
-impl Written {
+impl WrittenObject {
     /// The answer: the object as it is now. If somebody has deleted it since, the object as it was written.
     pub async fn show(
         &self,
         rights: &Rights,
         app: &App,
         status: StatusCode,
-        report: Option<Report>,
+        report: Option<WriteTrialReport>,
     ) -> Result<Encoded<Item>, Problem> {
         let (kind, key) = (self.object.kind(), self.object.key());
         let of_object = app
@@ -324,7 +324,7 @@ async fn put_object(
     if_match: Option<Revision>,
     settled: Settled,
     mode: PutMode,
-) -> Result<Written, Problem> {
+) -> Result<WrittenObject, Problem> {
     let hurts = caller.hurts(app, settled.objects(), &[]).await;
     let Settled { object, before, .. } = settled;
     let written = object.clone();
@@ -346,7 +346,7 @@ async fn put_object(
         Ok(effect) => created(effect),
         Err(_) => false,
     };
-    Ok(Written {
+    Ok(WrittenObject {
         object: written,
         revision: outcome.revision,
         new,

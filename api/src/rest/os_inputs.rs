@@ -210,7 +210,7 @@ pub async fn try_install(
             force,
         )
         .await?;
-        warnings.extend(report.iter().flat_map(trial::Report::warnings));
+        warnings.extend(report.iter().flat_map(trial::WriteTrialReport::warnings));
         let of_dhcp = dhcp_notes::before_install(&app.cluster, rights, machine, bootenv);
         warnings.extend(of_dhcp.iter().map(ToString::to_string));
     }

@@ -6,7 +6,7 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::get;
 use muster_types::service as api;
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::rest::handlers::Handlers;
 
 /// People type passwords into the page. So it runs only its own scripts, talks only to this node, and cannot turn text
@@ -37,7 +37,7 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 /// The routes of the files that the page loads.
-pub fn files() -> Router<Shared> {
+pub fn files() -> Router<SharedApp> {
     FILES
         .into_iter()
         .fold(Router::new(), |router, (path, media_type, contents)| {

@@ -9,7 +9,7 @@ use axum::Json;
 use axum::extract::State;
 use futures::future::join_all;
 use muster_site::node::HostNetwork;
-use muster_storage::access::{Target, Verb};
+use muster_storage::access::{AccessTarget, Verb};
 use muster_storage::model::{ObjectKind, Pool, Settings};
 use muster_types::Problem;
 use muster_types::setup::{
@@ -20,7 +20,7 @@ use super::handlers::Handlers;
 use super::request::body::Document;
 use super::request::extract::Params;
 use crate::access::Access;
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// How long to wait for other DHCP servers. Some ping an address for three seconds before they offer it.
 const THOROUGH_PROBE: Duration = Duration::from_secs(4);
@@ -34,13 +34,13 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn networks(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(NetworksQuery { interface }): Params<NetworksQuery>,
 ) -> Result<Json<NodeNetworks>, Problem> {
     access
         .rights
-        .require(Verb::Write, &Target::all(ObjectKind::Subnet))?;
+        .require(Verb::Write, &AccessTarget::all(ObjectKind::Subnet))?;
     let mut networks = app.node.networks();
     networks.retain(|network| {
         interface.as_ref().is_none_or(|name| {
@@ -111,13 +111,13 @@ fn suggested_pool(network: &HostNetwork) -> Option<Pool> {
 }
 
 async fn make_site_file(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     body: Document<SiteAnswers>,
 ) -> Result<Json<SiteFile>, Problem> {
     access
         .rights
-        .require(Verb::Write, &Target::all(ObjectKind::Subnet))?;
+        .require(Verb::Write, &AccessTarget::all(ObjectKind::Subnet))?;
     let answers: SiteAnswers = body.read()?;
     app.cluster
         .read(|state| site_file::check_subnet(state, &answers))?;

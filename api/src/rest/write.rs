@@ -24,12 +24,14 @@ use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare::{self, Proposed, Warning};
 use muster_storage::access::Rights;
 use muster_storage::model::{Object, ObjectKind, Sha256};
-use muster_storage::{Command, Outcome, Proposal, Rejection, Remember, RequestId, Revision};
+use muster_storage::{
+    Command, Proposal, ProposalOutcome, Rejection, Remember, RequestId, Revision,
+};
 use muster_types::headers::SINGLE_COPY_HEADER;
 use muster_types::query::Protection;
 use muster_types::{Code, Problem};
 use sha2::Digest as _;
-use trial::Report;
+use trial::WriteTrialReport;
 use uuid::{Builder, Uuid};
 
 use crate::App;
@@ -116,7 +118,7 @@ impl Caller {
     }
 
     /// Keeps the result of the trial renders for the answer of a dry run.
-    pub fn tried(&self, report: Option<&Report>) {
+    pub fn tried(&self, report: Option<&WriteTrialReport>) {
         if let Some((dry_run, report)) = self.dry_run.as_ref().zip(report) {
             dry_run.tried(report);
         }
@@ -158,7 +160,7 @@ pub async fn write(
     caller: Caller,
     if_match: Option<Revision>,
     command: Command,
-) -> Result<Outcome, Problem> {
+) -> Result<ProposalOutcome, Problem> {
     let (access, now) = (&caller.access, app.cluster.now());
     let (request, remember) = caller.identity(app);
     let (rights, command, assessment) = app.cluster.read(|state| {

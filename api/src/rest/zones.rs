@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use muster_storage::Timestamp;
-use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
 use muster_storage::model::{ObjectKind, RecordType, Zone};
 use muster_storage::state::{ListedName, NameOwner, NameSource};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
@@ -11,10 +11,10 @@ use muster_types::values::{Page, to_json};
 use muster_types::zones::{self as api, NameHandover, NamesQuery, ZoneName};
 use muster_types::{Code, Problem};
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
-use crate::rest::request::extract::{Key, Params};
+use crate::rest::request::extract::{KeyInPath, Params};
 
 /// How many things are looked at for one page. Most leases may be in other zones, so a page can be short or empty.
 const LOOKED_AT_MAX: usize = 20_000;
@@ -25,9 +25,9 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn handover(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<NameHandover>, Problem> {
     let key = Zone::key_for(&key);
     require(&access.rights, &key)?;
@@ -60,9 +60,9 @@ async fn handover(
 }
 
 async fn names(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(asked): Params<NamesQuery>,
 ) -> Result<Json<Page<ZoneName>>, Problem> {
     let key = Zone::key_for(&key);
@@ -93,13 +93,13 @@ async fn names(
 
 /// Why one host has no name tells of others, so the list is only for those who may read all.
 fn require(rights: &Rights, zone: &str) -> Result<(), Problem> {
-    rights.require(Verb::Read, &Target::named(ObjectKind::Zone, zone))?;
+    rights.require(Verb::Read, &AccessTarget::named(ObjectKind::Zone, zone))?;
     for scope in [
         Scope::MACHINES,
         Scope::Objects(ObjectKind::Reservation),
         Scope::Leases,
     ] {
-        rights.require(Verb::Read, &Target::all(scope))?;
+        rights.require(Verb::Read, &AccessTarget::all(scope))?;
     }
     Ok(())
 }

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use muster_raft::{Cluster, site_names};
 use muster_site::certificates::chain::Chain;
 use muster_site::prepare::open_secret;
-use muster_storage::model::{Object, ObjectKind, Record};
+use muster_storage::model::{Object, ObjectKind, StoredRecord};
 use parking_lot::Mutex;
 use rustls::ServerConfig;
 use rustls::crypto::ring::Ticketer;
@@ -17,7 +17,7 @@ use rustls::sign::CertifiedKey;
 /// TLS for the API. Clients get a certificate of the cluster, unless the company has one for the name that they ask for.
 pub fn tls(cluster: &Cluster) -> Arc<ServerConfig> {
     let mut config = Arc::unwrap_or_clone(cluster.api_tls());
-    config.cert_resolver = Arc::new(Choice {
+    config.cert_resolver = Arc::new(CertificateChoice {
         cluster: cluster.clone(),
         of_cluster: config.cert_resolver,
         known: Mutex::default(),
@@ -30,14 +30,14 @@ pub fn tls(cluster: &Cluster) -> Arc<ServerConfig> {
     Arc::new(config)
 }
 
-struct Choice {
+struct CertificateChoice {
     cluster: Cluster,
     of_cluster: Arc<dyn ResolvesServerCert>,
     /// The certificates at the last handshake, by name.
     known: Mutex<BTreeMap<String, Arc<Candidate>>>,
 }
 
-impl Choice {
+impl CertificateChoice {
     /// Of the certificates that the client can use now, the one that expires last.
     fn of_company(&self, hello: &ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let name = hello
@@ -62,7 +62,7 @@ impl Choice {
     }
 
     /// Reads only the records that have changed, and forgets deleted ones.
-    fn candidates(&self, records: Vec<Arc<Record<Object>>>) -> Vec<Arc<Candidate>> {
+    fn candidates(&self, records: Vec<Arc<StoredRecord<Object>>>) -> Vec<Arc<Candidate>> {
         let mut known = self.known.lock();
         let mut before = std::mem::take(&mut *known);
         known.extend(records.into_iter().filter_map(|record| {
@@ -76,14 +76,14 @@ impl Choice {
     }
 }
 
-impl ResolvesServerCert for Choice {
+impl ResolvesServerCert for CertificateChoice {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         self.of_company(&hello)
             .or_else(|| self.of_cluster.resolve(hello))
     }
 }
 
-impl fmt::Debug for Choice {
+impl fmt::Debug for CertificateChoice {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.debug_struct("Choice").finish_non_exhaustive()
     }
@@ -91,13 +91,13 @@ impl fmt::Debug for Choice {
 
 /// A stored certificate. Its key is decrypted when it is first needed.
 struct Candidate {
-    record: Arc<Record<Object>>,
+    record: Arc<StoredRecord<Object>>,
     chain: Chain,
     key: OnceLock<Option<Arc<CertifiedKey>>>,
 }
 
 impl Candidate {
-    fn of(record: Arc<Record<Object>>) -> Option<Arc<Self>> {
+    fn of(record: Arc<StoredRecord<Object>>) -> Option<Arc<Self>> {
         let Object::Certificate(certificate) = &record.object else {
             return None;
         };

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 use axum::body::Body;
 use axum::extract::ConnectInfo;
 use axum::http::Request;
@@ -159,7 +159,7 @@ pub async fn recorded(api: &Api, query: &str) -> Vec<Value> {
 }
 
 /// A request that seems to come from an address. Nothing is sent there.
-async fn sign_on(api: &Api, from: &str, user: &str, password: &str) -> Answer {
+async fn sign_on(api: &Api, from: &str, user: &str, password: &str) -> RouterAnswer {
     let mut request = request("/api/v1/whoami", Some(&basic(user, password)), Peer::Remote);
     request
         .extensions_mut()

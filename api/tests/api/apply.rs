@@ -3,7 +3,7 @@
 use crate::common::Api;
 use muster_raft::Cluster;
 use muster_storage::Command;
-use muster_storage::model::{Attempt, Status, Verdict};
+use muster_storage::model::{Attempt, InstallStatus, InstallVerdict};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -74,16 +74,16 @@ pub async fn open_attempt(api: &Api) {
 }
 
 async fn say_installed(api: &Api) {
-    report(api, Status::Done).await;
+    report(api, InstallStatus::Done).await;
 }
 
 /// The machine says how its install has ended.
-pub async fn report(api: &Api, status: Status) {
+pub async fn report(api: &Api, status: InstallStatus) {
     let (machine, attempt) = attempt(api);
     let report = Command::Report {
         machine,
         body: String::new(),
-        verdict: Some(Verdict { attempt, status }),
+        verdict: Some(InstallVerdict { attempt, status }),
         node: None,
     };
     api.propose(report).await;

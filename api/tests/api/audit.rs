@@ -11,8 +11,8 @@ use axum::http::Request;
 use futures::future::BoxFuture;
 use muster_api::auth::Peer;
 use muster_api::{App, audit};
-use muster_raft::Error;
-use muster_site::node::{Node, Question};
+use muster_raft::ClusterError;
+use muster_site::node::{NodeServices, Question};
 use muster_storage::NodeId;
 use muster_storage::journal::Stream;
 use muster_types::cluster::Diagnosis;
@@ -278,7 +278,7 @@ async fn a_failed_write_leaves_a_short_entry_without_its_body() {
 /// A node with one finding about the site, and one about a user.
 struct Troubled;
 
-impl Node for Troubled {
+impl NodeServices for Troubled {
     fn metrics(&self) -> String {
         String::new()
     }
@@ -292,7 +292,7 @@ impl Node for Troubled {
         })
     }
 
-    fn ask(&self, _: NodeId, _: Question) -> BoxFuture<'_, Result<Value, Error>> {
+    fn ask(&self, _: NodeId, _: Question) -> BoxFuture<'_, Result<Value, ClusterError>> {
         Box::pin(async { Ok(json!([])) })
     }
 }

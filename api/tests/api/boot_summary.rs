@@ -1,7 +1,7 @@
 //! The short answer of `boot explain`, and who may read why a machine waits.
 
 use muster_site::visible::HIDDEN_REASON;
-use muster_storage::model::{Seen, Step};
+use muster_storage::model::{Seen, TimelineStep};
 use muster_storage::{Command, Revision};
 use serde_json::{Value, json};
 
@@ -22,7 +22,7 @@ async fn waiting() -> Api {
     let seen = vec![Seen {
         machine: api.cluster.read(|state| state.machine("m1").unwrap().uuid),
         at: api.cluster.now(),
-        step: Step::Script {
+        step: TimelineStep::Script {
             boots: "hold".into(),
             revision: Revision(0),
             attempt: None,

@@ -1,6 +1,6 @@
 //! Changes of many objects by a selector.
 
-use muster_storage::model::Status;
+use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -87,7 +87,7 @@ async fn a_repeated_order_does_not_wipe_a_machine_that_has_finished() {
     let path = "bulk/machines/install";
     let mut body = json!({"select": {"label": "rack=r1"}, "bootenv": "deb"});
     assert_eq!(counts(&api, path, &body).await, [2, 0, 0, 0]);
-    api.finish_install("m1", Status::Done, "").await;
+    api.finish_install("m1", InstallStatus::Done, "").await;
     assert_eq!(counts(&api, path, &body).await, [0, 2, 0, 0]);
     assert_eq!(api.names("phase=installed").await, "m1");
     body["reinstall"] = true.into();

@@ -3,12 +3,12 @@
 use futures::future::join_all;
 use muster_render::machine_token;
 use muster_storage::command::PowerCommand;
-use muster_storage::model::Status;
+use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::common::rack::column;
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 
 const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana";
@@ -30,12 +30,12 @@ fn order(holder: &str, mut more: Value) -> Value {
     more
 }
 
-async fn claim(api: &Api, holder: &str, more: Value) -> Answer {
+async fn claim(api: &Api, holder: &str, more: Value) -> RouterAnswer {
     api.post("/api/v1/claims", &order(holder, more)).await
 }
 
 /// The names of the machines of a claim, joined by spaces.
-fn names(claim: Answer) -> String {
+fn names(claim: RouterAnswer) -> String {
     column(
         &json!({"items": claim.expect(200).json()["machines"]}),
         "name",
@@ -402,7 +402,7 @@ async fn a_release_by_pxe_warns_after_an_install_from_virtual_media() {
     api.install("m1").await;
     let boot = PowerCommand::netboot(uuid_of(&api, "m1"), true, None);
     api.propose(boot.into()).await;
-    api.finish_install("m1", Status::Done, "").await;
+    api.finish_install("m1", InstallStatus::Done, "").await;
 
     for by_virtual_media in [false, true] {
         api.change("m1", json!({"bmc": {"virtual_media": by_virtual_media}}))

@@ -1,6 +1,6 @@
 //! Conditions of requests: they cover all that is shown of an object, and hold wherever they are sent.
 
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 use muster_storage::Command;
 use muster_storage::model::{Attempt, Revision};
 use serde_json::{Value, json};
@@ -21,7 +21,7 @@ async fn tag(api: &Api) -> String {
     api.get(M1).await.expect(200).header("etag").to_owned()
 }
 
-async fn conditional(api: &Api, method: &str, path: &str, tag: &str, body: &Value) -> Answer {
+async fn conditional(api: &Api, method: &str, path: &str, tag: &str, body: &Value) -> RouterAnswer {
     let condition = format!("If-Match: {tag}");
     api.call(method, path, &[&condition], body.to_string())
         .await

@@ -1,7 +1,7 @@
 //! The secrets of a deleted machine stay for a grace period.
 
 use muster_site::prepare::open_secret;
-use muster_storage::model::{Object, Status};
+use muster_storage::model::{InstallStatus, Object};
 use serde_json::json;
 
 use crate::common::Api;
@@ -111,7 +111,7 @@ async fn a_machine_that_was_created_anew_gets_its_os_back_with_its_secrets() {
     api.change("m1", json!({"params": {"secret": "disk-key"}}))
         .await;
     api.install("m1").await;
-    api.finish_install("m1", Status::Done, "").await;
+    api.finish_install("m1", InstallStatus::Done, "").await;
     api.delete("/api/v1/machines/m1").await.expect(204);
     api.apply(&json!([machine(1)])).await.expect(200);
     assert_eq!(api.names("status=unknown").await, "m1");

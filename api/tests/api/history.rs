@@ -8,7 +8,7 @@ use muster_storage::model::ObjectKind;
 use muster_storage::{Command, State, Timestamp};
 use serde_json::{Value, json};
 
-use crate::common::{Answer, Api, client};
+use crate::common::{Api, RouterAnswer, client};
 use crate::nodes::until;
 
 const MAC: &str = "52:54:00:00:00:50";
@@ -31,12 +31,12 @@ async fn change(api: &Api, object: &str, patch: Value) -> Value {
     changed.expect(200).json()["revision"].take()
 }
 
-async fn revert(api: &Api, object: &str, to: &Value) -> Answer {
+async fn revert(api: &Api, object: &str, to: &Value) -> RouterAnswer {
     api.post(&format!("/api/v1/revert/{object}"), &json!({"to": to}))
         .await
 }
 
-async fn delete_and_undelete(api: &Api, object: &str) -> Answer {
+async fn delete_and_undelete(api: &Api, object: &str) -> RouterAnswer {
     api.delete(&format!("/api/v1/{object}")).await.expect(204);
     api.post(&format!("/api/v1/undelete/{object}"), &json!({}))
         .await
@@ -219,7 +219,7 @@ async fn going_back_neither_ends_nor_starts_an_install() {
     let before = change(&api, M1, json!({"description": "before"})).await;
     api.post(install, &order).await.expect(201);
     let during = change(&api, M1, json!({"description": "during"})).await;
-    let boot = |answer: Answer| {
+    let boot = |answer: RouterAnswer| {
         let it = answer.json();
         warns(&it, "the bootenv is");
         json!([it["description"], it["bootenv"], it["install"]["phase"]])

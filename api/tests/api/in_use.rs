@@ -8,7 +8,7 @@ use muster_storage::model::Object;
 use serde_json::{Value, json};
 
 use crate::common::rack::{column, machine, url};
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 
 const MEMBER: &str = "is a member of `prod`";
 
@@ -29,7 +29,7 @@ async fn site() -> Api {
     api
 }
 
-fn warnings(answer: Answer) -> String {
+fn warnings(answer: RouterAnswer) -> String {
     assert!(answer.status.is_success(), "{}", answer.json());
     answer.json()["warnings"].to_string()
 }

@@ -1,6 +1,6 @@
 //! What people are told about an install that does not start, or has failed.
 
-use muster_storage::model::Status;
+use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -54,7 +54,7 @@ async fn a_lock_is_named_before_what_the_bootenv_lacks() {
 async fn the_timeline_has_the_installers_reason_for_who_may_read_its_report() {
     let api = Api::with_machines(1).await;
     api.install("m1").await;
-    api.finish_install("m1", Status::Failed, "\n2 disks found\nits log")
+    api.finish_install("m1", InstallStatus::Failed, "\n2 disks found\nits log")
         .await;
     let rules = json!([{"verbs": ["read"], "kinds": ["machines"], "fields": ["timeline"]}]);
     let reader = api.robot("reader", rules).await;

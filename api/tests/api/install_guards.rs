@@ -1,6 +1,6 @@
 //! What the node itself says against an install or a param, whatever the content packs check.
 
-use muster_storage::model::Status;
+use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -99,7 +99,7 @@ async fn a_param_that_the_installed_pack_is_too_old_for_gets_no_first_value() {
 async fn a_machine_that_takes_the_mac_of_an_installed_one_gets_a_warning() {
     let api = Api::with_machines(2).await;
     api.install("m1").await;
-    api.finish_install("m1", Status::Done, "").await;
+    api.finish_install("m1", InstallStatus::Done, "").await;
     let mut swapped = Vec::new();
     for (name, other) in [("m1", "m2"), ("m2", "m1")] {
         let other = api

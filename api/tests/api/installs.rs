@@ -3,7 +3,7 @@
 use crate::common::Api;
 use axum::http::StatusCode;
 use muster_render::machine_token::{self, Grant};
-use muster_storage::model::{Arch, Attempt, Seen, Step};
+use muster_storage::model::{Arch, Attempt, Seen, TimelineStep};
 use muster_storage::{Command, Revision, State, Timestamp};
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -324,10 +324,10 @@ async fn what_was_seen_is_shown_in_the_order_of_time() {
     let node = api.cluster.node_id();
     let now = api.cluster.now();
     for (ago, step) in [
-        (1000, Step::Kernel { path: "k".into() }),
+        (1000, TimelineStep::Kernel { path: "k".into() }),
         (
             5000,
-            Step::Offered {
+            TimelineStep::Offered {
                 address: [10, 77, 0, 50].into(),
             },
         ),
@@ -372,7 +372,7 @@ async fn a_machine_that_has_no_medium_and_so_no_loader_is_told_why_after_its_off
     api.apply(&objects).await.expect(200);
     let machine = api.cluster.read(|state| state.machine("m1").unwrap().uuid);
     let (node, at) = (api.cluster.node_id(), api.cluster.now());
-    let step = Step::Offered {
+    let step = TimelineStep::Offered {
         address: [10, 77, 0, 50].into(),
     };
     let seen = vec![Seen { machine, at, step }];
@@ -393,7 +393,7 @@ async fn boots_are_listed_while_they_are_recent_and_only_to_who_may_read_them() 
         let seen = vec![Seen {
             machine: api.cluster.read(|state| state.machine(name).unwrap().uuid),
             at: Timestamp(now.0 - secs * 1000),
-            step: Step::Loader {
+            step: TimelineStep::Loader {
                 name: "a.efi".into(),
             },
         }];

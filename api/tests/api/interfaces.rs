@@ -1,6 +1,6 @@
 //! The interfaces of a machine, its primary address, and the conflicts of static addresses.
 
-use muster_storage::model::Status;
+use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 
 use crate::common::rack::{column, mac, url};
@@ -58,7 +58,7 @@ async fn a_static_address_replaces_the_lease_once_an_install_sets_it() {
     api.change("m1", with_network(fixed(5))).await;
     assert_eq!(listed_address(&api, "m1").await, "10.77.0.91");
     api.install("m1").await;
-    api.finish_install("m1", Status::Done, "").await;
+    api.finish_install("m1", InstallStatus::Done, "").await;
     assert_eq!(listed_address(&api, "m1").await, "10.77.0.5");
 
     let by_address = api.get("/api/v1/machines/10.77.0.5").await;

@@ -4,7 +4,7 @@ use std::net::Ipv6Addr;
 
 use muster_storage::Command;
 use muster_storage::command::DiscoveryCommand;
-use muster_storage::model::{DiscoveryReport, Hardware, Revision, Seen, Sha256, Step};
+use muster_storage::model::{DiscoveryReport, Hardware, Revision, Seen, Sha256, TimelineStep};
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -32,15 +32,15 @@ async fn site() -> Api {
     api.lease(2, 100).await;
     let [first, second] = [1, 2].map(|number| address(number).parse().unwrap());
     for (name, step) in [
-        ("m1", Step::Bound6 { address: first }),
-        ("m2", Step::OsBound6 { address: second }),
+        ("m1", TimelineStep::Bound6 { address: first }),
+        ("m2", TimelineStep::OsBound6 { address: second }),
     ] {
         saw(&api, name, step).await;
     }
     api
 }
 
-async fn saw(api: &Api, name: &str, step: Step) {
+async fn saw(api: &Api, name: &str, step: TimelineStep) {
     let seen = vec![Seen {
         machine: api.cluster.read(|state| state.machine(name).unwrap().uuid),
         at: api.cluster.now(),
@@ -50,9 +50,9 @@ async fn saw(api: &Api, name: &str, step: Step) {
     api.propose(Command::Saw { node, seen }).await;
 }
 
-fn bound4() -> Step {
+fn bound4() -> TimelineStep {
     let address = [10, 77, 0, 101].into();
-    Step::Bound { address }
+    TimelineStep::Bound { address }
 }
 
 async fn give_the_node_an_address(api: &Api) {
@@ -368,7 +368,7 @@ async fn a_prune_keeps_what_only_firmware_has_used() {
     let api = site().await;
     let address = "2001:db8:78:0:5054:ff:fe00:3".parse().unwrap();
     saw(&api, "m3", bound4()).await;
-    saw(&api, "m3", Step::Bound6 { address }).await;
+    saw(&api, "m3", TimelineStep::Bound6 { address }).await;
     assert_eq!(api.names("addresses6").await, "m1 m2");
     let objects = json!([machine(2)]);
     api.post("/api/v1/sets/default/apply?prune=true", &objects)
@@ -392,10 +392,10 @@ async fn a_preview_has_the_family_of_the_last_boot_before_an_os_confirms_the_add
             .expect(200)
             .text
     };
-    let bound6 = Step::Bound6 {
+    let bound6 = TimelineStep::Bound6 {
         address: address(1).parse().unwrap(),
     };
-    let script = Step::Script {
+    let script = TimelineStep::Script {
         boots: "local".into(),
         revision: Revision::new(1, 0),
         attempt: None,

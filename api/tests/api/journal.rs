@@ -6,8 +6,10 @@ mod search;
 
 use std::time::Duration;
 
-use muster_journal::Reader;
-use muster_storage::journal::{Act, Body, Ending, JournalEntry, JournalFile, LeasePeriod, Stream};
+use muster_journal::JournalReader;
+use muster_storage::journal::{
+    Act, ActEnding, Body, JournalEntry, JournalFile, LeasePeriod, Stream,
+};
 use muster_storage::model::{ClientKey, LeaseState, Octets, Sha256};
 use muster_storage::{Actor, Command, Mac, Revision, State, Timestamp, journal_file};
 use serde_json::{Value, json};
@@ -16,14 +18,14 @@ use crate::common::Api;
 
 const DAY: u64 = 86_400;
 
-fn act(actor: &str, key: &str, outcome: Ending) -> Act {
+fn act(actor: &str, key: &str, outcome: ActEnding) -> Act {
     Act {
         outcome,
         ..Act::new(Actor(actor.into()), None, "ordered", "node", key)
     }
 }
 
-async fn note(api: &Api, count: usize, outcome: Ending) {
+async fn note(api: &Api, count: usize, outcome: ActEnding) {
     let acts = (0..count).map(|n| act("ann", &format!("k{n}"), outcome));
     api.propose(Command::Note(acts.collect())).await;
 }
@@ -98,7 +100,7 @@ async fn verified(api: &Api) -> Value {
     report
 }
 
-async fn numbers(reader: &mut Reader) -> Vec<u64> {
+async fn numbers(reader: &mut JournalReader) -> Vec<u64> {
     let mut numbers = Vec::new();
     while let Some(found) = reader.next().await.unwrap() {
         numbers.push(found.entry.number);
@@ -114,10 +116,10 @@ fn is_trimmed(state: &State, stream: Stream) -> bool {
 #[tokio::test]
 async fn old_entries_leave_the_state_while_readers_go_on() {
     let api = Api::new().await;
-    note(&api, 4500, Ending::Done).await;
+    note(&api, 4500, ActEnding::Done).await;
     let (head, _) = api.cluster.read(|state| state.journal_head(Stream::Audit));
-    let mut up = Reader::forward(&api.cluster, Stream::Audit, 7);
-    let mut down = Reader::backward(&api.cluster, Stream::Audit, u64::MAX);
+    let mut up = JournalReader::forward(&api.cluster, Stream::Audit, 7);
+    let mut down = JournalReader::backward(&api.cluster, Stream::Audit, u64::MAX);
     assert_eq!(up.next().await.unwrap().unwrap().entry.number, 7);
     assert_eq!(down.next().await.unwrap().unwrap().entry.number, head);
 
@@ -128,7 +130,7 @@ async fn old_entries_leave_the_state_while_readers_go_on() {
     .await;
     assert_eq!(numbers(&mut up).await, Vec::from_iter(8..=head));
     assert_eq!(numbers(&mut down).await, Vec::from_iter((1..head).rev()));
-    note(&api, 1, Ending::Done).await;
+    note(&api, 1, ActEnding::Done).await;
     assert_eq!(numbers(&mut up).await, [head + 1]);
     assert_eq!(verified(&api).await["streams"][0]["files"], 2);
 }
@@ -139,7 +141,7 @@ async fn a_few_large_entries_are_sealed_too() {
     for _ in 0..12 {
         let large = Act {
             detail: "x".repeat(100_000),
-            ..act("ann", "k", Ending::Done)
+            ..act("ann", "k", ActEnding::Done)
         };
         api.propose(Command::Note(vec![large])).await;
     }
@@ -163,7 +165,7 @@ async fn the_limits_for_entries_and_bytes_hold_and_refusals_push_out_nothing() {
     ] {
         let api = Api::new().await.working();
         limit(&api, limits.clone()).await;
-        note(&api, 600, Ending::Refused).await;
+        note(&api, 600, ActEnding::Refused).await;
         until(&api, "trimmed refusals", |state| {
             is_trimmed(state, Stream::Refusals)
         })
@@ -171,7 +173,7 @@ async fn the_limits_for_entries_and_bytes_hold_and_refusals_push_out_nothing() {
         let early = verified(&api).await;
         assert_eq!(early["streams"][0]["first"], 1, "{limits}");
 
-        note(&api, 600, Ending::Done).await;
+        note(&api, 600, ActEnding::Done).await;
         until(&api, "a trimmed record", |state| {
             state
                 .journal_files(Stream::Audit)
@@ -197,7 +199,7 @@ async fn the_limits_for_entries_and_bytes_hold_and_refusals_push_out_nothing() {
 async fn a_quiet_site_forgets_after_the_days_that_are_set() {
     let api = Api::new().await.working();
     limit(&api, json!({"audit_days": 5})).await;
-    note(&api, 1, Ending::Done).await;
+    note(&api, 1, ActEnding::Done).await;
     pass(&api, 4 * DAY).await;
     until(&api, "a file", |state| {
         state.all_journal_files().count() == 1

@@ -4,11 +4,11 @@ mod later_installs;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use muster_storage::model::Status;
+use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 
 use crate::common::rack::{mac, machine};
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 use crate::install_guards::layout;
 
 const LOSS: &str = "machine `m1`: its pending install would erase disk `DATA`";
@@ -61,7 +61,7 @@ async fn installed(machines: usize, objects: &Value) -> Api {
         }
         api.report_disks(number, &["OS", "DATA"]).await;
         api.install(&name).await;
-        api.finish_install(&name, Status::Done, "").await;
+        api.finish_install(&name, InstallStatus::Done, "").await;
     }
     api
 }
@@ -86,7 +86,7 @@ async fn warnings(api: &Api, request: &str, body: &Value) -> [Vec<String>; 2] {
     told
 }
 
-fn warnings_in(answer: &Answer) -> Vec<String> {
+fn warnings_in(answer: &RouterAnswer) -> Vec<String> {
     assert!(answer.status.is_success(), "{}", answer.text);
     let answer = answer.json();
     let texts = [&answer["warnings"], &answer["items"][0]["warnings"]];

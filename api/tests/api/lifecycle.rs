@@ -2,7 +2,7 @@
 
 mod flags;
 
-use muster_storage::model::Status;
+use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -28,7 +28,7 @@ fn effects(answer: &Value) -> Vec<&str> {
 async fn a_cancelled_reinstall_leaves_the_machine_installed_and_a_bulk_install_skips_it() {
     let api = Api::with_machines(2).await;
     api.install("m1").await;
-    api.finish_install("m1", Status::Done, "").await;
+    api.finish_install("m1", InstallStatus::Done, "").await;
     api.install("m1").await;
     assert_eq!(api.names("status=pending and disk.contents=os").await, "m1");
     api.delete("/api/v1/machines/m1/install").await;
@@ -56,7 +56,7 @@ async fn a_failed_install_has_the_text_of_its_installer_without_secrets() {
     api.install("m1").await;
     api.finish_install(
         "m1",
-        Status::Failed,
+        InstallStatus::Failed,
         "\ncannot reach http://ana:pw@proxy\nthe log",
     )
     .await;

@@ -7,7 +7,7 @@ use muster_storage::Command;
 use muster_storage::command::Bind;
 use muster_storage::model::ObjectKind;
 use muster_types::apply::Applied;
-use muster_types::cluster::{Cluster, JoinToken};
+use muster_types::cluster::{ClusterAnswer, JoinToken};
 use muster_types::resource::Resource;
 use muster_types::resource_schemas::resource_schema;
 use muster_types::routes::ROUTES;
@@ -180,7 +180,7 @@ async fn the_page_needs_no_other_host() {
 #[test]
 fn answers_of_older_and_newer_nodes_can_be_read() {
     let newer = json!({"nodes": [{"name": "n1", "role": "witness", "zone": "a"}], "zones": 2});
-    let cluster: Cluster = serde_json::from_value(newer).unwrap();
+    let cluster: ClusterAnswer = serde_json::from_value(newer).unwrap();
     assert_eq!(cluster.nodes[0].status.role.as_str(), "witness");
     let older = json!({"items": [{"kind": "profile", "key": "web", "created": true}]});
     let applied: Applied = serde_json::from_value(older).unwrap();

@@ -3,10 +3,10 @@
 use crate::apply::{M1, ORDER, UNCHANGED, apply, became, m1, open_attempt, report, site};
 use crate::common::Api;
 use muster_raft::Cluster;
-use muster_storage::model::Status;
+use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 
-async fn install(api: &Api, status: Status) {
+async fn install(api: &Api, status: InstallStatus) {
     let order = json!({"bootenv": "debian"});
     api.post(ORDER, &order).await.expect(201);
     open_attempt(api).await;
@@ -23,7 +23,7 @@ async fn what_people_change_after_an_install_is_written_over_and_told() {
     api.post("/api/v1/machines", &m1(json!({})))
         .await
         .expect(201);
-    install(&api, Status::Done).await;
+    install(&api, InstallStatus::Done).await;
     let file = m1(json!({"bootenv": "discover"}));
     assert_eq!(became(&apply(&api, &file).await).0, "changed");
     let people_say = async |bootenv: &str| {
@@ -37,7 +37,7 @@ async fn what_people_change_after_an_install_is_written_over_and_told() {
         assert_eq!(bootenv(&api).await, "discover");
     }
     // What the next install makes of it stays, until somebody lets the machine boot as the file says.
-    install(&api, Status::Done).await;
+    install(&api, InstallStatus::Done).await;
     assert_eq!(became(&apply(&api, &file).await), UNCHANGED);
     assert_eq!(bootenv(&api).await, "local");
     people_say("discover").await;
@@ -52,7 +52,7 @@ async fn what_an_install_changed_is_no_change_by_people_whatever_came_between() 
     let api = site(Cluster::solo().await).await;
     let file = m1(json!({"bootenv": "discover"}));
     apply(&api, &file).await;
-    install(&api, Status::Done).await;
+    install(&api, InstallStatus::Done).await;
     // New keys: what was written is not to be told by its digest any more.
     let rotate = "/api/v1/cluster/rotate-keys";
     api.post(rotate, &json!({})).await.expect(200);
@@ -72,8 +72,8 @@ async fn what_an_install_changed_is_no_change_by_people_whatever_came_between() 
 #[tokio::test]
 async fn a_file_that_newly_names_the_installer_is_told_how_the_install_ended() {
     let cases = [
-        (Some(Status::Done), "already installed"),
-        (Some(Status::Failed), "failed"),
+        (Some(InstallStatus::Done), "already installed"),
+        (Some(InstallStatus::Failed), "failed"),
         (None, "was cancelled"),
     ];
     for (status, expected) in cases {
@@ -92,7 +92,11 @@ async fn a_file_that_newly_names_the_installer_is_told_how_the_install_ended() {
         let warning = answer["warnings"][0].as_str().unwrap();
         assert!(warning.contains(expected), "{warning}");
         let is_installed = warning.contains("already installed");
-        assert_eq!(is_installed, status == Some(Status::Done), "{warning}");
+        assert_eq!(
+            is_installed,
+            status == Some(InstallStatus::Done),
+            "{warning}"
+        );
         let command = "`muster machines install m1 --bootenv debian`";
         assert!(warning.contains(command), "{warning}");
     }

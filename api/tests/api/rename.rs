@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 
 use crate::common::rack::{column, mac, machine};
 use crate::common::stream::Stream;
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 
-async fn post(api: &Api, path: &str, body: Value) -> Answer {
+async fn post(api: &Api, path: &str, body: Value) -> RouterAnswer {
     api.post(&format!("/api/v1/{path}"), &body).await
 }
 
@@ -16,11 +16,11 @@ async fn read(api: &Api, path: &str) -> Value {
     api.get(&format!("/api/v1/{path}")).await.expect(200).json()
 }
 
-async fn rename(api: &Api, old: &str, new: &str) -> Answer {
+async fn rename(api: &Api, old: &str, new: &str) -> RouterAnswer {
     post(api, &format!("machines/{old}/rename"), json!({"name": new})).await
 }
 
-async fn rename_with(api: &Api, header: &str, old: &str, new: &str) -> Answer {
+async fn rename_with(api: &Api, header: &str, old: &str, new: &str) -> RouterAnswer {
     let request = format!("POST /machines/{old}/rename");
     api.by(header, &request, json!({"name": new})).await
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::common::rack::{column, mac};
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 
 const PRUNE: &str = "sets/inventory/apply?prune=true";
 
@@ -20,7 +20,7 @@ fn file(devices: &[(usize, &str)]) -> Value {
     objects.collect()
 }
 
-async fn post(api: &Api, path: &str, objects: &Value) -> Answer {
+async fn post(api: &Api, path: &str, objects: &Value) -> RouterAnswer {
     api.post(&format!("/api/v1/{path}"), objects).await
 }
 

@@ -7,7 +7,7 @@ use muster_render::machine_token::{self, Grant};
 use serde_json::{Value, json};
 
 use crate::common::rack::{column, mac};
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 
 /// Rules to read the machines of a rack, with their leases and reservations.
 fn rack(name: &str) -> Value {
@@ -46,7 +46,7 @@ impl<'a> User<'a> {
         }
     }
 
-    async fn get(&self, path: &str) -> Answer {
+    async fn get(&self, path: &str) -> RouterAnswer {
         self.api
             .by(&self.header, &format!("GET {path}"), Value::Null)
             .await

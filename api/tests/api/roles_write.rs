@@ -9,7 +9,7 @@ mod teams;
 use serde_json::{Value, json};
 
 use crate::common::rack::{column, machine};
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 
 const NONE: Value = Value::Null;
 
@@ -23,7 +23,7 @@ fn rule(verb: &str, kinds: &[&str]) -> Value {
 }
 
 /// The text of an answer that has this status, and none of these words.
-fn silent(answer: Answer, status: u16, words: &[&str]) -> String {
+fn silent(answer: RouterAnswer, status: u16, words: &[&str]) -> String {
     let text = answer.expect(status).text;
     for word in words {
         assert!(!text.contains(word), "{word}: {text}");
@@ -47,7 +47,7 @@ fn ways(name: &str, changes: &Value, prefix: &str) -> [(String, Value); 3] {
 }
 
 /// The code of a refusal, also inside the answer of a bulk call.
-fn verdict(answer: &Answer) -> String {
+fn verdict(answer: &RouterAnswer) -> String {
     let body = answer.json();
     body["code"]
         .as_str()

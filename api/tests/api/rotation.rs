@@ -3,11 +3,11 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use muster_raft::Purpose;
-use muster_storage::model::Status;
+use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 
 use crate::common::rack::machine;
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 use crate::liveness::enroll;
 
 const ROTATION: &str = "/api/v1/cluster/ca-rotation";
@@ -25,7 +25,7 @@ async fn affected(api: &Api) -> Vec<String> {
         .collect()
 }
 
-async fn rotate_ca(api: &Api, force: bool) -> Answer {
+async fn rotate_ca(api: &Api, force: bool) -> RouterAnswer {
     let begun = api.post(ROTATION, &json!({})).await.expect(200).json();
     let end = json!({"ca_sha256": begun["next_ca_sha256"], "force": force});
     api.post(&format!("{ROTATION}/finish"), &end).await
@@ -55,7 +55,7 @@ async fn the_machines_that_would_be_locked_out_are_named_before_anything_changes
     api.change("m1", json!({"params": {"install-agent": true}}))
         .await;
     api.install("m1").await;
-    api.finish_install("m1", Status::Done, "").await;
+    api.finish_install("m1", InstallStatus::Done, "").await;
     enroll(&api, "m2").await;
     assert_eq!(affected(&api).await, ["machine m1", "machine m2"]);
 

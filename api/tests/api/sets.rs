@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use crate::common::rack::{column, mac, machine};
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 
-async fn prune(api: &Api, set: &str, objects: Value) -> Answer {
+async fn prune(api: &Api, set: &str, objects: Value) -> RouterAnswer {
     api.post(&format!("/api/v1/sets/{set}/apply?prune=true"), &objects)
         .await
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::common::rack::column;
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 
 const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG";
@@ -15,7 +15,7 @@ fn answers() -> Value {
 }
 
 /// Asks for the file with one answer replaced.
-async fn site_file(api: &Api, field: &str, value: Value) -> Answer {
+async fn site_file(api: &Api, field: &str, value: Value) -> RouterAnswer {
     let mut answers = answers();
     answers[field] = value;
     api.post("/api/v1/setup/site-file", &answers).await

@@ -5,7 +5,7 @@ mod issuer;
 use axum::http::Request;
 use serde_json::{Value, json};
 
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 use crate::nodes::{Three, until};
 use issuer::{Issuer, encoded, merged, new_key, now};
 
@@ -17,7 +17,7 @@ async fn site() -> (Api, Issuer) {
     (api, issuer)
 }
 
-async fn sign_on(api: &Api, token: &str) -> Answer {
+async fn sign_on(api: &Api, token: &str) -> RouterAnswer {
     let body = json!({"id_token": token}).to_string();
     api.send(Request::post("/sign-on").body(body.into()).unwrap())
         .await
@@ -39,7 +39,7 @@ async fn refuses(api: &Api, token: &str, status: u16, hint: &str) {
     );
 }
 
-async fn logout(api: &Api, token: &str) -> Answer {
+async fn logout(api: &Api, token: &str) -> RouterAnswer {
     let request = Request::post("/sign-on/logout")
         .header("content-type", "application/x-www-form-urlencoded");
     api.send(
@@ -412,7 +412,7 @@ async fn all_nodes_share_the_keys_and_take_a_token_once() {
 
     let token = issuer.token(json!({}));
     let twin = issuer.sign(token.rsplit_once('.').unwrap().0);
-    let mut answers: [Answer; 2] =
+    let mut answers: [RouterAnswer; 2] =
         tokio::join!(sign_on(&second, &token), sign_on(&third, &twin)).into();
     answers.sort_by_key(|it| it.status);
     let [won, lost] = answers;

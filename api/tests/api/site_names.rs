@@ -22,14 +22,14 @@ use crate::common::Api;
 const NAME: &str = "muster.site.test";
 const SETTINGS: &str = "/api/v1/settings/cluster";
 
-struct Site {
+struct NamedSite {
     api: Api,
     address: SocketAddr,
     /// The cluster's authority.
     ca: String,
 }
 
-impl Site {
+impl NamedSite {
     async fn new(settings: Value) -> Self {
         let api = Api::new().await;
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -78,7 +78,7 @@ async fn handshake(stream: TcpStream, name: &str, ca: &str) -> io::Result<TlsStr
 
 #[tokio::test]
 async fn a_client_resumes_its_session_however_many_came_after_it() {
-    let site = Site::new(json!({})).await;
+    let site = NamedSite::new(json!({})).await;
     let visit = async |client: &TlsConnector| {
         let stream = TcpStream::connect(site.address).await.unwrap();
         let mut stream = client
@@ -103,7 +103,7 @@ async fn a_client_resumes_its_session_however_many_came_after_it() {
 
 #[tokio::test]
 async fn the_cluster_vouches_for_names_as_long_as_the_site_has_them() {
-    let site = Site::new(json!({})).await;
+    let site = NamedSite::new(json!({})).await;
     for (names, valid) in [
         (json!([]), [false, false, false]),
         (json!(["Muster.Site.test"]), [true, false, false]),
@@ -129,7 +129,7 @@ async fn the_cluster_vouches_for_names_as_long_as_the_site_has_them() {
 
 #[tokio::test]
 async fn no_name_of_the_site_passes_as_a_peer() {
-    let site = Site::new(json!({"site_names": [NAME]})).await;
+    let site = NamedSite::new(json!({"site_names": [NAME]})).await;
     let peer = format!("n7.{}.MUSTER.internal", site.api.cluster.cluster_id());
     for name in [
         &peer,
@@ -164,7 +164,7 @@ async fn no_name_of_the_site_passes_as_a_peer() {
 
 #[tokio::test]
 async fn pages_of_the_site_may_call_every_node() {
-    let Site { api, .. } = Site::new(json!({"site_names": [NAME, "fd00::9"]})).await;
+    let NamedSite { api, .. } = NamedSite::new(json!({"site_names": [NAME, "fd00::9"]})).await;
     let port = api
         .cluster
         .read(|state| state.members().next().unwrap().api_port);

@@ -1,6 +1,6 @@
 //! What a syslog server gets.
 
-use muster_storage::journal::{Act, Ending, Receiver, Stream};
+use muster_storage::journal::{Act, ActEnding, Receiver, Stream};
 use muster_storage::model::{Object, Settings, Syslog};
 use muster_storage::{Actor, Command};
 use serde_json::{Value, json};
@@ -12,11 +12,11 @@ use tokio_rustls::server::TlsStream;
 use crate::common::Api;
 use crate::webhooks::receiver::{self_signed, soon, until};
 
-struct Server(TcpListener, TlsAcceptor);
+struct SyslogTestServer(TcpListener, TlsAcceptor);
 
-struct Connection(BufReader<TlsStream<TcpStream>>);
+struct SyslogConnection(BufReader<TlsStream<TcpStream>>);
 
-impl Server {
+impl SyslogTestServer {
     async fn of(api: &Api) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (tls, ca) = self_signed("127.0.0.1", 2999);
@@ -27,13 +27,13 @@ impl Server {
         Self(listener, tls)
     }
 
-    async fn accept(&self) -> Connection {
+    async fn accept(&self) -> SyslogConnection {
         let (stream, _) = soon("a connection", self.0.accept()).await.unwrap();
-        Connection(BufReader::new(self.1.accept(stream).await.unwrap()))
+        SyslogConnection(BufReader::new(self.1.accept(stream).await.unwrap()))
     }
 }
 
-impl Connection {
+impl SyslogConnection {
     /// The next message, and the JSON in it.
     async fn next(&mut self) -> (String, Value) {
         let mut length = Vec::new();
@@ -53,7 +53,7 @@ impl Connection {
 #[tokio::test]
 async fn messages_keep_their_form_whatever_they_say() {
     let api = Api::new().await.working();
-    let mut connection = Server::of(&api).await.accept().await;
+    let mut connection = SyslogTestServer::of(&api).await.accept().await;
     let (message, entry) = connection.next().await;
     let (at, node) = (entry["at"].as_str().unwrap(), api.cluster.node_name());
     assert!(
@@ -71,7 +71,7 @@ async fn messages_keep_their_form_whatever_they_say() {
     let key = "a\"]\\\n<0>ü\u{9b}🙂";
     let act = Act::new(Actor("joe".to_owned()), None, "deleted", "machine", key);
     api.propose(Command::Note(vec![Act {
-        outcome: Ending::Refused,
+        outcome: ActEnding::Refused,
         ..act
     }]))
     .await;
@@ -105,7 +105,7 @@ async fn messages_keep_their_form_whatever_they_say() {
 #[ignore = "slow"]
 async fn what_a_broken_connection_may_have_lost_is_sent_again() {
     let api = Api::new().await.working();
-    let server = Server::of(&api).await;
+    let server = SyslogTestServer::of(&api).await;
     let first = server.accept().await.next().await;
     let mut connection = server.accept().await;
     assert_eq!(connection.next().await, first);
@@ -128,7 +128,7 @@ async fn what_a_broken_connection_may_have_lost_is_sent_again() {
 #[tokio::test]
 async fn the_server_is_told_who_turned_it_off() {
     let api = Api::new().await.working();
-    let mut connection = Server::of(&api).await.accept().await;
+    let mut connection = SyslogTestServer::of(&api).await.accept().await;
     connection.next().await;
     api.patch("/api/v1/settings/cluster", &json!({"syslog": null}))
         .await
@@ -196,13 +196,13 @@ async fn a_server_that_asks_for_a_client_certificate_gets_it() {
     let crypto = std::sync::Arc::new(muster_raft::crypto());
     let clients =
         rustls::server::WebPkiClientVerifier::builder_with_provider(roots.into(), crypto.clone());
-    let Server(listener, usual) = Server::of(&api).await;
+    let SyslogTestServer(listener, usual) = SyslogTestServer::of(&api).await;
     let strict = rustls::ServerConfig::builder_with_provider(crypto)
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_client_cert_verifier(clients.build().unwrap())
         .with_cert_resolver(usual.config().cert_resolver.clone());
-    let mut connection = Server(listener, std::sync::Arc::new(strict).into())
+    let mut connection = SyslogTestServer(listener, std::sync::Arc::new(strict).into())
         .accept()
         .await;
     assert_eq!(connection.next().await.1["kind"], "settings");

@@ -1,7 +1,7 @@
 //! Tokens: what they may do, who sees them, and how they end.
 
 use muster_storage::Command;
-use muster_storage::model::{Identity, Session, Token};
+use muster_storage::model::{Identity, SignOnSession, Token};
 use serde_json::{Value, json};
 
 use crate::access::{PASSWORD, basic, person, recorded};
@@ -220,7 +220,7 @@ async fn the_tokens_of_a_person_end_with_the_session_at_the_provider() {
         hash,
         user: "sso:eve".to_owned(),
         expires_at: api.cluster.now().plus_secs(600),
-        session: Some(Session::Provider {
+        session: Some(SignOnSession::Provider {
             id: Some("s1".to_owned()),
         }),
         ..Token::default()

@@ -6,7 +6,7 @@ use axum::body::Bytes;
 use futures::FutureExt as _;
 use muster_site::unknown_machines::{BootRequest, BootStage, Sighting};
 use muster_storage::Timestamp;
-use muster_storage::model::Status;
+use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -56,7 +56,7 @@ async fn a_typo_is_suspected_only_of_a_machine_that_has_never_booted() {
     api.install("m1").await;
     let_node_see(&api, &[0x77, 0x10, 0xb001]);
     assert_eq!(column(&list(&api).await, "similar_to"), "m1 m1 -");
-    api.finish_install("m1", Status::Done, "").await;
+    api.finish_install("m1", InstallStatus::Done, "").await;
     assert_eq!(column(&list(&api).await, "similar_to"), "- - -");
 }
 

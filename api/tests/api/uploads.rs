@@ -2,7 +2,7 @@
 
 use std::io;
 
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 use axum::body::Body;
 use axum::http::Request;
 use base64::Engine as _;
@@ -26,7 +26,7 @@ fn metadata(path: &str, sha256: &str) -> String {
     format!("Upload-Metadata: path {path},sha256 {sha256}")
 }
 
-async fn begin(api: &Api, path: &str, bytes: &[u8]) -> Answer {
+async fn begin(api: &Api, path: &str, bytes: &[u8]) -> RouterAnswer {
     let length = format!("Upload-Length: {}", bytes.len());
     let metadata = metadata(path, &digest(bytes));
     api.call("POST", UPLOADS, &[TUS, &length, &metadata], Body::empty())
@@ -39,13 +39,13 @@ async fn begun(api: &Api, path: &str, bytes: &[u8]) -> String {
     answer.header("location").to_owned()
 }
 
-async fn append(api: &Api, upload: &str, offset: usize, body: impl Into<Body>) -> Answer {
+async fn append(api: &Api, upload: &str, offset: usize, body: impl Into<Body>) -> RouterAnswer {
     let offset = format!("Upload-Offset: {offset}");
     api.call("PATCH", upload, &[TUS, OCTETS, &offset], body)
         .await
 }
 
-async fn offset(api: &Api, upload: &str) -> Answer {
+async fn offset(api: &Api, upload: &str) -> RouterAnswer {
     api.call("HEAD", upload, &[TUS], Body::empty()).await
 }
 

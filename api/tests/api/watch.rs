@@ -2,7 +2,7 @@
 
 use futures::poll;
 use muster_storage::Command;
-use muster_storage::model::{Seen, Step};
+use muster_storage::model::{Seen, TimelineStep};
 use serde_json::json;
 
 use crate::common::Api;
@@ -108,7 +108,7 @@ async fn steps_of_boots_are_followed_for_one_machine_a_rack_or_all() {
     let seen = ["m2", "m1", "m3"].map(|name| Seen {
         machine: api.cluster.read(|state| state.machine(name).unwrap().uuid),
         at: api.cluster.now(),
-        step: Step::Kernel {
+        step: TimelineStep::Kernel {
             path: "vmlinuz".to_owned(),
         },
     });

@@ -9,7 +9,7 @@ use crate::common::Api;
 use axum::Router;
 use muster_api::rest;
 use muster_api::server::{self, Serving};
-use muster_client::{Call, Client, Credentials, Error, Payload, Target, Upload};
+use muster_client::{ApiCall, ApiClient, ClientError, ClientTarget, Credentials, Payload, Upload};
 use reqwest::Method;
 use serde_json::json;
 use sha2::Digest as _;
@@ -22,13 +22,13 @@ fn install_provider() {
     let _ = muster_raft::crypto().install_default();
 }
 
-fn socket_client(dir: &Path, timeout: Duration) -> Client {
-    let target = Target::Socket(dir.join("muster.sock"));
-    Client::new(target, None, timeout).unwrap()
+fn socket_client(dir: &Path, timeout: Duration) -> ApiClient {
+    let target = ClientTarget::Socket(dir.join("muster.sock"));
+    ApiClient::new(target, None, timeout).unwrap()
 }
 
-fn machines() -> Call {
-    Call::new(Method::GET, &["machines"])
+fn machines() -> ApiCall {
+    ApiCall::new(Method::GET, &["machines"])
 }
 
 #[tokio::test]
@@ -49,15 +49,15 @@ async fn root_uses_the_socket_and_others_use_https() {
 
     let root = socket_client(dir.path(), TIMEOUT);
     let body = json!({"name": "eve", "password": "long-secret", "roles": ["admin"]});
-    let create = Call::new(Method::POST, &["users"]).payload(Payload::Json(body));
+    let create = ApiCall::new(Method::POST, &["users"]).payload(Payload::Json(body));
     root.json(create.clone()).await.unwrap();
     match root.json(create).await {
-        Err(Error::Problem {
+        Err(ClientError::Problem {
             status: 409, code, ..
         }) => assert_eq!(code, "exists"),
         other => panic!("{other:?}"),
     }
-    let token = Call::new(Method::POST, &["users", "eve", "tokens"]);
+    let token = ApiCall::new(Method::POST, &["users", "eve", "tokens"]);
     let token = root
         .json(token.payload(Payload::Json(json!({"ttl_secs": 60}))))
         .await
@@ -65,11 +65,11 @@ async fn root_uses_the_socket_and_others_use_https() {
     let token = token["token"].as_str().unwrap().to_owned();
 
     let remote = |endpoints: &[String], credentials| {
-        let target = Target::Https {
+        let target = ClientTarget::Https {
             endpoints: endpoints.to_vec(),
             ca_pem: Some(api.cluster.ca_pem().into()),
         };
-        Client::new(target, credentials, TIMEOUT).unwrap()
+        ApiClient::new(target, credentials, TIMEOUT).unwrap()
     };
     let here = format!("https://127.0.0.1:{port}");
     let dead = "https://127.0.0.1:1".to_owned();
@@ -85,7 +85,7 @@ async fn root_uses_the_socket_and_others_use_https() {
         .json(machines())
         .await
     {
-        Err(Error::Problem { status: 401, .. }) => {}
+        Err(ClientError::Problem { status: 401, .. }) => {}
         other => panic!("{other:?}"),
     }
 
@@ -106,7 +106,7 @@ async fn root_uses_the_socket_and_others_use_https() {
     let at = move |octets| shown.store(octets, Ordering::Relaxed);
     client.upload(&upload, at).await.unwrap();
     assert_eq!(told.load(Ordering::Relaxed), 1 << 20);
-    let kept = Call::new(Method::GET, &["artifacts", "lab/vmlinuz"]);
+    let kept = ApiCall::new(Method::GET, &["artifacts", "lab/vmlinuz"]);
     assert_eq!(root.json(kept).await.unwrap()["size"], 1 << 20);
     let event = tokio::time::timeout(TIMEOUT, events.next())
         .await
@@ -132,7 +132,7 @@ async fn a_client_waits_for_a_node_that_comes() {
     tokio::spawn(server::serve_unix(unix, serving.clone(), api.stop.clone()));
     let impatient = socket_client(dir.path(), Duration::from_millis(500));
     match impatient.json(machines()).await {
-        Err(Error::Problem {
+        Err(ClientError::Problem {
             status: 503,
             code,
             detail,
@@ -152,7 +152,10 @@ async fn a_node_that_is_not_there_is_named() {
     let dir = tempfile::tempdir().unwrap();
     let client = socket_client(dir.path(), Duration::from_millis(300));
     let error = client.json(machines()).await.unwrap_err();
-    assert!(matches!(error, Error::Unreachable { .. }), "{error:?}");
+    assert!(
+        matches!(error, ClientError::Unreachable { .. }),
+        "{error:?}"
+    );
     assert!(error.to_string().contains("muster.sock"), "{error}");
 }
 
@@ -196,12 +199,12 @@ async fn what_is_no_node_is_not_taken_for_one() {
     let here = format!("https://{}", tcp.local_addr().unwrap());
     let serving = Serving::new(other, api.cluster.api_tls());
     tokio::spawn(server::serve_tls(tcp, serving, api.stop.clone()));
-    let target = Target::Https {
+    let target = ClientTarget::Https {
         endpoints: vec![here],
         ca_pem: Some(api.cluster.ca_pem().into()),
     };
-    let client = Client::new(target, None, TIMEOUT).unwrap();
-    for call in [machines(), Call::new(Method::GET, &["subnets"])] {
+    let client = ApiClient::new(target, None, TIMEOUT).unwrap();
+    for call in [machines(), ApiCall::new(Method::GET, &["subnets"])] {
         let error = client.json(call).await.unwrap_err().to_string();
         assert!(
             error.contains("the server there is not a Muster node"),
@@ -211,14 +214,14 @@ async fn what_is_no_node_is_not_taken_for_one() {
     }
     // Without its name a machine would be the list of all.
     for name in ["", "..", "."] {
-        let call = Call::new(Method::DELETE, &["machines", name]);
+        let call = ApiCall::new(Method::DELETE, &["machines", name]);
         let refused = client.send(call).await;
-        assert!(matches!(refused, Err(Error::Setup(_))), "{refused:?}");
+        assert!(matches!(refused, Err(ClientError::Setup(_))), "{refused:?}");
     }
 }
 
 /// Plays nodes behind one socket, of which the first `deaths` die of the request. Returns how many have got it.
-async fn nodes_reached(call: Call, deaths: u64) -> (u64, Result<(), Error>) {
+async fn nodes_reached(call: ApiCall, deaths: u64) -> (u64, Result<(), ClientError>) {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     install_provider();
     let dir = tempfile::tempdir().unwrap();
@@ -241,8 +244,8 @@ async fn nodes_reached(call: Call, deaths: u64) -> (u64, Result<(), Error>) {
 
 #[tokio::test]
 async fn a_request_is_not_carried_from_death_to_death() {
-    let write = || Call::new(Method::POST, &["machines"]);
-    let import = || Call::new(Method::POST, &["import", "machines"]);
+    let write = || ApiCall::new(Method::POST, &["machines"]);
+    let import = || ApiCall::new(Method::POST, &["import", "machines"]);
     for call in [machines(), write()] {
         let (reached, sent) = nodes_reached(call, 1).await;
         assert!(reached == 2 && sent.is_ok(), "{reached}: {sent:?}");

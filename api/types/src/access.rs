@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::endpoint::Needs::{self, Nothing, Owner};
 use crate::endpoint::{Dry, Endpoint, Media, delete, get, post, put};
-use crate::values::{ADDRESS, Done, Fields, Page, Time};
+use crate::values::{ADDRESS, Done, OpenFields, Page, Time};
 
 /// Longest validity of a token, in seconds: ten years.
 pub const TOKEN_TTL_SECS_MAX: u64 = 10 * 365 * 24 * 3600;
@@ -38,13 +38,13 @@ endpoints! {
     /// The providers with which people can log in (SSO).
     pub const LIST_SIGN_ON_OFFERS: Endpoint<SignOnOffers> = get("/sign-on", Nothing).at_root().refuses(&[409, 503]);
     /// Exchange the ID token of a provider for a session.
-    pub const SIGN_ON: Endpoint<Session, SignOn> =
+    pub const SIGN_ON: Endpoint<NewSession, SignOn> =
         post("/sign-on", Nothing).at_root().statuses(&[201]).refuses(SIGN_ON_REFUSALS);
     /// For web pages: the address at which a person signs on with a provider.
     pub const BEGIN_SIGN_ON: Endpoint<BegunSignOn, SignOnWish> =
         post("/sign-on/begin", Nothing).at_root().refuses(&[400, 404, 409, 413, 422, 503, 504]);
     /// For web pages: exchange the code with which the browser has returned for a session.
-    pub const FINISH_SIGN_ON: Endpoint<Session, ReturnedSignOn> =
+    pub const FINISH_SIGN_ON: Endpoint<NewSession, ReturnedSignOn> =
         post("/sign-on/finish", Nothing).at_root().statuses(&[201]).refuses(&[400, 401, 403, 404, 409, 413, 422, 503, 504]);
     /// For providers: end the sessions that a logout token names.
     pub const SIGN_OFF: Endpoint<Done, Logout> =
@@ -226,7 +226,8 @@ words! {
 
 strict_answer! {
     /// A new session.
-    pub struct Session {
+    #[serde(rename = "Session")]
+    pub struct NewSession {
         /// Its bearer token.
         pub token: String,
         /// The id of the token.
@@ -300,9 +301,9 @@ answers! {
         /// Whether the sender may do everything.
         pub administrator: bool,
         /// The rules of the roles that both the user and the token allow in full.
-        pub rules: Vec<Fields>,
+        pub rules: Vec<OpenFields>,
         /// Who the user is at a provider.
-        pub identity?: Option<Fields>,
+        pub identity?: Option<OpenFields>,
         /// The token of the request.
         pub token?: Option<TokenInfo>,
         /// How the request came in.

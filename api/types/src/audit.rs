@@ -12,7 +12,7 @@ use crate::endpoint::Needs::{OfKind, Right};
 use crate::endpoint::{Dry, Endpoint, get, post};
 use crate::objects::{ETAG, Item, is_kind};
 use crate::query::{Order, Paging};
-use crate::values::{DIGEST, Fields, REVISION, Time};
+use crate::values::{DIGEST, OpenFields, REVISION, Time};
 
 const HEAD: &str = "audit-17:6923dd1bc0460082c5d55a831908c24a282860b7f1cd6c2b79cf1bc8857c639c";
 const LOST: &str = "no node has the entries 1 to 2000";
@@ -45,7 +45,7 @@ queries! {
         /// Only this action, as in `deleted`.
         pub action: Option<String>,
         /// Only entries with this outcome.
-        pub outcome: Option<journal::Ending>,
+        pub outcome: Option<journal::ActEnding>,
         /// Only entries from this time on, as in RFC 3339.
         pub since as "from": Option<String> = "2026-01-01T00:00:00Z",
         /// Only entries up to this time.
@@ -94,7 +94,7 @@ pub struct Undelete {
 
 words! {
     /// What became of an act.
-    pub enum Ending from journal::Ending { Done = "done", Refused = "refused", Failed = "failed" }
+    pub enum AuditEnding from journal::ActEnding { Done = "done", Refused = "refused", Failed = "failed" }
 }
 
 words! {
@@ -142,13 +142,13 @@ answers! {
         /// Its key.
         pub key: String = "m1",
         /// What became of it.
-        pub outcome: Ending,
+        pub outcome: AuditEnding,
         /// More about it, for people.
         pub detail?: String = "bootenv debian-12",
         /// How often it happened within a minute.
         pub count?: Option<u64> = 12,
         /// The thing afterwards, or before it was deleted. It has no secrets.
-        pub object?: Option<Fields>,
+        pub object?: Option<OpenFields>,
         /// The fields that changed.
         pub changes?: Option<Vec<FieldChange>>,
         /// The digest of this entry, for who may read everything.
@@ -241,9 +241,9 @@ answers! {
         /// The fields that changed.
         pub fields: Vec<String> = ["labels.rack"],
         /// The object afterwards, or before it was deleted.
-        pub object: Fields,
+        pub object: OpenFields,
         /// The object before it was updated.
-        pub before: Option<Fields>,
+        pub before: Option<OpenFields>,
     }
 }
 

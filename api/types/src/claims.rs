@@ -13,7 +13,7 @@ use crate::machines::{Install, UUID};
 pub use crate::machines::{PoolState, PooledMachine};
 use crate::plan::PlannedMachine;
 use crate::power::PowerOrder;
-use crate::values::{ADDRESS, ADDRESS6, Done, Fields, MAC, Page, REVISION, Time};
+use crate::values::{ADDRESS, ADDRESS6, Done, MAC, OpenFields, Page, REVISION, Time};
 use crate::writes::{CHECK_WARNING, IN_USE};
 
 endpoints! {
@@ -269,7 +269,7 @@ answers! {
         /// Whether it has brought user data.
         pub has_user_data: bool,
         /// Its other params. Secrets are hidden.
-        pub params: Fields = json!({"timezone": "Europe/Paris"}),
+        pub params: OpenFields = json!({"timezone": "Europe/Paris"}),
         /// The machines, in the order of their names.
         pub machines: Vec<ClaimedMachine>,
         /// In the answer to the request: what the checks of the bootenv warn about.

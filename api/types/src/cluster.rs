@@ -14,7 +14,7 @@ use crate::endpoint::Needs::{self, Right};
 use crate::endpoint::{Endpoint, delete, get, post};
 use crate::objects::Stored;
 use crate::query::Paging;
-use crate::values::{Done, Fields, Page, REVISION, Raw, Time};
+use crate::values::{Done, OpenFields, Page, REVISION, Raw, Time};
 
 const READ: Needs = Right(Read, Whole);
 const ADMIN: Needs = Right(Admin, Whole);
@@ -33,7 +33,7 @@ pub const SYNTHETIC: Mac = Mac([0x02, 0x4d, 0x55, 0x53, 0x54, 0x52]);
 
 endpoints! {
     /// The state of the cluster, as this node sees it.
-    pub const GET_CLUSTER: Endpoint<Cluster> = get("/cluster", READ);
+    pub const GET_CLUSTER: Endpoint<ClusterAnswer> = get("/cluster", READ);
     /// What the site would lack if some nodes were gone: a quorum, files or networks.
     pub const GET_OUTAGE: Endpoint<Outage, (), OutageQuery> = get("/cluster/outage", READ).refuses(&[404]);
     /// Create a token that new nodes need to join.
@@ -75,9 +75,9 @@ endpoints! {
     pub const DIAGNOSE: Endpoint<Diagnosis, (), Probe> = get("/diagnosis", READ);
 
     /// List nodes.
-    pub const LIST_NODES: Endpoint<Page<Node>, (), Paging> = get("/nodes", READ);
+    pub const LIST_NODES: Endpoint<Page<NodeAnswer>, (), Paging> = get("/nodes", READ);
     /// A node by name or id.
-    pub const GET_NODE: Endpoint<Node> = get("/nodes/{key}", READ);
+    pub const GET_NODE: Endpoint<NodeAnswer> = get("/nodes/{key}", READ);
     /// What the site would lack without a node. Ask before you stop or remove it.
     pub const GET_NODE_IMPACT: Endpoint<NodeImpact> = get("/nodes/{key}/impact", READ);
     /// Remove a node for good. Refused while it is live and has the last copy of a file.
@@ -90,7 +90,7 @@ endpoints! {
     /// The latest log lines of a node.
     pub const GET_NODE_LOG: Endpoint<NodeLog> = get("/nodes/{key}/log", READ).refuses(&[409, 504]);
     /// Make a node fail, for a drill.
-    pub const FAIL_NODE: Endpoint<Done, Failure> = post("/nodes/{key}/fail", ADMIN);
+    pub const FAIL_NODE: Endpoint<Done, DrillFailure> = post("/nodes/{key}/fail", ADMIN);
 }
 
 queries! {
@@ -182,7 +182,8 @@ pub struct Nothing {}
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"failure": "pause", "millis": 500}))]
 #[serde(rename_all = "snake_case", tag = "failure", deny_unknown_fields)]
-pub enum Failure {
+#[serde(rename = "Failure")]
+pub enum DrillFailure {
     /// Its process ends immediately, by SIGKILL.
     Kill {
         /// Also when nobody is known to start it again.
@@ -222,7 +223,8 @@ strict_answer! {
 
 answers! {
     /// The state of the cluster, as one node sees it.
-    pub struct Cluster {
+    #[serde(rename = "Cluster")]
+    pub struct ClusterAnswer {
         /// The id of the cluster.
         pub cluster_id: Option<String> = "0b8e5c1d-7a42-4f6b-8d39-c5e1f2a7b604",
         /// The id of the leader.
@@ -386,7 +388,7 @@ answers! {
     }
 
     /// What the cluster has stored about a node. Its events have these fields.
-    pub struct Member {
+    pub struct MemberAnswer {
         /// Which node it is.
         #[serde(flatten)]
         pub identity: NodeIdentity,
@@ -405,13 +407,14 @@ answers! {
     }
 
     /// A member of the cluster.
-    pub struct Node {
+    #[serde(rename = "Node")]
+    pub struct NodeAnswer {
         /// What it is.
         #[schemars(extend("const" = "node"))]
         pub kind: String,
         /// What is stored about it.
         #[serde(flatten)]
-        pub member: Member,
+        pub member: MemberAnswer,
         /// The version of its record.
         #[serde(flatten)]
         pub stored: Stored,
@@ -513,11 +516,11 @@ answers! {
         pub findings: Vec<Finding>,
         /// Facts about members, subnets, objects and alerts.
         #[serde(skip_serializing_if = "Option::is_none")]
-        pub cluster: Option<Fields>,
+        pub cluster: Option<OpenFields>,
         /// Facts about each node.
         pub nodes?: Option<Vec<NodeFacts>>,
         /// The nodes that did not answer, each with `node` and `why`.
-        pub unheard?: Option<Vec<Fields>>,
+        pub unheard?: Option<Vec<OpenFields>>,
     }
 
     /// A problem of the site.
@@ -553,15 +556,15 @@ answers! {
         /// Days until its certificate expires.
         pub certificate_days: Option<i64> = 300,
         /// Its own time, and that of the cluster.
-        pub clock: Option<Fields>,
+        pub clock: Option<OpenFields>,
         /// The options with which it was started.
-        pub configuration: Option<Fields>,
+        pub configuration: Option<OpenFields>,
         /// Its disk, ports, files and loaders.
-        pub host: Fields,
+        pub host: OpenFields,
         /// Its interfaces, and the relays and other DHCP servers on them.
-        pub links: Option<Fields>,
+        pub links: Option<OpenFields>,
         /// Its IPv6 addresses and its DHCPv6 service.
-        pub ipv6?: Option<Fields>,
+        pub ipv6?: Option<OpenFields>,
         /// Where it cannot serve DNS, and why.
         pub dns_problems?: Vec<String> = ["eth0: the port is in use"],
         /// Interfaces for DNS that have no address.
@@ -569,9 +572,9 @@ answers! {
         /// DNS forwarders that do not answer it.
         pub dead_forwarders?: Vec<String> = ["192.0.2.53"],
         /// Its scheduled backups.
-        pub backups?: Option<Fields>,
+        pub backups?: Option<OpenFields>,
         /// A node of another cluster that keeps calling it.
-        pub foreign_caller?: Option<Fields>,
+        pub foreign_caller?: Option<OpenFields>,
     }
 
     /// The latest log lines of a node.

@@ -1,11 +1,11 @@
 //! Changes, as streams or as pages of history.
 
 use muster_model::access::Verb::Read;
-use muster_model::event::Action;
+use muster_model::event::ChangeAction;
 
 use crate::endpoint::Needs::Anywhere;
 use crate::endpoint::{Endpoint, Media, get};
-use crate::values::{Fields, Page, REVISION, Raw, Time};
+use crate::values::{OpenFields, Page, REVISION, Raw, Time};
 
 endpoints! {
     /// Follow changes as server-sent events. With `Accept: application/json`: the history as JSON.
@@ -55,12 +55,12 @@ words! {
     }
 }
 
-impl From<Action> for EventAction {
-    fn from(action: Action) -> Self {
+impl From<ChangeAction> for EventAction {
+    fn from(action: ChangeAction) -> Self {
         match action {
-            Action::Created => Self::Created,
-            Action::Updated => Self::Updated,
-            Action::Deleted => Self::Deleted,
+            ChangeAction::Created => Self::Created,
+            ChangeAction::Updated => Self::Updated,
+            ChangeAction::Deleted => Self::Deleted,
         }
     }
 }
@@ -81,6 +81,6 @@ answers! {
         /// Its key.
         pub key?: Option<String> = "m1",
         /// Its fields after the change, or before it was deleted.
-        pub object?: Option<Fields>,
+        pub object?: Option<OpenFields>,
     }
 }

@@ -7,11 +7,11 @@ use serde_json::json;
 
 use crate::endpoint::Needs::Right;
 use crate::endpoint::{Dry, Endpoint, post};
-use crate::jobs::Job;
+use crate::jobs::JobAnswer;
 
 endpoints! {
     /// Run a command on machines, as a job that goes on when machines fail. It also needs the right to write tasks.
-    pub const EXEC_JOB: Endpoint<Job, NewCommand> = post("/exec", Right(Verb::Run, Scope::MACHINES)).dry(Dry::OwnAnswer).with_trial().takes_bundle().refuses(&[404]);
+    pub const EXEC_JOB: Endpoint<JobAnswer, NewCommand> = post("/exec", Right(Verb::Run, Scope::MACHINES)).dry(Dry::OwnAnswer).with_trial().takes_bundle().refuses(&[404]);
 }
 
 /// A command, and where to run it.

@@ -21,11 +21,11 @@ const RUNS: Needs = Right(Verb::Run, Scope::MACHINES);
 
 endpoints! {
     /// Run a task or a workflow on machines. The answer comes when the job is committed. That of a dry run has the scripts.
-    pub const ORDER_JOB: Endpoint<Job, NewJob> = post("/jobs", RUNS).dry(Dry::OwnAnswer).with_trial().takes_bundle().refuses(&[404]);
+    pub const ORDER_JOB: Endpoint<JobAnswer, NewJob> = post("/jobs", RUNS).dry(Dry::OwnAnswer).with_trial().takes_bundle().refuses(&[404]);
     /// List jobs, the newest first.
-    pub const LIST_JOBS: Endpoint<Page<Job>, (), JobsQuery> = get("/jobs", READS).refuses(&[404]);
+    pub const LIST_JOBS: Endpoint<Page<JobAnswer>, (), JobsQuery> = get("/jobs", READS).refuses(&[404]);
     /// Get a job by its number.
-    pub const GET_JOB: Endpoint<Job> = get("/jobs/{key}", READS);
+    pub const GET_JOB: Endpoint<JobAnswer> = get("/jobs/{key}", READS);
     /// How far the machines of a job have come, in the order of their names.
     pub const LIST_JOB_MACHINES: Endpoint<Page<JobMachine>, (), JobMachinesQuery> = get("/jobs/{key}/machines", READS);
     /// A piece of what a script has printed, also while it runs.
@@ -34,7 +34,7 @@ endpoints! {
     pub const GET_JOB_FILE: Endpoint<Raw, (), JobFileQuery> =
         get("/jobs/{key}/file", Right(Verb::Secrets, Scope::MACHINES)).sends(File("application/octet-stream"));
     /// Pause, resume or cancel a job, or retry, skip or approve steps of it.
-    pub const STEER_JOB: Endpoint<Job, JobDecision> = post("/jobs/{key}/steer", RUNS).dry(Dry::OwnAnswer);
+    pub const STEER_JOB: Endpoint<JobAnswer, JobDecision> = post("/jobs/{key}/steer", RUNS).dry(Dry::OwnAnswer);
     /// Delete a job that has ended, with its logs and files.
     pub const DELETE_JOB: Endpoint<Done> = delete("/jobs/{key}", RUNS).dry(Dry::Report);
     /// Which agents a machine has, and the job that it is in.
@@ -172,7 +172,8 @@ words! {
 
 answers! {
     /// One run of a task or a workflow on some machines.
-    pub struct Job {
+    #[serde(rename = "Job")]
+    pub struct JobAnswer {
         /// Its number.
         pub id: u64 = 7,
         /// The name of its task or workflow.
@@ -194,7 +195,7 @@ answers! {
         /// Its steps.
         pub steps: Vec<JobStep>,
         /// The params of its request. Secure ones are hidden.
-        pub params: crate::values::Fields,
+        pub params: crate::values::OpenFields,
         /// How many machines may fail before it pauses.
         pub tolerate: u32 = 0,
         /// When it was started.
@@ -248,7 +249,7 @@ answers! {
         /// The condition that this delegate must meet.
         pub delegate_when?: Option<String> = "params.member is defined",
         /// Its own params, which come before all others.
-        pub params?: Option<crate::values::Fields>,
+        pub params?: Option<crate::values::OpenFields>,
     }
 
     /// What one machine would get.

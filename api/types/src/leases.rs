@@ -14,7 +14,7 @@ use crate::endpoint::Needs::{OfKind, Right};
 use crate::endpoint::{Dry, Endpoint, delete, get, post};
 use crate::objects::{ETAG, Stored};
 use crate::query::Paging;
-use crate::values::{ADDRESS, Done, Fields, MAC, Page, REVISION, Time};
+use crate::values::{ADDRESS, Done, MAC, OpenFields, Page, REVISION, Time};
 
 endpoints! {
     /// List leases.
@@ -147,7 +147,7 @@ answers! {
         /// The machine that has the address as a static one, so that no new client gets it.
         pub static_of?: Option<String> = "m1",
         /// The fields of its reservations.
-        pub reservations: Vec<Fields>,
+        pub reservations: Vec<OpenFields>,
         /// The latest changes of its leases.
         pub history: Vec<LeaseChange>,
         /// How far back the history goes.
@@ -162,9 +162,9 @@ answers! {
     /// What the DHCP servers say about a client.
     pub struct DhcpStory {
         /// What DHCP would answer now.
-        pub now: Vec<Fields>,
+        pub now: Vec<OpenFields>,
         /// The requests that nodes have refused or ignored.
-        pub refusals: Vec<Fields>,
+        pub refusals: Vec<OpenFields>,
         /// The nodes that did not answer.
         pub unheard: Vec<String> = ["n1"],
         /// Why the client got no boot file, and who holds the reservation of its switch port.

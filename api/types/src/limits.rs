@@ -1,6 +1,6 @@
 //! The limits of requests.
 
-use muster_model::Entry;
+use muster_model::CommandEntry;
 
 /// Longest body of a request that is neither an upload nor an apply, in bytes.
 pub const BODY_MAX: usize = 16 << 20;
@@ -17,7 +17,7 @@ pub const PAGE_DEFAULT: usize = 1000;
 pub const PAGE_MAX: usize = 5000;
 
 /// The most objects that one call changes. Their writes fit into one log entry.
-pub const PIECE_MAX: usize = Entry::PROPOSALS_MAX;
+pub const PIECE_MAX: usize = CommandEntry::PROPOSALS_MAX;
 
 /// How many objects an apply may delete, unless the request allows more.
 pub const DELETIONS_DEFAULT: usize = 10;

@@ -14,7 +14,7 @@ use crate::dhcp::DhcpNote;
 use crate::endpoint::Media::Text;
 use crate::endpoint::Needs::{OfKind, Right};
 use crate::endpoint::{Dry, Endpoint, delete, get, patch, post, put};
-use crate::values::{ADDRESS, ADDRESS6, DIGEST, Done, Fields, MAC, Page, REVISION, Raw, Time};
+use crate::values::{ADDRESS, ADDRESS6, DIGEST, Done, MAC, OpenFields, Page, REVISION, Raw, Time};
 use crate::writes::CHECK_WARNING;
 
 pub(crate) const UUID: &str = "6f1c2a9e-3b7d-4c58-9a10-2d4e8b7f5c31";
@@ -284,9 +284,9 @@ answers! {
         /// Its labels.
         pub labels: BTreeMap<String, String> = json!({"rack": "r1"}),
         /// Its params, also those from profiles, defaults and its claim.
-        pub params: Fields = json!({"timezone": "Europe/Paris"}),
+        pub params: OpenFields = json!({"timezone": "Europe/Paris"}),
         /// Its params without those of its claim.
-        pub site_params?: Option<Fields> = json!({"timezone": "Europe/Paris"}),
+        pub site_params?: Option<OpenFields> = json!({"timezone": "Europe/Paris"}),
         /// The names of the `params` that the claim of another user has replaced or added.
         pub tenant_params?: Vec<String> = ["timezone"],
         /// Its status.
@@ -468,7 +468,7 @@ answers! {
         /// Its lock.
         pub locked?: Option<Lock>,
         /// For each platform, the `loader` and the object `by` which it is set.
-        pub loaders: BTreeMap<String, Fields>,
+        pub loaders: BTreeMap<String, OpenFields>,
         /// What DHCPv6 would give it in each IPv6 subnet. The subnet in which it was last comes first.
         pub dhcp6?: Vec<Dhcp6Answer>,
         /// How it continues to its own disk.
@@ -497,7 +497,7 @@ answers! {
         /// The initrds.
         pub initrds?: Option<Vec<BootFile>>,
         /// The rendered files, each with `path` and `template`.
-        pub files?: Option<Vec<Fields>>,
+        pub files?: Option<Vec<OpenFields>>,
         /// Why a file cannot be rendered.
         pub files_problem?: Option<String> = "param `timezone` is not set",
         /// The rendered arguments of the kernel.
@@ -507,7 +507,7 @@ answers! {
         /// Why they cannot be rendered.
         pub kernel_args_problem?: Option<String> = "param `console` is not set",
         /// The loaders that cannot pass them on, with the reasons.
-        pub kernel_args_held_by?: Option<Fields>,
+        pub kernel_args_held_by?: Option<OpenFields>,
     }
 
     /// An artifact, or a file of an installer image, that a machine loads.

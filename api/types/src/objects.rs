@@ -251,8 +251,8 @@ answers! {
     }
 }
 
-impl<T> From<&muster_model::Record<T>> for Stored {
-    fn from(record: &muster_model::Record<T>) -> Self {
+impl<T> From<&muster_model::StoredRecord<T>> for Stored {
+    fn from(record: &muster_model::StoredRecord<T>) -> Self {
         Self {
             revision: record.revision.0,
             created_at: Some(record.created_at.into()),

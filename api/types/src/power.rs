@@ -104,7 +104,7 @@ words! {
 
 words! {
     /// What a power action does.
-    pub enum Action from PowerAction {
+    pub enum PowerActionWord from PowerAction {
         On = "on", Off = "off", Cycle = "cycle", Reset = "reset", Netboot = "netboot",
         Shutdown = "shutdown", Bios = "bios", Firmware = "firmware", Eject = "eject", Password = "password", Raid = "raid",
     }
@@ -112,7 +112,7 @@ words! {
 
 words! {
     /// How far a power action has come.
-    pub enum Progress from PowerPhase {
+    pub enum PowerProgress from PowerPhase {
         Waiting = "waiting", Running = "running", Done = "done", Failed = "failed", Unknown = "unknown", Cancelled = "cancelled",
     }
 }
@@ -274,11 +274,11 @@ answers! {
         /// The revision of the power action. It identifies it.
         pub id: u64 = REVISION,
         /// What it does.
-        pub action: Action,
+        pub action: PowerActionWord,
         /// What it changes besides the power, for people.
         pub change?: Option<String> = "bios to 2.4.1 from firmware/bios.bin",
         /// How far it has come.
-        pub phase: Progress,
+        pub phase: PowerProgress,
         /// The power actions with which it shares a limit.
         pub batch: Option<String> = "rack-12-on",
         /// When it was requested.

@@ -1,6 +1,6 @@
 //! The parameters of queries. A struct of them is also the list that requests are checked against.
 
-use muster_model::journal::Ending;
+use muster_model::journal::ActEnding;
 use muster_model::{Mac, Sha256};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -105,7 +105,7 @@ holds! {
     Option<Mac> => Form::Text,
     Option<Sha256> => Form::Text,
     Option<Consistency> => Form::Word(&["linear", "local"]),
-    Option<Ending> => Form::Word(&["done", "refused", "failed"]),
+    Option<ActEnding> => Form::Word(&["done", "refused", "failed"]),
     Order => Form::Word(&["newest", "oldest"]),
 }
 

@@ -7,7 +7,7 @@ use muster_model::state::MachineStatus;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Value, json};
 
-use crate::cluster::Node;
+use crate::cluster::NodeAnswer;
 use crate::fields::DERIVED;
 use crate::leases::Lease;
 use crate::lifecycle::{DiskState, ServiceNote, SingleDisk, StatusFlag};
@@ -23,7 +23,7 @@ use crate::values::{ADDRESS, ADDRESS6, Time};
 pub fn shown(resource: Resource, generator: &mut SchemaGenerator) -> Value {
     let own = match resource {
         Resource::Leases => return Lease::json_schema(generator).to_value(),
-        Resource::Nodes => return Node::json_schema(generator).to_value(),
+        Resource::Nodes => return NodeAnswer::json_schema(generator).to_value(),
         Resource::Objects(Machine) => OfMachine::json_schema,
         Resource::Objects(Artifact) => OfArtifact::json_schema,
         Resource::Objects(Param | Template | Bootenv) => InContent::json_schema,

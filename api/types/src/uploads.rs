@@ -10,7 +10,7 @@ use serde_json::json;
 use crate::endpoint::Needs::{self, Right};
 use crate::endpoint::{Endpoint, Media, delete, head, options, patch, post, put};
 use crate::objects::{ETAG, Item};
-use crate::values::{Done, Fields, Raw};
+use crate::values::{Done, OpenFields, Raw};
 
 /// The only supported version of the protocol.
 pub const TUS_VERSION: &str = "1.0.0";
@@ -96,7 +96,7 @@ answers! {
     /// What an ISO is.
     pub struct Recognised {
         /// The installer image for it, ready to be written. It has no `system` if no rule fits.
-        pub medium: Fields,
+        pub medium: OpenFields,
         /// What could not be done.
         pub warnings: Vec<String> = ["going on without shimx64.efi"],
     }

@@ -164,18 +164,18 @@ impl fmt::Display for Time {
 
 /// A JSON object whose fields depend on what it is about, or on the rights of its reader.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Fields(pub Value);
+pub struct OpenFields(pub Value);
 
-schema!(Fields, "Fields", inline: true, json_schema!({"type": "object", "additionalProperties": {}}));
+schema!(OpenFields, "Fields", inline: true, json_schema!({"type": "object", "additionalProperties": {}}));
 
-impl Fields {
+impl OpenFields {
     /// The fields of a value.
     pub fn of(value: &impl Serialize) -> Self {
         Self(to_json(value))
     }
 }
 
-impl std::ops::Deref for Fields {
+impl std::ops::Deref for OpenFields {
     type Target = Value;
 
     fn deref(&self) -> &Value {
@@ -183,7 +183,7 @@ impl std::ops::Deref for Fields {
     }
 }
 
-impl From<Map<String, Value>> for Fields {
+impl From<Map<String, Value>> for OpenFields {
     fn from(fields: Map<String, Value>) -> Self {
         Self(fields.into())
     }

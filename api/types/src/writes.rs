@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::plan::PlannedMachine;
 use crate::problem::{Code, ProblemReason};
-use crate::values::{Fields, REVISION};
+use crate::values::{OpenFields, REVISION};
 
 const DETAIL: &str = "macs: a machine needs at least one MAC";
 pub(crate) const CHECK_WARNING: &str = "machine `m1`: the installer needs 4 GiB of memory";
@@ -33,7 +33,7 @@ pub const CAN_HURT: [ObjectKind; 11] = [
 
 words! {
     /// What a write would do to something.
-    pub enum Change { Changed = "changed", Created = "created", Deleted = "deleted" }
+    pub enum WriteChange { Changed = "changed", Created = "created", Deleted = "deleted" }
 }
 
 /// The code of a problem: one of [`Code`], or one of a newer node.
@@ -145,7 +145,7 @@ answers! {
         /// Its key.
         pub key: String = "m1",
         /// What would become of it.
-        pub result: Change,
+        pub result: WriteChange,
         /// The fields that would change.
         pub fields: Vec<String> = ["labels.rack"],
         /// Its two versions, if it has fields.
@@ -156,9 +156,9 @@ answers! {
     /// Something before and after a write.
     pub struct Sides {
         /// In a dry run: its fields now, without secrets.
-        pub before: Option<Fields>,
+        pub before: Option<OpenFields>,
         /// In a dry run: its fields after the write, without secrets.
-        pub after: Option<Fields>,
+        pub after: Option<OpenFields>,
     }
 
     /// Why a request was refused or has failed (RFC 9457).
@@ -202,7 +202,7 @@ answers! {
         /// What an apply would have deleted.
         pub deletions?: Vec<ObjectKey>,
         /// After a wait: the values that the fields of the condition have.
-        pub values?: Option<Fields>,
+        pub values?: Option<OpenFields>,
         /// The media types or encodings that the API reads.
         pub accepted?: Vec<String> = ["application/json"],
         /// The permission that is missing.

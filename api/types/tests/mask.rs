@@ -4,7 +4,7 @@
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use muster_model::HIDDEN;
-use muster_types::escapes::Reader;
+use muster_types::escapes::EscapeAudience;
 use muster_types::mask::{LINE_MAX, Mask};
 
 fn masked(secret: &str, writes: &[&[u8]]) -> String {
@@ -121,7 +121,7 @@ const SEQUENCES: [&str; 11] = [
 ];
 
 fn shown(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(&Reader::Terminal.text(bytes)).into_owned()
+    String::from_utf8_lossy(&EscapeAudience::Terminal.text(bytes)).into_owned()
 }
 
 /// The secret with a sequence after each of its characters but the last.

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::payload::Payload;
 use muster_chaos::lab::{self, content};
@@ -19,20 +19,20 @@ pub const BOOT: Duration = Duration::from_secs(300);
 const SLOW: u32 = 20;
 
 /// A machine of the demo.
-pub struct Plan {
+pub struct DemoMachine {
     pub name: &'static str,
     pub mac: &'static str,
     pub firmware: Firmware,
     pub color: &'static str,
 }
 
-pub const M1: Plan = Plan {
+pub const M1: DemoMachine = DemoMachine {
     name: "m1",
     mac: "52:54:00:00:00:50",
     firmware: Firmware::Bios,
     color: "blue",
 };
-pub const M2: Plan = Plan {
+pub const M2: DemoMachine = DemoMachine {
     name: "m2",
     mac: "52:54:00:00:00:51",
     firmware: Firmware::Uefi,
@@ -40,7 +40,7 @@ pub const M2: Plan = Plan {
 };
 
 /// Machines boot by BIOS and UEFI, then one while the leader dies. The last one is installed.
-pub fn provision(story: &mut Story, cluster: &Cluster) -> Result<()> {
+pub fn provision(story: &mut Story, cluster: &LabCluster) -> Result<()> {
     let payload = Payload::assemble()?;
     story.chapter("What to boot, by the command line");
     create(story, cluster, "subnets", content::SUBNET)?;
@@ -69,21 +69,25 @@ pub fn provision(story: &mut Story, cluster: &Cluster) -> Result<()> {
 }
 
 /// A machine boots and nothing breaks.
-fn boot(story: &mut Story, cluster: &Cluster, plan: &Plan) -> Result<()> {
+fn boot(story: &mut Story, cluster: &LabCluster, plan: &DemoMachine) -> Result<()> {
     story.chapter(&format!("{} boots by {}", plan.name, plan.firmware));
     let mut machine = power_on(story, cluster, plan)?;
     wait_for_kernel(story, cluster, &mut machine)?;
     come_up(story, &mut machine, plan, "")
 }
 
-fn power_on(story: &mut Story, cluster: &Cluster, plan: &Plan) -> Result<Machine> {
+fn power_on(story: &mut Story, cluster: &LabCluster, plan: &DemoMachine) -> Result<Machine> {
     let machine = Machine::boot(cluster.lab(), plan.firmware, plan.mac)?;
     story.say(&format!("{} is powered on", plan.name));
     Ok(machine)
 }
 
 /// Waits until the machine asks for its kernel, and says whom it asks.
-fn wait_for_kernel(story: &mut Story, cluster: &Cluster, machine: &mut Machine) -> Result<usize> {
+fn wait_for_kernel(
+    story: &mut Story,
+    cluster: &LabCluster,
+    machine: &mut Machine,
+) -> Result<usize> {
     machine.wait_for("/artifacts/lab/vmlinuz", BOOT)?;
     let address = asked(&machine.serial(), "/artifacts/lab/vmlinuz")
         .context("no node in the kernel's URL")?;
@@ -98,7 +102,7 @@ fn wait_for_kernel(story: &mut Story, cluster: &Cluster, machine: &mut Machine) 
 }
 
 /// Waits until the machine has shown its file, called back and switched itself off.
-fn come_up(story: &mut Story, machine: &mut Machine, plan: &Plan, how: &str) -> Result<()> {
+fn come_up(story: &mut Story, machine: &mut Machine, plan: &DemoMachine, how: &str) -> Result<()> {
     let shown = machine.wait_for(&format!("MUSTER-PAYLOAD hello {} from ", plan.name), BOOT)?;
     machine.wait_for("MUSTER-REPORTED", BOOT)?;
     machine.wait_off(BOOT)?;
@@ -122,7 +126,7 @@ fn come_up(story: &mut Story, machine: &mut Machine, plan: &Plan, how: &str) -> 
 }
 
 /// The leader dies while a machine fetches its kernel from it; returns the dead node.
-fn lose_the_leader(story: &mut Story, cluster: &Cluster) -> Result<usize> {
+fn lose_the_leader(story: &mut Story, cluster: &LabCluster) -> Result<usize> {
     story.chapter("The leader dies while a machine boots through it");
     let mut machine = power_on(story, cluster, &M1)?;
     machine.slow_link(SLOW)?;
@@ -162,7 +166,7 @@ fn lose_the_leader(story: &mut Story, cluster: &Cluster) -> Result<usize> {
     Ok(server)
 }
 
-fn create(story: &Story, cluster: &Cluster, resource: &str, document: &str) -> Result<()> {
+fn create(story: &Story, cluster: &LabCluster, resource: &str, document: &str) -> Result<()> {
     let name = document
         .lines()
         .find_map(|line| line.strip_prefix("name: "))

@@ -3,7 +3,7 @@
 use std::fs::File;
 
 use anyhow::{Context as _, Result};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::{payload, run as run_program};
 
@@ -13,7 +13,7 @@ use crate::story::Story;
 const MAC: &str = "52:54:00:00:00:5a";
 
 /// Installs a machine, and boots it from its disk.
-pub fn run(story: &mut Story, cluster: &Cluster) -> Result<()> {
+pub fn run(story: &mut Story, cluster: &LabCluster) -> Result<()> {
     story.chapter("web1 is installed, and boots from its disk");
     let dir = cluster.lab().dir();
     let [medium, key, disk] =
@@ -87,7 +87,7 @@ pub fn run(story: &mut Story, cluster: &Cluster) -> Result<()> {
 }
 
 /// Runs a command, and shows it with its output.
-fn muster(story: &Story, cluster: &Cluster, arguments: &[&str]) -> Result<()> {
+fn muster(story: &Story, cluster: &LabCluster, arguments: &[&str]) -> Result<()> {
     story.say(&format!("$ muster {}", arguments.join(" ")));
     let answer = cluster.cli(&[arguments, &["-o", "table"]].concat())?.ok()?;
     for line in answer.stdout.lines() {

@@ -14,14 +14,14 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use muster_chaos::clients::fleet::racks::Racks;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::machine::{Firmware, Machine};
-use muster_chaos::lab::{Host, content, node};
+use muster_chaos::lab::{LabHost, content, node};
 use nix::fcntl::{Flock, FlockArg};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, dup2_stderr, dup2_stdout, setsid};
 
-use crate::emulated::{M1, M2, Plan};
+use crate::emulated::{DemoMachine, M1, M2};
 use crate::{Form, when_interrupted};
 
 /// The keeper's process id; locked while it runs.
@@ -34,8 +34,8 @@ const API_PORT: u16 = 8092;
 const LOOK: Duration = Duration::from_secs(10);
 
 /// The machines that stay.
-const MACHINES: [&Plan; 3] = [&M1, &M2, &M3];
-const M3: Plan = Plan {
+const MACHINES: [&DemoMachine; 3] = [&M1, &M2, &M3];
+const M3: DemoMachine = DemoMachine {
     name: "m3",
     mac: "52:54:00:00:00:52",
     firmware: Firmware::Bios,
@@ -104,7 +104,7 @@ impl Keeper {
     }
 
     /// Starts machines, forwards the nodes' API to this host, and restarts what ends.
-    pub fn keep(mut self, cluster: &Cluster, form: Form) -> Result<()> {
+    pub fn keep(mut self, cluster: &LabCluster, form: Form) -> Result<()> {
         // A copy, as the next build may bring another version.
         let program = cluster.lab().dir().join("muster");
         fs::copy(node::binary()?, &program).context("copying muster")?;
@@ -137,7 +137,7 @@ impl Keeper {
     }
 }
 
-fn start_machines(cluster: &Cluster) -> Result<Vec<Machine>> {
+fn start_machines(cluster: &LabCluster) -> Result<Vec<Machine>> {
     // Machines that have shown their file stay up rather than switch themselves off.
     let stay = content::BOOTENV.replace("lab.report=", "lab.hold=86400 lab.report=");
     let m3 = content::machine(M3.name, M3.mac, M3.color);
@@ -148,7 +148,7 @@ fn start_machines(cluster: &Cluster) -> Result<Vec<Machine>> {
         .collect()
 }
 
-fn start_again(cluster: &Cluster, machines: &mut [Machine]) -> Result<()> {
+fn start_again(cluster: &LabCluster, machines: &mut [Machine]) -> Result<()> {
     for node in cluster.nodes().iter().filter(|node| !node.is_running()) {
         node.start()?;
     }
@@ -160,12 +160,12 @@ fn start_again(cluster: &Cluster, machines: &mut [Machine]) -> Result<()> {
     note_processes(cluster, machines)
 }
 
-fn switch_on(cluster: &Cluster, plan: &Plan) -> Result<Machine> {
+fn switch_on(cluster: &LabCluster, plan: &DemoMachine) -> Result<Machine> {
     Machine::boot(cluster.lab(), plan.firmware, plan.mac)
 }
 
 /// Writes the process id of each node and machine, so that users can kill one.
-fn note_processes(cluster: &Cluster, machines: &[Machine]) -> Result<()> {
+fn note_processes(cluster: &LabCluster, machines: &[Machine]) -> Result<()> {
     for node in cluster.nodes() {
         let pid = node.pid().map(|pid| pid.to_string());
         write(&format!("{}.pid", node.name()), &pid.unwrap_or_default())?;
@@ -176,7 +176,7 @@ fn note_processes(cluster: &Cluster, machines: &[Machine]) -> Result<()> {
     Ok(())
 }
 
-fn say_how_to_reach(cluster: &Cluster, endpoints: &[String]) -> Result<()> {
+fn say_how_to_reach(cluster: &LabCluster, endpoints: &[String]) -> Result<()> {
     let founder = cluster.node(0).data_dir();
     let password =
         fs::read_to_string(founder.join("admin-password")).context("reading the password")?;
@@ -240,7 +240,7 @@ fn listen(port: u16) -> Result<TcpListener> {
 }
 
 /// Forwards the connections of a port to the API of a node.
-fn forward(listener: TcpListener, host: Host) {
+fn forward(listener: TcpListener, host: LabHost) {
     thread::spawn(move || {
         for client in listener.incoming().flatten() {
             let host = host.clone();
@@ -250,7 +250,7 @@ fn forward(listener: TcpListener, host: Host) {
 }
 
 /// Copies between a client and the API of a node, until both have closed.
-fn connect(host: &Host, client: &TcpStream) -> Result<()> {
+fn connect(host: &LabHost, client: &TcpStream) -> Result<()> {
     let address = host.address().context("a node has an address")?;
     let node = host.inside(|| Ok(TcpStream::connect((address, API_PORT))?))?;
     thread::scope(|scope| {

@@ -16,7 +16,7 @@ use std::time::Instant;
 use anyhow::{Context, Result};
 use clap::{Parser, ValueEnum};
 use muster_chaos::lab;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use nix::sys::signal::{SigSet, Signal};
 use nix::unistd::geteuid;
 
@@ -79,7 +79,7 @@ fn run_demo(arguments: &Arguments) -> Result<ExitCode> {
     let mut story = Story::begin();
     story.chapter("Three nodes");
     let began = Instant::now();
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     story.measure(
         "three nodes: founded, joined, voters, serving",
         began.elapsed(),

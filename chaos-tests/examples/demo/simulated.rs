@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::clients::fleet::progress::Stage;
-use muster_chaos::clients::fleet::{self, Plan, Started};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::fleet::{self, FleetPlan, Started};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{content, wait_until};
 
 use crate::story::{Story, come_back, kill_leader};
 
 const MACHINES: u32 = 24;
 
-const PLAN: Plan = Plan {
+const PLAN: FleetPlan = FleetPlan {
     machines: MACHINES,
     spread: Duration::from_secs(6),
     kill_at: None,
@@ -21,7 +21,7 @@ const PLAN: Plan = Plan {
 };
 
 /// A rack boots, and the leader dies in the middle.
-pub fn provision(story: &mut Story, cluster: &Cluster) -> Result<()> {
+pub fn provision(story: &mut Story, cluster: &LabCluster) -> Result<()> {
     story.chapter(&format!(
         "{MACHINES} machines boot by BIOS and UEFI, and the leader dies meanwhile"
     ));
@@ -35,14 +35,14 @@ pub fn provision(story: &mut Story, cluster: &Cluster) -> Result<()> {
 }
 
 /// The host may have no iPXE. A simulated machine only downloads its loader, so any file will do.
-fn upload_loaders(cluster: &Cluster) -> Result<()> {
+fn upload_loaders(cluster: &LabCluster) -> Result<()> {
     let file = cluster.lab().dir().join("loader");
     std::fs::write(&file, vec![0x90; 100_000]).context("writing a loader")?;
     content::upload(cluster, &file, "undionly.kpxe")?;
     content::upload(cluster, &file, "snponly.efi")
 }
 
-fn lose_the_leader(story: &mut Story, cluster: &Cluster, rack: &Started<'_>) -> Result<()> {
+fn lose_the_leader(story: &mut Story, cluster: &LabCluster, rack: &Started<'_>) -> Result<()> {
     story.say("the machines are powered on, one after the other");
     wait_until(
         "a quarter of the machines to have their boot script",

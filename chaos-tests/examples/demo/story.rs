@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use serde_json::Value;
 
 /// The output, and the times for the summary.
@@ -43,7 +43,7 @@ impl Story {
 }
 
 /// Kills the leader and waits for the next one. Returns the time of the kill.
-pub fn kill_leader(story: &mut Story, cluster: &Cluster, leader: usize) -> Result<Instant> {
+pub fn kill_leader(story: &mut Story, cluster: &LabCluster, leader: usize) -> Result<Instant> {
     let node = cluster.node(leader);
     let killed = node.kill()?;
     story.say(&format!("SIGKILL to {}, the leader", node.name()));
@@ -57,7 +57,7 @@ pub fn kill_leader(story: &mut Story, cluster: &Cluster, leader: usize) -> Resul
 }
 
 /// The dead node misses a change, returns, and has it.
-pub fn come_back(story: &mut Story, cluster: &Cluster, dead: usize) -> Result<()> {
+pub fn come_back(story: &mut Story, cluster: &LabCluster, dead: usize) -> Result<()> {
     story.chapter("The dead node returns");
     let node = cluster.node(dead);
     story.say("$ muster machines patch m1 -f -   (while it is away: color red)");
@@ -96,7 +96,7 @@ pub fn come_back(story: &mut Story, cluster: &Cluster, dead: usize) -> Result<()
     show_status(story, cluster)
 }
 
-pub fn show_status(story: &Story, cluster: &Cluster) -> Result<()> {
+pub fn show_status(story: &Story, cluster: &LabCluster) -> Result<()> {
     let status = cluster.cli(&["cluster", "status"])?.ok()?.stdout;
     let status: Value = serde_json::from_str(&status).context("reading the status")?;
     story.say("$ muster cluster status");

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 /// What a client did with an object. The value of an object is a number, or none if the object does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Action {
+pub enum ClientAction {
     /// It read this value.
     Read(Option<u64>),
     /// It wrote a value, if the condition was true.
@@ -51,7 +51,7 @@ pub enum Told {
 #[derive(Clone, Copy, Debug)]
 pub struct Operation {
     /// What the client wanted.
-    pub action: Action,
+    pub action: ClientAction,
     /// The answer to the client.
     pub told: Told,
     /// When the client sent the request.
@@ -75,9 +75,9 @@ impl Operation {
     /// The value after this operation, or none if the answer to the client contradicts the value before.
     fn apply(&self, value: Option<u64>) -> Option<Option<u64>> {
         let (condition, after) = match self.action {
-            Action::Read(seen) => return (seen == value).then_some(value),
-            Action::Write(condition, written) => (condition, Some(written)),
-            Action::Delete(condition) => (condition, None),
+            ClientAction::Read(seen) => return (seen == value).then_some(value),
+            ClientAction::Write(condition, written) => (condition, Some(written)),
+            ClientAction::Delete(condition) => (condition, None),
         };
         match (condition.holds(value), self.told) {
             (true, Told::Done | Told::Unknown) => Some(after),
@@ -104,7 +104,7 @@ fn until(history: &[Operation], end: u64) -> Vec<Operation> {
     let begun = history.iter().filter(|operation| operation.start <= end);
     let known = begun.filter_map(|operation| match (operation.action, operation.end <= end) {
         (_, true) => Some(*operation),
-        (Action::Read(_), false) => None,
+        (ClientAction::Read(_), false) => None,
         (_, false) => Some(Operation {
             told: Told::Unknown,
             end: u64::MAX,
@@ -151,7 +151,7 @@ mod tests {
 
     const ANY: Condition = Condition::Always;
 
-    fn operation(action: Action, told: Told, start: u64, end: u64) -> Operation {
+    fn operation(action: ClientAction, told: Told, start: u64, end: u64) -> Operation {
         Operation {
             action,
             told,
@@ -161,15 +161,20 @@ mod tests {
     }
 
     fn write(value: u64, start: u64, end: u64) -> Operation {
-        operation(Action::Write(ANY, value), Told::Done, start, end)
+        operation(ClientAction::Write(ANY, value), Told::Done, start, end)
     }
 
     fn read(value: Option<u64>, start: u64, end: u64) -> Operation {
-        operation(Action::Read(value), Told::Done, start, end)
+        operation(ClientAction::Read(value), Told::Done, start, end)
     }
 
     fn unknown(value: u64, start: u64) -> Operation {
-        operation(Action::Write(ANY, value), Told::Unknown, start, u64::MAX)
+        operation(
+            ClientAction::Write(ANY, value),
+            Told::Unknown,
+            start,
+            u64::MAX,
+        )
     }
 
     #[test]
@@ -184,8 +189,8 @@ mod tests {
             &[unknown(1, 0), read(None, 1, 2), read(Some(1), 3, 4)],
             &[
                 write(1, 0, 1),
-                operation(Action::Write(Condition::Is(1), 2), Told::Done, 2, 3),
-                operation(Action::Delete(Condition::Is(1)), Told::Refused, 4, 5),
+                operation(ClientAction::Write(Condition::Is(1), 2), Told::Done, 2, 3),
+                operation(ClientAction::Delete(Condition::Is(1)), Told::Refused, 4, 5),
             ],
         ];
         for history in table {
@@ -197,7 +202,7 @@ mod tests {
     fn what_cannot_have_happened_is_refused() {
         let compare = |from, to, start, end| {
             operation(
-                Action::Write(Condition::Is(from), to),
+                ClientAction::Write(Condition::Is(from), to),
                 Told::Done,
                 start,
                 end,
@@ -222,7 +227,12 @@ mod tests {
             &[write(1, 0, 1), compare(1, 2, 2, 5), compare(1, 3, 3, 4)],
             // A refused write that took effect.
             &[
-                operation(Action::Write(Condition::Absent, 1), Told::Refused, 0, 1),
+                operation(
+                    ClientAction::Write(Condition::Absent, 1),
+                    Told::Refused,
+                    0,
+                    1,
+                ),
                 read(Some(1), 2, 3),
             ],
         ];

@@ -12,7 +12,7 @@ use muster_storage::{Revision, State};
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
-use super::{Ending, Jobs, Turn};
+use super::{Jobs, SimulatedEnding, Turn};
 use crate::mutant::Mutant;
 use crate::world::World;
 
@@ -20,7 +20,7 @@ use crate::world::World;
 pub const PATIENCE: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy)]
-enum Work {
+enum AgentWork {
     Script(Turn, Revision),
     Reboot(Turn, Revision),
 }
@@ -51,9 +51,9 @@ pub async fn serve(jobs: Arc<Jobs>, machine: Uuid) {
                     start_again(&mut by, false);
                 }
             }
-            Some(Work::Script(turn, start)) => {
+            Some(AgentWork::Script(turn, start)) => {
                 let ending = jobs.run(turn, machine, start).await;
-                if ending == Ending::PowerLost {
+                if ending == SimulatedEnding::PowerLost {
                     sleep(chance.millis(100..1000)).await;
                     start_again(&mut by, true);
                     continue;
@@ -62,7 +62,7 @@ pub async fn serve(jobs: Arc<Jobs>, machine: Uuid) {
                 if chance.once_in(5) {
                     start_again(&mut by, chance.once_in(2));
                 }
-                let has_succeeded = ending == Ending::Succeeded;
+                let has_succeeded = ending == SimulatedEnding::Succeeded;
                 let result = StepReport {
                     job: turn.job,
                     machine: turn.machine,
@@ -74,7 +74,7 @@ pub async fn serve(jobs: Arc<Jobs>, machine: Uuid) {
                 };
                 report(world, machine, result).await;
             }
-            Some(Work::Reboot(turn, start)) => {
+            Some(AgentWork::Reboot(turn, start)) => {
                 jobs.reboot(turn, start).await;
                 start_again(&mut by, true);
             }
@@ -124,23 +124,23 @@ fn turn_of(run: &Run) -> (Turn, Revision) {
 }
 
 /// The script that a machine runs itself, now or next. A mutant gives it out without a start.
-fn own_script(state: &State, machine: Uuid) -> Option<(RunPhase, Work)> {
+fn own_script(state: &State, machine: Uuid) -> Option<(RunPhase, AgentWork)> {
     let run = state.open_run(machine)?;
     state.job(run.job)?.0.task(run.step)?;
     let is_own = run.after_reboot.is_none() && !run.delegates.contains_key(&run.step);
     let (turn, start) = turn_of(run);
-    is_own.then_some((run.phase, Work::Script(turn, start)))
+    is_own.then_some((run.phase, AgentWork::Script(turn, start)))
 }
 
-fn work_in(state: &State, machine: Uuid, errand: &AgentAction) -> Option<Work> {
+fn work_in(state: &State, machine: Uuid, errand: &AgentAction) -> Option<AgentWork> {
     match errand {
         AgentAction::Script(start) => {
             let (turn, start) = turn_of(state.script_for(machine, *start)?.1);
-            Some(Work::Script(turn, start))
+            Some(AgentWork::Script(turn, start))
         }
         AgentAction::Reboot => {
             let (turn, start) = turn_of(state.open_run(machine)?);
-            Some(Work::Reboot(turn, start))
+            Some(AgentWork::Reboot(turn, start))
         }
         AgentAction::Wait | AgentAction::Propose(_) => None,
     }
@@ -152,7 +152,7 @@ async fn answer(
     mutant: Option<Mutant>,
     machine: Uuid,
     by: AgentProcess,
-) -> Option<Work> {
+) -> Option<AgentWork> {
     let before = cluster.read(|state| own_script(state, machine));
     let has_quorum = cluster.has_quorum();
     match (mutant, before) {

@@ -23,34 +23,34 @@ const DEPTH_MAX: usize = 2;
 
 /// The value of a field as JSON, and the numbers of the machines that it means.
 #[derive(Clone, Copy)]
-pub struct Rule(&'static str, &'static [u128]);
+pub struct DrawnSelector(&'static str, &'static [u128]);
 
-const ON: [Rule; 4] = [
-    Rule(r#"{"role": "web"}"#, &[1, 3, 5, 7]),
-    Rule(r#"{"role": "db", "rack": "r2"}"#, &[2, 8]),
-    Rule(r#""rack!=r0""#, &[1, 2, 4, 5, 7, 8]),
-    Rule(r#""rack in (r0, r1),role!=db""#, &[1, 3, 7]),
+const ON: [DrawnSelector; 4] = [
+    DrawnSelector(r#"{"role": "web"}"#, &[1, 3, 5, 7]),
+    DrawnSelector(r#"{"role": "db", "rack": "r2"}"#, &[2, 8]),
+    DrawnSelector(r#""rack!=r0""#, &[1, 2, 4, 5, 7, 8]),
+    DrawnSelector(r#""rack in (r0, r1),role!=db""#, &[1, 3, 7]),
 ];
 
 /// The first is decided at the order. The second names an output, so it is decided at its step.
-const WHEN: [Rule; 2] = [
-    Rule(r#""machine.labels.rack != 'r1'""#, &[2, 3, 5, 6, 8]),
-    Rule(
+const WHEN: [DrawnSelector; 2] = [
+    DrawnSelector(r#""machine.labels.rack != 'r1'""#, &[2, 3, 5, 6, 8]),
+    DrawnSelector(
         r#""machine.labels.role == 'db' or outputs.never is defined""#,
         &[2, 4, 6, 8],
     ),
 ];
 
-const DELEGATE_TO: [Rule; 3] = [
-    Rule(r#""m9""#, &[9]),
-    Rule(r#""role=db""#, &[2, 4, 6, 8]),
-    Rule(
+const DELEGATE_TO: [DrawnSelector; 3] = [
+    DrawnSelector(r#""m9""#, &[9]),
+    DrawnSelector(r#""role=db""#, &[2, 4, 6, 8]),
+    DrawnSelector(
         r#"{"on": "role=web", "when": "machine.labels.rack == 'r1'"}"#,
         &[1, 7],
     ),
 ];
 
-impl Rule {
+impl DrawnSelector {
     pub fn fits(self, machine: Uuid) -> bool {
         self.1.contains(&machine.as_u128())
     }
@@ -74,23 +74,23 @@ pub enum Does {
 }
 
 #[derive(Default)]
-pub struct Step {
+pub struct DrawnStep {
     pub does: Does,
     /// The steps of the job that it becomes.
     pub numbers: Range<usize>,
-    pub on: Option<Rule>,
-    pub when: Option<Rule>,
+    pub on: Option<DrawnSelector>,
+    pub when: Option<DrawnSelector>,
     /// Whether it has `when: job.failed`.
     pub needs_failure: bool,
     pub one: bool,
     pub at_once: Option<u32>,
-    pub delegate_to: Option<Rule>,
+    pub delegate_to: Option<DrawnSelector>,
 }
 
 pub struct Workflow {
     pub name: String,
-    steps: Vec<Step>,
-    always: Vec<Step>,
+    steps: Vec<DrawnStep>,
+    always: Vec<DrawnStep>,
     /// The steps of the job that it becomes.
     pub numbers: Range<usize>,
     /// Those of them that are `always`.
@@ -137,9 +137,9 @@ impl Pen<'_> {
         let mut steps = self.steps(&name, depth, wanted);
         if depth == 0 {
             // An order in which no machine has a step is refused.
-            steps.push(Step {
+            steps.push(DrawnStep {
                 numbers: self.take_number(),
-                ..Step::default()
+                ..DrawnStep::default()
             });
         }
         let cleanup_from = self.next;
@@ -157,7 +157,7 @@ impl Pen<'_> {
         }
     }
 
-    fn steps(&mut self, workflow: &str, depth: usize, wanted: u64) -> Vec<Step> {
+    fn steps(&mut self, workflow: &str, depth: usize, wanted: u64) -> Vec<DrawnStep> {
         let mut steps = Vec::new();
         for _ in 0..wanted {
             if steps.is_empty() || self.next < STEPS_ENOUGH {
@@ -167,7 +167,7 @@ impl Pen<'_> {
         steps
     }
 
-    fn step(&mut self, workflow: &str, depth: usize) -> Step {
+    fn step(&mut self, workflow: &str, depth: usize) -> DrawnStep {
         let chance = self.chance;
         let from = self.next;
         let may_nest = depth < DEPTH_MAX && from < STEPS_ENOUGH;
@@ -187,7 +187,7 @@ impl Pen<'_> {
             workflow.take_one_from_cleanups(false);
         }
         let can_delegate = matches!(does, Does::Task);
-        Step {
+        DrawnStep {
             does,
             numbers: from..self.next,
             on: self.sometimes(if nests { 6 } else { 3 }, &ON),
@@ -204,13 +204,13 @@ impl Pen<'_> {
         self.next - 1..self.next
     }
 
-    fn sometimes(&self, once_in: u64, rules: &[Rule]) -> Option<Rule> {
+    fn sometimes(&self, once_in: u64, rules: &[DrawnSelector]) -> Option<DrawnSelector> {
         let rule = self.chance.pick(rules);
         rule.filter(|_| self.chance.once_in(once_in))
     }
 }
 
-impl Step {
+impl DrawnStep {
     fn workflow(&self) -> Option<&Workflow> {
         match &self.does {
             Does::Workflow(workflow) => Some(workflow),
@@ -254,7 +254,7 @@ impl Step {
             ("delegate_to", self.delegate_to),
         ];
         for (field, rule) in rules {
-            if let Some(Rule(text, _)) = rule {
+            if let Some(DrawnSelector(text, _)) = rule {
                 written[field] = from_str(text).expect("JSON");
             }
         }
@@ -267,13 +267,13 @@ impl Step {
 
 impl Workflow {
     /// Its steps and all inside them, each before those inside it.
-    pub fn all_steps(&self) -> Vec<&Step> {
+    pub fn all_steps(&self) -> Vec<&DrawnStep> {
         let own = self.steps.iter().chain(&self.always);
-        own.flat_map(Step::with_inner).collect()
+        own.flat_map(DrawnStep::with_inner).collect()
     }
 
     /// The steps around a step of the job, the outer ones first, and then that step itself.
-    pub fn path_to(&self, number: usize) -> Vec<&Step> {
+    pub fn path_to(&self, number: usize) -> Vec<&DrawnStep> {
         let mut steps = self.all_steps();
         steps.retain(|it| it.numbers.contains(&number));
         steps
@@ -282,7 +282,11 @@ impl Workflow {
     /// The workflows with `always` around a step of the job, the outer ones first.
     pub fn cleaning_around(&self, number: usize) -> Vec<&Self> {
         let mut around = vec![self];
-        around.extend(self.path_to(number).into_iter().filter_map(Step::workflow));
+        around.extend(
+            self.path_to(number)
+                .into_iter()
+                .filter_map(DrawnStep::workflow),
+        );
         around.retain(|it| !it.cleanup.is_empty());
         around
     }

@@ -4,20 +4,20 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use muster_storage::model::{Run, StepOutcome};
-use muster_storage::state::Plan;
+use muster_storage::state::JobPlan;
 use uuid::Uuid;
 
-use super::draw::{Does, Drawn, Step};
-use super::{Act, Cancel, Ending};
+use super::draw::{Does, Drawn, DrawnStep};
+use super::{Act, Cancel, SimulatedEnding};
 
 /// The error says which rule does not hold.
-type Verdict = Result<(), String>;
+type JobVerdict = Result<(), String>;
 
 /// A job that has ended.
-pub struct Case<'a> {
+pub struct EndedJob<'a> {
     pub drawn: &'a Drawn,
     /// What the dry run has said before the order.
-    pub plan: &'a Plan,
+    pub plan: &'a JobPlan,
     /// What the cluster says of it now.
     pub runs: &'a [Run],
     /// What has happened, in the order in which it ended.
@@ -25,8 +25,8 @@ pub struct Case<'a> {
     pub cancel: Option<Cancel>,
 }
 
-impl Case<'_> {
-    pub fn judge(&self) -> Verdict {
+impl EndedJob<'_> {
+    pub fn judge(&self) -> JobVerdict {
         self.places_hold()?;
         self.limits_of_dry_run_hold()?;
         self.order_of_dry_run_holds()?;
@@ -55,7 +55,7 @@ impl Case<'_> {
         acts.filter(move |it| it.turn.machine == machine)
     }
 
-    fn path_to(&self, step: usize) -> Vec<&Step> {
+    fn path_to(&self, step: usize) -> Vec<&DrawnStep> {
         self.drawn.workflow.path_to(step)
     }
 
@@ -67,7 +67,7 @@ impl Case<'_> {
     }
 
     /// No more machines than `limit`, and than the order allows, are between their first and their last of these steps.
-    fn limit_holds(&self, steps: &Range<usize>, limit: u32, whose: &str) -> Verdict {
+    fn limit_holds(&self, steps: &Range<usize>, limit: u32, whose: &str) -> JobVerdict {
         let limit = limit.min(self.drawn.order.at_once.unwrap_or(u32::MAX));
         let mut stays: BTreeMap<Uuid, Range<u64>> = BTreeMap::new();
         for act in self.awaited().filter(|it| steps.contains(&it.turn.step)) {
@@ -89,7 +89,7 @@ impl Case<'_> {
     }
 
     /// The smallest `at_once` in a place holds for all of it.
-    fn places_hold(&self) -> Verdict {
+    fn places_hold(&self) -> JobVerdict {
         let steps = self.drawn.workflow.all_steps();
         for place in steps.into_iter().filter(|it| it.at_once.is_some()) {
             let limits = place.with_inner().into_iter().filter_map(|it| it.at_once);
@@ -99,7 +99,7 @@ impl Case<'_> {
         Ok(())
     }
 
-    fn limits_of_dry_run_hold(&self) -> Verdict {
+    fn limits_of_dry_run_hold(&self) -> JobVerdict {
         let job = &self.plan.job;
         for (group, limit) in job.at_once.iter().enumerate() {
             let from = job.steps.partition_point(|it| it.group < group);
@@ -110,7 +110,7 @@ impl Case<'_> {
     }
 
     /// Groups come one after the other, and so do the steps of a machine.
-    fn order_of_dry_run_holds(&self) -> Verdict {
+    fn order_of_dry_run_holds(&self) -> JobVerdict {
         let group = |act: &Act| self.plan.job.group_of(act.turn.step);
         for (first, second) in self.pairs() {
             let is_apart = first.ended < second.began;
@@ -128,7 +128,7 @@ impl Case<'_> {
         Ok(())
     }
 
-    fn machines_are_the_right_ones(&self) -> Verdict {
+    fn machines_are_the_right_ones(&self) -> JobVerdict {
         for act in &self.acts {
             if !self.is_planned(act) {
                 return Err(format!("the dry run has not said {act:?}"));
@@ -141,7 +141,7 @@ impl Case<'_> {
     }
 
     fn is_planned(&self, act: &Act) -> bool {
-        let Plan { job, runs, .. } = self.plan;
+        let JobPlan { job, runs, .. } = self.plan;
         let Some(run) = runs.iter().find(|it| it.machine == act.turn.machine) else {
             return false;
         };
@@ -160,14 +160,15 @@ impl Case<'_> {
             None => act.worker == machine,
         };
         let mut earlier = self.acts_of(machine).filter(|it| it.ended < act.began);
-        let has_failed =
-            earlier.any(|it| it.ending == Ending::Failed) || self.is_cancelled(machine, act.began);
-        let allows = |step: &&Step| step.is_for(machine) && (has_failed || !step.needs_failure);
+        let has_failed = earlier.any(|it| it.ending == SimulatedEnding::Failed)
+            || self.is_cancelled(machine, act.began);
+        let allows =
+            |step: &&DrawnStep| step.is_for(machine) && (has_failed || !step.needs_failure);
         is_its_worker && path.iter().all(allows)
     }
 
     /// Only a cancel lets another machine do such a step again.
-    fn one_is_one(&self) -> Verdict {
+    fn one_is_one(&self) -> JobVerdict {
         for (first, second) in self.pairs() {
             let is_repeated =
                 first.turn.step == second.turn.step && first.turn.machine != second.turn.machine;
@@ -183,10 +184,10 @@ impl Case<'_> {
         Ok(())
     }
 
-    fn unannounced_reboots_take_turns(&self) -> Verdict {
+    fn unannounced_reboots_take_turns(&self) -> JobVerdict {
         let is_unannounced = |act: &Act| {
             let path = self.path_to(act.turn.step);
-            act.ending == Ending::Rebooted
+            act.ending == SimulatedEnding::Rebooted
                 && path.last().is_some_and(|it| matches!(it.does, Does::Task))
         };
         for (first, second) in self.pairs() {
@@ -199,7 +200,7 @@ impl Case<'_> {
         Ok(())
     }
 
-    fn no_step_is_left_out(&self) -> Verdict {
+    fn no_step_is_left_out(&self) -> JobVerdict {
         for run in self.runs {
             let steps = self.drawn.workflow.numbers.clone();
             for step in steps.filter(|it| self.is_owed(run.machine, *it)) {
@@ -217,7 +218,7 @@ impl Case<'_> {
 
     /// Whether a machine must get a step. After a failure or a cancel that holds for `always` of what it has begun.
     fn is_owed(&self, machine: Uuid, step: usize) -> bool {
-        let is_certain = |it: &&Step| it.is_for(machine) && !it.one && !it.needs_failure;
+        let is_certain = |it: &&DrawnStep| it.is_for(machine) && !it.one && !it.needs_failure;
         if !self.path_to(step).iter().all(is_certain) {
             return false;
         }
@@ -229,7 +230,7 @@ impl Case<'_> {
         };
         let mut failures = self
             .acts_of(machine)
-            .filter(|it| it.ending == Ending::Failed);
+            .filter(|it| it.ending == SimulatedEnding::Failed);
         if failures.any(ends_its_workflow) {
             return false;
         }
@@ -252,7 +253,7 @@ impl Case<'_> {
             && around.iter().any(|it| it.cleanup.contains(&step))
     }
 
-    fn done_is_done(&self) -> Verdict {
+    fn done_is_done(&self) -> JobVerdict {
         for run in self.runs {
             let done = run
                 .results
@@ -260,7 +261,7 @@ impl Case<'_> {
                 .filter(|it| it.outcome == StepOutcome::Done);
             for step in done.map(|it| it.step) {
                 let mut acts = self.acts_of(run.machine).filter(|it| it.turn.step == step);
-                let has_succeeded = acts.any(|it| it.ending == Ending::Succeeded);
+                let has_succeeded = acts.any(|it| it.ending == SimulatedEnding::Succeeded);
                 if self.plan.job.task(step).is_some() && !has_succeeded {
                     return Err(format!(
                         "step {step} of {} is said to be done, but its script has not succeeded",

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_bmc::Source;
+use muster_bmc::ImageSource;
 use muster_bmc::order::{
-    BootProgress, BootStage, Component, ComponentKind, Controller, Fence, Firmware, Flasher,
-    NotSet, Permit, Status, TaskState, Unsent,
+    BmcControl, BmcStatus, BootProgress, BootStage, Component, ComponentKind, Fence, Firmware,
+    Flasher, NotSet, Permit, TaskState, Unsent,
 };
 use muster_storage::command::Claimant;
 use muster_storage::model::{
@@ -220,12 +220,12 @@ impl Rack {
 }
 
 /// The dealings of one node with a controller, for one order.
-pub struct Session {
+pub struct SimulatedBmcSession {
     pub rack: Arc<Rack>,
     pub by: Claimant,
 }
 
-impl Flasher for Session {
+impl Flasher for SimulatedBmcSession {
     type Request = String;
 
     async fn component(&mut self, name: &str) -> Result<Option<Component>, BmcProblem> {
@@ -250,7 +250,7 @@ impl Flasher for Session {
     async fn prepare_flash(
         &mut self,
         _: &Component,
-        source: &Source,
+        source: &ImageSource,
     ) -> Result<String, BmcProblem> {
         Ok(source.url.clone())
     }
@@ -286,8 +286,8 @@ impl Flasher for Session {
     }
 }
 
-impl Controller for Session {
-    async fn status(&mut self) -> Result<Status, BmcProblem> {
+impl BmcControl for SimulatedBmcSession {
+    async fn status(&mut self) -> Result<BmcStatus, BmcProblem> {
         let chance = &self.rack.world.chance;
         sleep(chance.millis(10..1500)).await;
         if chance.once_in(30) {
@@ -301,7 +301,7 @@ impl Controller for Session {
             guid: Some(self.by.machine.to_string()),
             serial: None,
         };
-        Ok(Status {
+        Ok(BmcStatus {
             state,
             is_changing: false,
             identity,

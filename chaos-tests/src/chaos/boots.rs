@@ -8,15 +8,15 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
 
-use super::history::{Boot, History, Record};
-use crate::clients::dhcp::{Client, Port};
+use super::history::{Boot, History, HistoryRecord};
+use crate::clients::dhcp::{LabDhcpClient, Port};
 use crate::clients::ethernet::{PacketSocket, mac_text};
 use crate::clients::fleet::machine::{Content, Machine, Model};
-use crate::clients::fleet::progress::{Journal, Progress};
+use crate::clients::fleet::progress::{FleetProgress, Journal};
 use crate::clients::fleet::segment::Segment;
 use crate::clients::fleet::{fleet_host, install};
-use crate::lab::Host;
-use crate::lab::cluster::Cluster;
+use crate::lab::LabHost;
+use crate::lab::cluster::LabCluster;
 
 /// The number of machines, split evenly by firmware.
 const MACHINES: u8 = 8;
@@ -28,16 +28,16 @@ const PAUSE: Duration = Duration::from_secs(2);
 /// The machines.
 pub struct Boots<'a> {
     history: &'a History,
-    fleet_host: Host,
-    clients: Vec<Client>,
+    fleet_host: LabHost,
+    clients: Vec<LabDhcpClient>,
     content: Content,
 }
 
 impl<'a> Boots<'a> {
     /// Creates the machines, their boot files, and further objects.
-    pub fn install(cluster: &Cluster, history: &'a History, objects: &str) -> Result<Self> {
-        let clients: Vec<Client> = (0..MACHINES)
-            .map(|number| Client::numbered(7, number.into()))
+    pub fn install(cluster: &LabCluster, history: &'a History, objects: &str) -> Result<Self> {
+        let clients: Vec<LabDhcpClient> = (0..MACHINES)
+            .map(|number| LabDhcpClient::numbered(7, number.into()))
             .collect();
         let mut objects = vec![objects.to_owned()];
         // Their addresses outlive their leases: they do not renew, and the host keeps them.
@@ -60,7 +60,7 @@ impl<'a> Boots<'a> {
     pub fn run(&self, over: &AtomicBool) -> Result<()> {
         let port = Port::Direct(PacketSocket::open(&self.fleet_host)?.only_datagrams()?);
         let segment = Segment::new(&port);
-        let progress = Arc::<Progress>::default();
+        let progress = Arc::<FleetProgress>::default();
         // Threads that are started in the host's network namespace inherit it.
         self.fleet_host.inside(|| {
             thread::scope(|scope| {
@@ -94,7 +94,13 @@ impl<'a> Boots<'a> {
         })
     }
 
-    fn boot(&self, client: &Client, model: Model, segment: &Segment<'_>, progress: &Arc<Progress>) {
+    fn boot(
+        &self,
+        client: &LabDhcpClient,
+        model: Model,
+        segment: &Segment<'_>,
+        progress: &Arc<FleetProgress>,
+    ) {
         let machine = Machine {
             model,
             client: client.clone(),
@@ -109,7 +115,7 @@ impl<'a> Boots<'a> {
         let mut setbacks = journal.setbacks;
         let up = ended.is_ok();
         setbacks.extend(ended.err().map(|error| format!("{error:#}")));
-        self.history.add(Record::Boot(Boot {
+        self.history.add(HistoryRecord::Boot(Boot {
             start,
             end: self.history.now(),
             mac: mac_text(client.mac),

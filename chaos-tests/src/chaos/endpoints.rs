@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use parking_lot::RwLock;
 
-use crate::lab::cluster::Cluster;
+use crate::lab::cluster::LabCluster;
 
 /// What clients need to reach a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,7 +24,7 @@ pub struct Endpoints(RwLock<Vec<Endpoint>>);
 
 impl Endpoints {
     /// Sets the members.
-    pub fn set(&self, cluster: &Cluster, members: &[usize]) {
+    pub fn set(&self, cluster: &LabCluster, members: &[usize]) {
         let endpoints = members.iter().map(|index| {
             let node = cluster.node(*index);
             Endpoint {

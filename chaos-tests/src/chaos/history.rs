@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 use std::time::Instant;
 
-use muster_linear::{Action, Told};
+use muster_linear::{ClientAction, Told};
 use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 
@@ -12,9 +12,9 @@ use crate::clients::one_address::Gaps;
 /// One record.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "of", rename_all = "snake_case")]
-pub enum Record {
+pub enum HistoryRecord {
     /// An operation on an object.
-    Call(Call),
+    Call(ObjectCall),
     /// A DHCP request and its answer.
     Exchange(Exchange),
     /// A machine was switched on.
@@ -22,7 +22,7 @@ pub enum Record {
     /// An order to switch a machine.
     Switch(Switch),
     /// An injected fault.
-    Fault(Fault),
+    Fault(InjectedFault),
     /// How long the service address did not answer during the last fault.
     Gaps(Gaps),
     /// A node was asked whether it is ready.
@@ -49,7 +49,7 @@ pub struct Readiness {
 
 /// An operation on an object, over the API.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Call {
+pub struct ObjectCall {
     /// When the request was sent.
     pub start: u64,
     /// When the request was answered or timed out.
@@ -61,7 +61,7 @@ pub struct Call {
     /// The object.
     pub key: String,
     /// What was asked for.
-    pub action: Action,
+    pub action: ClientAction,
     /// The result.
     pub told: Told,
     /// Status of the answer, if there was one.
@@ -165,7 +165,7 @@ pub struct Switch {
 
 /// An injected fault.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Fault {
+pub struct InjectedFault {
     /// When the injection began.
     pub start: u64,
     /// When it took effect.
@@ -193,7 +193,7 @@ pub struct Fault {
 #[derive(Debug)]
 pub struct History {
     began: Instant,
-    records: Mutex<Vec<Record>>,
+    records: Mutex<Vec<HistoryRecord>>,
 }
 
 impl Default for History {
@@ -218,16 +218,16 @@ impl History {
     }
 
     /// Adds a record.
-    pub fn add(&self, record: Record) {
+    pub fn add(&self, record: HistoryRecord) {
         self.records().push(record);
     }
 
     /// The records so far.
-    pub fn all(&self) -> Vec<Record> {
+    pub fn all(&self) -> Vec<HistoryRecord> {
         self.records().clone()
     }
 
-    fn records(&self) -> MutexGuard<'_, Vec<Record>> {
+    fn records(&self) -> MutexGuard<'_, Vec<HistoryRecord>> {
         self.records.lock()
     }
 }

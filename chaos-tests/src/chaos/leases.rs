@@ -12,10 +12,10 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::endpoints::Endpoints;
-use super::history::{Exchange, History, Intent, Record, Response};
-use crate::clients::dhcp::{Client, Port, RETRIES, Reply};
+use super::history::{Exchange, History, HistoryRecord, Intent, Response};
+use crate::clients::dhcp::{LabDhcpClient, LabDhcpReply, Port, RETRIES};
 use crate::clients::ethernet::{Mac, mac_text};
-use crate::lab::{Host, Lab};
+use crate::lab::{Lab, LabHost};
 
 /// Promised lease time: short, so that addresses change hands within a run.
 pub const LEASE: u32 = 40;
@@ -53,7 +53,7 @@ struct Held {
 pub struct Leases<'a> {
     endpoints: &'a Endpoints,
     history: &'a History,
-    host: Host,
+    host: LabHost,
     relayed: bool,
     family: u8,
 }
@@ -62,7 +62,7 @@ pub struct Leases<'a> {
 struct Attempt {
     start: Instant,
     requested: Instant,
-    reply: Option<Reply>,
+    reply: Option<LabDhcpReply>,
 }
 
 impl<'a> Leases<'a> {
@@ -89,8 +89,8 @@ impl<'a> Leases<'a> {
     /// Runs until `over`.
     pub fn run(&self, seed: u64, over: &AtomicBool) -> Result<()> {
         let mut rng = StdRng::seed_from_u64(seed);
-        let clients: Vec<Client> = (0..CLIENTS)
-            .map(|number| Client::numbered(self.family, number))
+        let clients: Vec<LabDhcpClient> = (0..CLIENTS)
+            .map(|number| LabDhcpClient::numbered(self.family, number))
             .collect();
         let mut held: Vec<Option<Held>> = vec![None; clients.len()];
         let mut port = self.open(&self.endpoints.addresses())?;
@@ -117,7 +117,7 @@ impl<'a> Leases<'a> {
     fn act(
         &self,
         port: &Port,
-        client: &Client,
+        client: &LabDhcpClient,
         held: Option<Held>,
         rng: &mut StdRng,
         over: &AtomicBool,
@@ -144,7 +144,7 @@ impl<'a> Leases<'a> {
     fn bind(
         &self,
         port: &Port,
-        client: &Client,
+        client: &LabDhcpClient,
         wished: Option<Ipv4Addr>,
         over: &AtomicBool,
     ) -> Result<Option<Held>> {
@@ -167,7 +167,8 @@ impl<'a> Leases<'a> {
                 let answer = ask(port, &request, &RETRIES, &answers, over)?;
                 (attempt.requested, attempt.reply) = (answer.requested, answer.reply);
             }
-            let refused = attempt.reply.as_ref().and_then(Reply::kind) == Some(MessageType::Nak);
+            let refused =
+                attempt.reply.as_ref().and_then(LabDhcpReply::kind) == Some(MessageType::Nak);
             let Some(held) = self.note(client, Intent::Bind, &attempt, None, over)? else {
                 if refused && !over.load(Ordering::Relaxed) {
                     continue;
@@ -182,7 +183,7 @@ impl<'a> Leases<'a> {
     fn renew(
         &self,
         port: &Port,
-        client: &Client,
+        client: &LabDhcpClient,
         held: Held,
         want: Intent,
     ) -> Result<Option<Held>> {
@@ -213,7 +214,7 @@ impl<'a> Leases<'a> {
         if let Port::Direct(packet_socket) = port {
             packet_socket.forget(held.address);
         }
-        let refused = attempt.reply.as_ref().and_then(Reply::kind) == Some(MessageType::Nak);
+        let refused = attempt.reply.as_ref().and_then(LabDhcpReply::kind) == Some(MessageType::Nak);
         let renewed = self.note(client, want, &attempt, Some(held.address), &never)?;
         Ok(renewed.or_else(|| (!refused).then_some(held)))
     }
@@ -222,7 +223,7 @@ impl<'a> Leases<'a> {
     fn give_up(
         &self,
         port: &Port,
-        client: &Client,
+        client: &LabDhcpClient,
         held: &Held,
         want: Intent,
     ) -> Result<Option<Held>> {
@@ -248,14 +249,14 @@ impl<'a> Leases<'a> {
     /// Records an exchange. Returns what the client then holds.
     fn note(
         &self,
-        client: &Client,
+        client: &LabDhcpClient,
         want: Intent,
         attempt: &Attempt,
         address: Option<Ipv4Addr>,
         over: &AtomicBool,
     ) -> Result<Option<Held>> {
         let reply = attempt.reply.as_ref();
-        let said = match reply.and_then(Reply::kind) {
+        let said = match reply.and_then(LabDhcpReply::kind) {
             Some(MessageType::Ack) => Response::Ack,
             Some(MessageType::Nak) => Response::Nak,
             _ => Response::Nothing,
@@ -265,9 +266,9 @@ impl<'a> Leases<'a> {
             return Ok(None);
         }
         let given = reply.filter(|_| said == Response::Ack);
-        let seconds = given.and_then(Reply::seconds);
+        let seconds = given.and_then(LabDhcpReply::seconds);
         let end = reply.map_or_else(Instant::now, |reply| reply.at);
-        self.history.add(Record::Exchange(Exchange {
+        self.history.add(HistoryRecord::Exchange(Exchange {
             start: self.history.at(attempt.start),
             requested: self.history.at(attempt.requested),
             end: self.history.at(end),
@@ -275,7 +276,7 @@ impl<'a> Leases<'a> {
             relayed: self.relayed,
             want,
             said,
-            address: given.map(Reply::address).or(address),
+            address: given.map(LabDhcpReply::address).or(address),
             seconds,
             from: reply.map(|reply| *reply.from.ip()),
         }));
@@ -324,7 +325,7 @@ fn receive(
     message: &Message,
     kinds: &[MessageType],
     deadline: Instant,
-) -> Result<Option<Reply>> {
+) -> Result<Option<LabDhcpReply>> {
     while let Some(reply) = port.next(deadline)? {
         let wanted = reply.kind().is_some_and(|kind| kinds.contains(&kind));
         if wanted && reply.message.xid() == message.xid() {

@@ -37,14 +37,14 @@ use crate::clients::one_address::OneAddress;
 use crate::lab::node::binary;
 use crate::lab::{run as run_command, service_address};
 use boots::Boots;
-use check::{Last, Parts, Rule, Violation};
-use history::{History, Record};
+use check::{ChaosRule, Last, Parts, Violation};
+use history::{History, HistoryRecord};
 use leases::Leases;
 use objects::Objects;
-use plan::Step;
+use plan::ChaosStep;
 use power::Switches;
-use report::Report;
-use site::Site;
+use report::ChaosReport;
+use site::ChaosSite;
 
 /// Clients of the API.
 const API_CLIENTS: u64 = 6;
@@ -56,7 +56,7 @@ const CALM: Duration = Duration::from_secs(3);
 
 /// The options of a run.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct ChaosOptions {
     /// The seed of the plan and the clients.
     pub seed: u64,
     /// Nodes of the cluster.
@@ -64,7 +64,7 @@ pub struct Options {
     /// Whether the nodes get slow [`hardware`] by the seed.
     pub is_slow: bool,
     /// The faults.
-    pub steps: Vec<Step>,
+    pub steps: Vec<ChaosStep>,
     /// The other binary, to which nodes are upgraded and from which they are rolled back.
     pub other: Option<PathBuf>,
     /// Whether the site has a service address, and clients that know only that.
@@ -74,14 +74,14 @@ pub struct Options {
 }
 
 /// Runs the plan, and checks the history.
-pub fn run(options: &Options) -> Result<Report> {
+pub fn run(options: &ChaosOptions) -> Result<ChaosReport> {
     ensure!(!options.steps.is_empty(), "there is nothing to be done");
     fs::create_dir_all(&options.report).context("making the report's directory")?;
     let mut versions = vec![version(&binary()?)?];
     if let Some(other) = &options.other {
         versions.push(version(other)?);
     }
-    let mut site = Site::found(
+    let mut site = ChaosSite::found(
         options.nodes,
         options.other.clone(),
         options.is_slow.then_some(options.seed),
@@ -94,10 +94,10 @@ pub fn run(options: &Options) -> Result<Report> {
         let parts = Parts::of(history.all());
         violations.extend(check::violations(&parts, Some(&last)));
         let key = (options.seed, options.nodes);
-        Report::new(key, versions, &parts, digests, violations)
+        ChaosReport::new(key, versions, &parts, digests, violations)
     });
     // Keeps the files that explain a failure.
-    if !checked.as_ref().is_ok_and(Report::good) {
+    if !checked.as_ref().is_ok_and(ChaosReport::good) {
         report::lines(&options.report.join("plan.jsonl"), &options.steps)?;
         report::lines(&options.report.join("history.jsonl"), &history.all())?;
         site.keep_logs(&options.report)?;
@@ -108,18 +108,18 @@ pub fn run(options: &Options) -> Result<Report> {
 }
 
 /// Checks the history of an earlier run again. It does not have the final state of the cluster.
-pub fn check_again(history: &Path) -> Result<Report> {
+pub fn check_again(history: &Path) -> Result<ChaosReport> {
     let what = || format!("reading {}", history.display());
     let text = fs::read_to_string(history).with_context(what)?;
     let records = text.lines().map(serde_json::from_str);
-    let records: Vec<Record> = records.collect::<Result<_, _>>().with_context(what)?;
+    let records: Vec<HistoryRecord> = records.collect::<Result<_, _>>().with_context(what)?;
     let parts = Parts::of(records);
     let violations = check::violations(&parts, None);
-    Report::new((0, 0), Vec::new(), &parts, 0, violations)
+    ChaosReport::new((0, 0), Vec::new(), &parts, 0, violations)
 }
 
 /// Runs clients until all faults are repaired. Returns the final state.
-fn work(site: &mut Site, options: &Options, history: &History) -> Result<Last> {
+fn work(site: &mut ChaosSite, options: &ChaosOptions, history: &History) -> Result<Last> {
     let (steps, seed) = (&options.steps, options.seed);
     let endpoints = site.endpoints.clone();
     let lab = site.cluster.lab().clone();
@@ -173,7 +173,7 @@ fn work(site: &mut Site, options: &Options, history: &History) -> Result<Last> {
                 return strike();
             };
             let ((), gaps) = clients.during(strike)?;
-            history.add(Record::Gaps(gaps));
+            history.add(HistoryRecord::Gaps(gaps));
             Ok(())
         });
         if done.is_ok() {
@@ -207,10 +207,10 @@ fn work(site: &mut Site, options: &Options, history: &History) -> Result<Last> {
 
 /// Checks that all nodes have the same objects. Then kills the nodes, and compares the digests of those that stopped at
 /// the same revision. Returns how many digests were compared.
-fn same_state(site: &Site, violations: &mut Vec<Violation>) -> Result<usize> {
+fn same_state(site: &ChaosSite, violations: &mut Vec<Violation>) -> Result<usize> {
     let mut differ = |what: String| {
         violations.push(Violation {
-            rule: Rule::SameState,
+            rule: ChaosRule::SameState,
             what,
             part: Vec::new(),
         });

@@ -10,11 +10,11 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow};
 use nix::sys::signal::Signal;
 
-use super::history::{self, History, Record};
-use super::plan::{FaultSpec, Kind, Step};
-use super::site::Site;
-use crate::faults::disk::{Disk, Filled, Hanging};
-use crate::faults::network::{self, Fault};
+use super::history::{self, History, HistoryRecord};
+use super::plan::{ChaosStep, FaultKind, FaultSpec};
+use super::site::ChaosSite;
+use crate::faults::disk::{Filled, Hanging, LoopDisk};
+use crate::faults::network::{self, NetworkFault};
 use crate::lab::cluster::PEER_PORT;
 use crate::lab::wait_until;
 
@@ -43,7 +43,7 @@ enum Repair {
     Done,
     Start(Vec<usize>),
     Continue(Vec<usize>),
-    Links(Vec<Fault>),
+    Links(Vec<NetworkFault>),
     Room(Filled),
     Thaw(Hanging),
     Flow(Slow),
@@ -54,7 +54,7 @@ enum Repair {
 }
 
 /// Runs one step, waits for the cluster to recover, and records the fault.
-pub fn run_step(site: &mut Site, step: &Step, history: &History) -> Result<()> {
+pub fn run_step(site: &mut ChaosSite, step: &ChaosStep, history: &History) -> Result<()> {
     let size = u8::try_from(site.members().len())?;
     let start = history.now();
     let beside = step
@@ -94,7 +94,7 @@ pub fn run_step(site: &mut Site, step: &Step, history: &History) -> Result<()> {
     let (alone, alone_names): (Vec<Ipv4Addr>, Vec<String>) = alone
         .map(|node| (node.address(), node.name().to_owned()))
         .unzip();
-    history.add(Record::Fault(history::Fault {
+    history.add(HistoryRecord::Fault(history::InjectedFault {
         start,
         struck: in_force,
         healing,
@@ -110,7 +110,7 @@ pub fn run_step(site: &mut Site, step: &Step, history: &History) -> Result<()> {
 }
 
 /// Members that have stopped although nobody killed them.
-fn crashed(site: &Site, repair: &Repair) -> Vec<String> {
+fn crashed(site: &ChaosSite, repair: &Repair) -> Vec<String> {
     let killed: &[usize] = match repair {
         Repair::Start(killed) => killed,
         _ => &[],
@@ -126,7 +126,7 @@ fn crashed(site: &Site, repair: &Repair) -> Vec<String> {
         .collect()
 }
 
-fn inject(site: &mut Site, blow: &FaultSpec) -> Result<Injected> {
+fn inject(site: &mut ChaosSite, blow: &FaultSpec) -> Result<Injected> {
     let who = site.find(&blow.who);
     let rest = site.others(&who);
     let first = *who.first().context("nobody to strike")?;
@@ -147,32 +147,32 @@ fn inject(site: &mut Site, blow: &FaultSpec) -> Result<Injected> {
     let majority = rest.len() > site.members().len() / 2;
     let left = if majority { Vec::new() } else { rest.clone() };
     let (what, alone, repair) = match blow.kind {
-        Kind::Kill => {
+        FaultKind::Kill => {
             for index in &who {
                 site.node(*index).kill()?;
             }
             (format!("SIGKILL of {of}"), left, Repair::Start(who))
         }
-        Kind::Pause => {
+        FaultKind::Pause => {
             for index in &who {
                 site.node(*index).freeze()?;
             }
             (format!("SIGSTOP of {of}"), left, Repair::Continue(who))
         }
-        Kind::Split => {
+        FaultKind::Split => {
             let links = links(&who, &rest);
             let cuts = cut_all(site, &links, network::cut_between)?;
             let what = format!("{of} split from {}", names(&rest));
             (what, who, Repair::Links(cuts))
         }
-        Kind::Partial => {
+        FaultKind::Partial => {
             let links = partial(site, &who, &rest, blow.way);
             let cuts = cut_all(site, &links, network::cut_between)?;
             let texts = links.iter().map(|(a, b)| names(&[*a, *b]));
             let what = format!("no link between {}", texts.collect::<Vec<_>>().join("; "));
             (what, Vec::new(), Repair::Links(cuts))
         }
-        Kind::OneWay => {
+        FaultKind::OneWay => {
             let heard = blow.way.is_multiple_of(2);
             let mut links = links(&who, &rest);
             if !heard {
@@ -187,11 +187,11 @@ fn inject(site: &mut Site, blow: &FaultSpec) -> Result<Injected> {
             let what = format!("{of} {how}");
             (what, Vec::new(), Repair::Links(cuts))
         }
-        Kind::Cut => {
+        FaultKind::Cut => {
             let cut = network::cut(site.node(first).host())?;
             (format!("{of} cut off"), who, Repair::Links(vec![cut]))
         }
-        Kind::DiskFull => {
+        FaultKind::DiskFull => {
             let filled = site.disk(first)?.fill()?;
             (
                 format!("disk of {of} full"),
@@ -199,7 +199,7 @@ fn inject(site: &mut Site, blow: &FaultSpec) -> Result<Injected> {
                 Repair::Room(filled),
             )
         }
-        Kind::DiskHang => {
+        FaultKind::DiskHang => {
             let hanging = site.disk(first)?.hang()?;
             (
                 format!("disk of {of} hangs"),
@@ -207,11 +207,11 @@ fn inject(site: &mut Site, blow: &FaultSpec) -> Result<Injected> {
                 Repair::Thaw(hanging),
             )
         }
-        Kind::DiskSlow => {
+        FaultKind::DiskSlow => {
             let slow = Slow::begin(site.disk(first)?)?;
             (format!("disk of {of} slow"), Vec::new(), Repair::Flow(slow))
         }
-        Kind::DiskFail => {
+        FaultKind::DiskFail => {
             match blow.way.is_multiple_of(2) {
                 true => site.disk(first)?.fail()?,
                 false => site.disk(first)?.become_read_only()?,
@@ -219,24 +219,24 @@ fn inject(site: &mut Site, blow: &FaultSpec) -> Result<Injected> {
             let what = format!("disk of {of} fails");
             (what, Vec::new(), Repair::NewDisk(first))
         }
-        Kind::Power => {
+        FaultKind::Power => {
             cut_power(site, &who)?;
             (format!("power cut of {of}"), left, Repair::Start(who))
         }
-        Kind::Clock => {
+        FaultKind::Clock => {
             site.clock(first)?.set(blow.jump)?;
             let what = format!("clock of {of} jumps by {} s", blow.jump / 1000);
             (what, Vec::new(), Repair::Clock(first))
         }
-        Kind::Storm => {
+        FaultKind::Storm => {
             storm(site, &who, blow.way)?;
             (format!("restart storm of {of}"), Vec::new(), Repair::Done)
         }
-        Kind::Member => {
+        FaultKind::Member => {
             let what = change_members(site, first, blow.way)?;
             (what, Vec::new(), Repair::Done)
         }
-        Kind::Upgrade => {
+        FaultKind::Upgrade => {
             let to = site.upgrade(first)?;
             (
                 format!("{of} restarted with {to}"),
@@ -244,16 +244,16 @@ fn inject(site: &mut Site, blow: &FaultSpec) -> Result<Injected> {
                 Repair::Done,
             )
         }
-        Kind::Rollback => {
+        FaultKind::Rollback => {
             let repair = Repair::RollBack(first, snapshot_running(site, first)?);
             (format!("rollback of {of}"), Vec::new(), repair)
         }
-        Kind::Mtu => {
+        FaultKind::Mtu => {
             let limit = network::limit_mtu(site.node(first).host(), SMALL_MTU)?;
             let what = format!("MTU {SMALL_MTU} on the switch port of {of}");
             (what, Vec::new(), Repair::Links(vec![limit]))
         }
-        Kind::BlockedPort => {
+        FaultKind::BlockedPort => {
             let block = network::block_port(site.node(first).host(), PEER_PORT)?;
             let what = format!("port {PEER_PORT} of {of} blocked");
             (what, Vec::new(), Repair::Links(vec![block]))
@@ -266,7 +266,7 @@ fn inject(site: &mut Site, blow: &FaultSpec) -> Result<Injected> {
     })
 }
 
-fn undo(site: &mut Site, repair: Repair) -> Result<()> {
+fn undo(site: &mut ChaosSite, repair: Repair) -> Result<()> {
     match repair {
         Repair::Done => Ok(()),
         Repair::Start(killed) => site.start(&killed),
@@ -274,7 +274,7 @@ fn undo(site: &mut Site, repair: Repair) -> Result<()> {
             .iter()
             .try_for_each(|index| site.node(*index).signal(Signal::SIGCONT)),
         Repair::Links(cuts) => {
-            cuts.into_iter().for_each(Fault::heal);
+            cuts.into_iter().for_each(NetworkFault::heal);
             Ok(())
         }
         Repair::Room(filled) => {
@@ -290,7 +290,7 @@ fn undo(site: &mut Site, repair: Repair) -> Result<()> {
             if site.node(index).is_running() {
                 site.node(index).kill()?;
             }
-            site.change_disk(index, Disk::repair)?;
+            site.change_disk(index, LoopDisk::repair)?;
             site.start(&[index])
         }
         Repair::Clock(index) => site.clock(index)?.set(0),
@@ -303,7 +303,7 @@ fn undo(site: &mut Site, repair: Repair) -> Result<()> {
 }
 
 /// Takes a snapshot of a node's disk, and lets the node go on.
-fn snapshot_running(site: &Site, index: usize) -> Result<PathBuf> {
+fn snapshot_running(site: &ChaosSite, index: usize) -> Result<PathBuf> {
     site.node(index).freeze()?;
     let snapshot = site.disk(index)?.snapshot("earlier")?;
     site.node(index).signal(Signal::SIGCONT)?;
@@ -321,7 +321,7 @@ fn links(these: &[usize], those: &[usize]) -> Vec<(usize, usize)> {
 
 /// The links to cut: one link between two nodes, or, with five or more nodes and an odd `way`, all links except a ring.
 /// In a ring of five, each node reaches a different majority.
-fn partial(site: &Site, who: &[usize], rest: &[usize], way: u8) -> Vec<(usize, usize)> {
+fn partial(site: &ChaosSite, who: &[usize], rest: &[usize], way: u8) -> Vec<(usize, usize)> {
     let members = site.members();
     if members.len() < 5 || way.is_multiple_of(2) {
         let other = who.get(1).or(rest.first());
@@ -344,10 +344,10 @@ fn partial(site: &Site, who: &[usize], rest: &[usize], way: u8) -> Vec<(usize, u
 }
 
 fn cut_all(
-    site: &Site,
+    site: &ChaosSite,
     links: &[(usize, usize)],
-    cut: fn(&crate::lab::Host, &crate::lab::Host) -> Result<Fault>,
-) -> Result<Vec<Fault>> {
+    cut: fn(&crate::lab::LabHost, &crate::lab::LabHost) -> Result<NetworkFault>,
+) -> Result<Vec<NetworkFault>> {
     let cuts = links
         .iter()
         .map(|(one, other)| cut(site.node(*one).host(), site.node(*other).host()));
@@ -355,7 +355,7 @@ fn cut_all(
 }
 
 /// Freezes the nodes, and rolls their disks back to what was synced.
-fn cut_power(site: &mut Site, who: &[usize]) -> Result<()> {
+fn cut_power(site: &mut ChaosSite, who: &[usize]) -> Result<()> {
     for index in who {
         site.node(*index).freeze()?;
     }
@@ -368,7 +368,7 @@ fn cut_power(site: &mut Site, who: &[usize]) -> Result<()> {
 }
 
 /// Kills and starts nodes in turn, three rounds, without waiting until any serves.
-fn storm(site: &Site, who: &[usize], way: u8) -> Result<()> {
+fn storm(site: &ChaosSite, who: &[usize], way: u8) -> Result<()> {
     let pause = STORM
         .get(usize::from(way) % STORM.len())
         .copied()
@@ -386,7 +386,7 @@ fn storm(site: &Site, who: &[usize], way: u8) -> Result<()> {
     Ok(())
 }
 
-fn change_members(site: &mut Site, old: usize, way: u8) -> Result<String> {
+fn change_members(site: &mut ChaosSite, old: usize, way: u8) -> Result<String> {
     let old_name = site.node(old).name().to_owned();
     let timeout = ["--timeout", "1m"];
     match way % 3 {
@@ -431,7 +431,7 @@ fn change_members(site: &mut Site, old: usize, way: u8) -> Result<String> {
     }
 }
 
-fn remove(site: &Site, old: usize, name: &str) -> Result<()> {
+fn remove(site: &ChaosSite, old: usize, name: &str) -> Result<()> {
     site.order(&[old], &["--timeout", "1m", "cluster", "remove", name])
 }
 
@@ -442,7 +442,7 @@ struct Slow {
 }
 
 impl Slow {
-    fn begin(disk: &Disk) -> Result<Self> {
+    fn begin(disk: &LoopDisk) -> Result<Self> {
         let over = Arc::new(AtomicBool::new(false));
         let stall = disk.staller();
         let ended = Arc::clone(&over);

@@ -6,14 +6,14 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use muster_linear::{Action, Condition, Told};
+use muster_linear::{ClientAction, Condition, Told};
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 
 use super::endpoints::{Endpoint, Endpoints};
-use super::history::{Call, History, Record};
+use super::history::{History, HistoryRecord, ObjectCall};
 use crate::lab::socket;
 
 /// How many objects are written at a time.
@@ -83,13 +83,13 @@ impl<'a> Objects<'a> {
         let value = self.values.fetch_add(1, Ordering::Relaxed);
         let body = |value: u64| json!({"params": {"value": value}});
         let path = format!("/api/v1/machines/{key}");
-        let mut call = socket::Call {
+        let mut call = socket::SocketCall {
             method: "GET",
             path: &path,
-            ..socket::Call::default()
+            ..socket::SocketCall::default()
         };
         // The action, and the statuses for success and for a failed condition.
-        let (action, refused): (Action, &[u16]) = match (rng.random_range(0..10), known) {
+        let (action, refused): (ClientAction, &[u16]) = match (rng.random_range(0..10), known) {
             (0 | 1, _) => {
                 call.method = "POST";
                 call.path = "/api/v1/machines";
@@ -97,24 +97,24 @@ impl<'a> Objects<'a> {
                 body["name"] = json!(key);
                 body["macs"] = json!([format!("06:00:{mac}")]);
                 call.body = Some(body.to_string());
-                (Action::Write(Condition::Absent, value), &[409])
+                (ClientAction::Write(Condition::Absent, value), &[409])
             }
             (2 | 3, _) => {
                 call.method = "PATCH";
                 call.body = Some(body(value).to_string());
-                (Action::Write(Condition::Exists, value), &[404])
+                (ClientAction::Write(Condition::Exists, value), &[404])
             }
             (4 | 5, Some((etag, seen))) => {
                 call.method = "PATCH";
                 call.headers = vec![("If-Match", etag)];
                 call.body = Some(body(value).to_string());
-                (Action::Write(Condition::Is(seen), value), &[404, 412])
+                (ClientAction::Write(Condition::Is(seen), value), &[404, 412])
             }
             (6, _) if rng.random_bool(0.4) => {
                 call.method = "DELETE";
-                (Action::Delete(Condition::Exists), &[404])
+                (ClientAction::Delete(Condition::Exists), &[404])
             }
-            _ => (Action::Read(None), &[]),
+            _ => (ClientAction::Read(None), &[]),
         };
         let start = self.history.now();
         let answer = call.ask(&endpoint.socket, ANSWER);
@@ -126,7 +126,7 @@ impl<'a> Objects<'a> {
             Err(_) => (action, Told::Unknown),
         };
         let answer = answer.ok();
-        self.history.add(Record::Call(Call {
+        self.history.add(HistoryRecord::Call(ObjectCall {
             start,
             end,
             client: client.to_owned(),
@@ -135,7 +135,7 @@ impl<'a> Objects<'a> {
             action,
             told,
             status: answer.as_ref().map(|answer| answer.status),
-            revision: answer.as_ref().and_then(socket::Answer::revision),
+            revision: answer.as_ref().and_then(socket::SocketAnswer::revision),
         }));
         self.count(slot, serial, told)?;
         Ok(told)
@@ -146,11 +146,11 @@ impl<'a> Objects<'a> {
         &self,
         slot: u64,
         serial: u64,
-        action: Action,
+        action: ClientAction,
         refused: &[u16],
-        answer: &socket::Answer,
-    ) -> Result<(Action, Told)> {
-        let read = matches!(action, Action::Read(_));
+        answer: &socket::SocketAnswer,
+    ) -> Result<(ClientAction, Told)> {
+        let read = matches!(action, ClientAction::Read(_));
         if answer.header("muster-stale").is_some() {
             // The answer is marked as stale.
             return Ok((action, Told::Unknown));
@@ -167,10 +167,14 @@ impl<'a> Objects<'a> {
                         slot.known = Some((etag.to_owned(), value));
                     }
                 }
-                let action = if read { Action::Read(seen) } else { action };
+                let action = if read {
+                    ClientAction::Read(seen)
+                } else {
+                    action
+                };
                 (action, Told::Done)
             }
-            404 if read => (Action::Read(None), Told::Done),
+            404 if read => (ClientAction::Read(None), Told::Done),
             status if refused.contains(&status) => (action, Told::Refused),
             // After no quorum, a time-out or a shutdown, the write may still happen. And a created object may be gone
             // before it is returned.
@@ -211,18 +215,18 @@ impl<'a> Objects<'a> {
                 let endpoint = next.next().context("no node")?;
                 let key = format!("object-{slot}-{serial}");
                 let path = format!("/api/v1/machines/{key}");
-                let call = socket::Call {
+                let call = socket::SocketCall {
                     method: "GET",
                     path: &path,
-                    ..socket::Call::default()
+                    ..socket::SocketCall::default()
                 };
                 let start = self.history.now();
                 let answer = call.ask(&endpoint.socket, ANSWER);
                 let answer = answer.map_err(|failed| failed.error)?;
-                let action = Action::Read(None);
+                let action = ClientAction::Read(None);
                 let (action, told) = self.judge(slot, serial, action, &[], &answer)?;
                 ensure!(told == Told::Done, "{} does not read {key}", endpoint.name);
-                self.history.add(Record::Call(Call {
+                self.history.add(HistoryRecord::Call(ObjectCall {
                     start,
                     end: self.history.now(),
                     client: "at the end".to_owned(),

@@ -13,7 +13,7 @@ use serde::Serialize;
 /// Kinds of faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
-pub enum Kind {
+pub enum FaultKind {
     /// SIGKILL of one node or more, which are started again afterwards
     Kill,
     /// SIGSTOP for longer than the leader's lease, then SIGCONT
@@ -55,7 +55,7 @@ pub enum Kind {
 /// The target of a fault, by its role at that time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Target {
+pub enum FaultTarget {
     /// The node that leads.
     Leader,
     /// The first, second … of the others.
@@ -66,9 +66,9 @@ pub enum Target {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct FaultSpec {
     /// Its kind.
-    pub kind: Kind,
+    pub kind: FaultKind,
     /// Its targets.
-    pub who: Vec<Target>,
+    pub who: Vec<FaultTarget>,
     /// The variant of the kind, counted from 0.
     pub way: u8,
     /// By how many milliseconds a clock jumps.
@@ -77,7 +77,7 @@ pub struct FaultSpec {
 
 /// One step of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Step {
+pub struct ChaosStep {
     /// The pause before it.
     pub rest: Duration,
     /// The fault.
@@ -90,7 +90,7 @@ pub struct Step {
 
 /// The inputs of a plan.
 #[derive(Clone, Debug)]
-pub struct Wanted {
+pub struct PlanInputs {
     /// The same seed makes the same plan.
     pub seed: u64,
     /// Its length, not counting recovery.
@@ -98,7 +98,7 @@ pub struct Wanted {
     /// Nodes of the cluster.
     pub nodes: u8,
     /// The kinds of faults that are allowed.
-    pub kinds: BTreeSet<Kind>,
+    pub kinds: BTreeSet<FaultKind>,
 }
 
 /// The longest loss of a majority. Firmware gives up after a minute, and an election has to fit in as well.
@@ -107,10 +107,10 @@ pub const MAJORITY_LOST: Duration = Duration::from_secs(15);
 pub const FAULT: Duration = Duration::from_secs(20);
 
 /// Each round has every kind once, in random order.
-pub fn plan(wanted: &Wanted) -> Vec<Step> {
+pub fn plan(wanted: &PlanInputs) -> Vec<ChaosStep> {
     let mut rng = StdRng::seed_from_u64(wanted.seed);
     let mut steps = Vec::new();
-    let mut kinds: Vec<Kind> = Vec::new();
+    let mut kinds: Vec<FaultKind> = Vec::new();
     let mut left = wanted.time;
     while !wanted.kinds.is_empty() {
         if kinds.is_empty() {
@@ -134,61 +134,65 @@ pub fn plan(wanted: &Wanted) -> Vec<Step> {
 
 /// One in three faults of a process or a link comes with a stalling disk or a wrong clock on another node.
 fn second_fault(first: &FaultSpec, rng: &mut StdRng) -> Option<FaultSpec> {
-    use Kind::{BlockedPort, Cut, Kill, Mtu, OneWay, Partial, Pause, Split};
+    use FaultKind::{BlockedPort, Cut, Kill, Mtu, OneWay, Partial, Pause, Split};
     let spares_disks = matches!(
         first.kind,
         Kill | Pause | Split | Partial | OneWay | Cut | Mtu | BlockedPort
     );
-    let others = [Target::Leader, Target::Follower(0), Target::Follower(1)];
+    let others = [
+        FaultTarget::Leader,
+        FaultTarget::Follower(0),
+        FaultTarget::Follower(1),
+    ];
     let who = others.into_iter().find(|who| !first.who.contains(who))?;
     (spares_disks && rng.random_ratio(1, 3)).then(|| FaultSpec {
-        kind: [Kind::DiskSlow, Kind::Clock][rng.random_range(0..2)],
+        kind: [FaultKind::DiskSlow, FaultKind::Clock][rng.random_range(0..2)],
         who: vec![who],
         way: 0,
         jump: jump(rng),
     })
 }
 
-fn step(kind: Kind, nodes: u8, rng: &mut StdRng) -> Step {
-    let followers = (0..nodes.saturating_sub(1)).map(Target::Follower);
-    let mut all: Vec<Target> = followers.chain([Target::Leader]).collect();
+fn step(kind: FaultKind, nodes: u8, rng: &mut StdRng) -> ChaosStep {
+    let followers = (0..nodes.saturating_sub(1)).map(FaultTarget::Follower);
+    let mut all: Vec<FaultTarget> = followers.chain([FaultTarget::Leader]).collect();
     all.shuffle(rng);
     // Faults of the leader matter most.
     if rng.random_bool(0.4) {
-        all.retain(|who| *who != Target::Leader);
-        all.insert(0, Target::Leader);
+        all.retain(|who| *who != FaultTarget::Leader);
+        all.insert(0, FaultTarget::Leader);
     }
     let spared = usize::from(nodes / 2 + 1);
     let minority = all.len() - spared;
     let count = match kind {
-        Kind::Kill | Kind::Pause => match rng.random_range(0..4) {
+        FaultKind::Kill | FaultKind::Pause => match rng.random_range(0..4) {
             0 => rng.random_range(minority + 1..=all.len()),
             _ => rng.random_range(1..=minority),
         },
-        Kind::Split => rng.random_range(1..=minority),
-        Kind::Power | Kind::Storm => match rng.random_bool(0.5) {
+        FaultKind::Split => rng.random_range(1..=minority),
+        FaultKind::Power | FaultKind::Storm => match rng.random_bool(0.5) {
             true => all.len(),
             false => 1,
         },
-        Kind::Partial => 2,
+        FaultKind::Partial => 2,
         _ => 1,
     };
     all.truncate(count);
-    let most = if count > minority && kind != Kind::Partial {
+    let most = if count > minority && kind != FaultKind::Partial {
         MAJORITY_LOST
     } else {
         FAULT
     };
     let lasts = match kind {
         // These have no duration.
-        Kind::Storm | Kind::Member | Kind::Upgrade => Duration::ZERO,
-        Kind::Power => Duration::from_millis(rng.random_range(0..3000)),
+        FaultKind::Storm | FaultKind::Member | FaultKind::Upgrade => Duration::ZERO,
+        FaultKind::Power => Duration::from_millis(rng.random_range(0..3000)),
         // Long enough that a node which stays stuck breaks a rule.
-        Kind::Mtu | Kind::BlockedPort => millis(rng, 12_000, most),
+        FaultKind::Mtu | FaultKind::BlockedPort => millis(rng, 12_000, most),
         // Longer than the leader's lease and the longest election.
         _ => millis(rng, 2000, most),
     };
-    Step {
+    ChaosStep {
         rest: millis(rng, 2000, Duration::from_secs(5)),
         blow: FaultSpec {
             kind,
@@ -216,7 +220,7 @@ impl FaultSpec {
     /// Whether this fault leaves a cluster of size `nodes` without a majority.
     pub fn takes_majority(&self, nodes: u8) -> bool {
         match self.kind {
-            Kind::Kill | Kind::Pause | Kind::Power | Kind::Storm => {
+            FaultKind::Kill | FaultKind::Pause | FaultKind::Power | FaultKind::Storm => {
                 self.who.len() > usize::from(nodes - nodes / 2 - 1)
             }
             _ => false,
@@ -224,7 +228,7 @@ impl FaultSpec {
     }
 }
 
-impl Kind {
+impl FaultKind {
     /// The name of the kind in reports and on the command line.
     pub fn name(self) -> &'static str {
         match self {
@@ -250,7 +254,7 @@ impl Kind {
     }
 }
 
-impl Display for Target {
+impl Display for FaultTarget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Leader => f.write_str("leader"),
@@ -259,11 +263,11 @@ impl Display for Target {
     }
 }
 
-impl Display for Step {
+impl Display for ChaosStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let who: Vec<String> = self.blow.who.iter().map(ToString::to_string).collect();
         write!(f, "{} of {}", self.blow.kind.name(), who.join(", "))?;
-        if self.blow.kind == Kind::Clock {
+        if self.blow.kind == FaultKind::Clock {
             write!(f, " by {} s", self.blow.jump / 1000)?;
         }
         if !self.lasts.is_zero() {
@@ -277,8 +281,8 @@ impl Display for Step {
 mod tests {
     use super::*;
 
-    fn wanted(seed: u64, minutes: u64, nodes: u8, kinds: &[Kind]) -> Wanted {
-        Wanted {
+    fn wanted(seed: u64, minutes: u64, nodes: u8, kinds: &[FaultKind]) -> PlanInputs {
+        PlanInputs {
             seed,
             time: Duration::from_secs(minutes * 60),
             nodes,
@@ -289,7 +293,7 @@ mod tests {
     #[test]
     fn the_same_seed_makes_the_same_plan_and_another_another() {
         for (nodes, minutes) in [(3, 1), (3, 30), (5, 10)] {
-            let make = |seed| plan(&wanted(seed, minutes, nodes, Kind::value_variants()));
+            let make = |seed| plan(&wanted(seed, minutes, nodes, FaultKind::value_variants()));
             assert_eq!(make(7), make(7));
             assert_ne!(make(7), make(8));
         }
@@ -299,16 +303,17 @@ mod tests {
     fn every_plan_keeps_to_its_bounds() {
         for seed in 0..300 {
             for nodes in [3, 5] {
-                let wanted = wanted(seed, 20, nodes, Kind::value_variants());
+                let wanted = wanted(seed, 20, nodes, FaultKind::value_variants());
                 let steps = plan(&wanted);
                 let time: Duration = steps.iter().map(|step| step.rest + step.lasts).sum();
                 assert!(time <= wanted.time && time + FAULT * 2 > wanted.time);
                 for step in &steps {
-                    let who: BTreeSet<Target> = step.blow.who.iter().copied().collect();
+                    let who: BTreeSet<FaultTarget> = step.blow.who.iter().copied().collect();
                     assert_eq!(who.len(), step.blow.who.len(), "{step}");
                     assert!((1..=usize::from(nodes)).contains(&who.len()), "{step}");
-                    let known =
-                        |who: &Target| matches!(who, Target::Leader | Target::Follower(0..4));
+                    let known = |who: &FaultTarget| {
+                        matches!(who, FaultTarget::Leader | FaultTarget::Follower(0..4))
+                    };
                     assert!(who.iter().all(known), "{step}");
                     let most = match step.blow.takes_majority(nodes) {
                         true => MAJORITY_LOST,
@@ -323,16 +328,16 @@ mod tests {
 
     #[test]
     fn all_allowed_kinds_have_their_turn_and_no_others() {
-        let table: [(&[Kind], u64); 4] = [
+        let table: [(&[FaultKind], u64); 4] = [
             (&[], 5),
-            (&[Kind::Kill], 2),
-            (&[Kind::Split, Kind::OneWay, Kind::Clock], 3),
-            (Kind::value_variants(), 10),
+            (&[FaultKind::Kill], 2),
+            (&[FaultKind::Split, FaultKind::OneWay, FaultKind::Clock], 3),
+            (FaultKind::value_variants(), 10),
         ];
         for (kinds, minutes) in table {
             for seed in 0..20 {
                 let steps = plan(&wanted(seed, minutes, 3, kinds));
-                let seen: BTreeSet<Kind> = steps.iter().map(|step| step.blow.kind).collect();
+                let seen: BTreeSet<FaultKind> = steps.iter().map(|step| step.blow.kind).collect();
                 assert_eq!(seen, kinds.iter().copied().collect(), "seed {seed}");
             }
         }
@@ -340,11 +345,12 @@ mod tests {
 
     #[test]
     fn a_majority_is_taken_away_sometimes_and_the_leader_is_struck_often() {
-        let steps: Vec<Step> = (0..50)
-            .flat_map(|seed| plan(&wanted(seed, 10, 5, Kind::value_variants())))
+        let steps: Vec<ChaosStep> = (0..50)
+            .flat_map(|seed| plan(&wanted(seed, 10, 5, FaultKind::value_variants())))
             .collect();
-        let share = |of: fn(&&Step) -> bool| steps.iter().filter(of).count() * 100 / steps.len();
+        let share =
+            |of: fn(&&ChaosStep) -> bool| steps.iter().filter(of).count() * 100 / steps.len();
         assert!((3..30).contains(&share(|step| step.blow.takes_majority(5))));
-        assert!((40..90).contains(&share(|step| step.blow.who.contains(&Target::Leader))));
+        assert!((40..90).contains(&share(|step| step.blow.who.contains(&FaultTarget::Leader))));
     }
 }

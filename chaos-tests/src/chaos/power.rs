@@ -7,11 +7,11 @@ use anyhow::{Result, ensure};
 use serde_json::Value;
 
 use super::endpoints::Endpoints;
-use super::history::{History, Record, Switch};
+use super::history::{History, HistoryRecord, Switch};
 use super::site::TIMEOUT;
-use crate::lab::cluster::Cluster;
+use crate::lab::cluster::LabCluster;
 use crate::lab::controllers::{Controllers, Health};
-use crate::lab::socket::Call;
+use crate::lab::socket::SocketCall;
 use crate::lab::wait_until;
 
 /// The time between two orders, and the most orders of a run.
@@ -30,7 +30,7 @@ pub struct Switches {
 
 impl Switches {
     /// Creates enough machines for a run of this length.
-    pub fn install(cluster: &Cluster, length: Duration) -> Result<Self> {
+    pub fn install(cluster: &LabCluster, length: Duration) -> Result<Self> {
         let count = (length.div_duration_f64(PACE.0) as usize).clamp(1, PACE.1);
         let controllers = Controllers::start(cluster.lab(), count)?;
         for number in 0..count {
@@ -51,11 +51,11 @@ impl Switches {
         let order = |number: usize| {
             std::thread::sleep(self.pause);
             let (action, start) = (["cycle", "reset"][number / 5 % 2], history.now());
-            let call = Call {
+            let call = SocketCall {
                 method: "POST",
                 path: &format!("/api/v1/machines/p{number}/power"),
                 body: Some(format!(r#"{{"action": "{action}"}}"#)),
-                ..Call::default()
+                ..SocketCall::default()
             };
             let answer = endpoints
                 .pick(number as u64)
@@ -73,7 +73,12 @@ impl Switches {
     }
 
     /// Waits until the orders have ended, and records them with what their controllers did.
-    pub fn record(&self, cluster: &Cluster, orders: Vec<Switch>, history: &History) -> Result<()> {
+    pub fn record(
+        &self,
+        cluster: &LabCluster,
+        orders: Vec<Switch>,
+        history: &History,
+    ) -> Result<()> {
         let powers = wait_until("all power orders to end", 2 * TIMEOUT, || {
             let powers: Vec<Value> = cluster
                 .cli(&["machines", "power", "status", "--cached"])?
@@ -86,7 +91,7 @@ impl Switches {
         })?;
         for (number, order) in orders.into_iter().enumerate() {
             let power = powers.iter().find(|it| it["machine"] == order.machine);
-            history.add(Record::Switch(Switch {
+            history.add(HistoryRecord::Switch(Switch {
                 phase: power
                     .and_then(|it| it["order"]["phase"].as_str())
                     .map(str::to_owned),

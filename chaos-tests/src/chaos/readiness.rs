@@ -5,9 +5,9 @@ use std::thread;
 use std::time::Duration;
 
 use super::endpoints::{Endpoint, Endpoints};
-use super::history::{History, Readiness, Record};
-use crate::lab::node::Status;
-use crate::lab::socket::Call;
+use super::history::{History, HistoryRecord, Readiness};
+use crate::lab::node::LabClusterStatus;
+use crate::lab::socket::SocketCall;
 
 /// Between two rounds.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -19,7 +19,7 @@ pub fn watch(endpoints: &Endpoints, history: &History, over: &AtomicBool) {
     while !over.load(Ordering::Relaxed) {
         for endpoint in endpoints.all() {
             let ready_at_revision = revision_if_ready(&endpoint);
-            history.add(Record::Readiness(Readiness {
+            history.add(HistoryRecord::Readiness(Readiness {
                 at: history.now(),
                 node: endpoint.name,
                 ready_at_revision,
@@ -31,16 +31,16 @@ pub fn watch(endpoints: &Endpoints, history: &History, over: &AtomicBool) {
 
 fn revision_if_ready(endpoint: &Endpoint) -> Option<u64> {
     get(endpoint, "/readyz")?;
-    let status: Status = serde_json::from_str(&get(endpoint, "/api/v1/cluster")?).ok()?;
+    let status: LabClusterStatus = serde_json::from_str(&get(endpoint, "/api/v1/cluster")?).ok()?;
     Some(status.revision)
 }
 
 /// The body, if the answer is 200.
 fn get(endpoint: &Endpoint, path: &str) -> Option<String> {
-    let call = Call {
+    let call = SocketCall {
         method: "GET",
         path,
-        ..Call::default()
+        ..SocketCall::default()
     };
     let answer = call.ask(&endpoint.socket, TIMEOUT).ok()?;
     (answer.status == 200).then_some(answer.body)

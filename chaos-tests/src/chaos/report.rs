@@ -8,11 +8,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use muster_linear::{Action, Told};
+use muster_linear::{ClientAction, Told};
 use serde::Serialize;
 
 use super::check::{Parts, Violation};
-use super::history::{Call, Exchange, Intent, Record, Response};
+use super::history::{Exchange, HistoryRecord, Intent, ObjectCall, Response};
 use crate::clients::dhcp::summary::Latency;
 
 /// The most violations that are shown with their records.
@@ -20,7 +20,7 @@ const SHOWN: usize = 20;
 
 /// All figures of one run.
 #[derive(Clone, Debug, Serialize)]
-pub struct Report {
+pub struct ChaosReport {
     /// The seed of the plan.
     pub seed: u64,
     /// Nodes of the cluster.
@@ -47,7 +47,7 @@ pub struct Report {
     pub violations: Vec<Violation>,
 }
 
-impl Report {
+impl ChaosReport {
     /// Computes the report of a run.
     pub fn new(
         (seed, nodes): (u64, u8),
@@ -152,18 +152,18 @@ fn seconds(micros: u64) -> f64 {
     micros as f64 / 1e6
 }
 
-fn name(call: &Call) -> &'static str {
+fn name(call: &ObjectCall) -> &'static str {
     use muster_linear::Condition;
     match call.action {
-        Action::Read(_) => "API: get",
-        Action::Write(Condition::Absent, _) => "API: create",
-        Action::Write(Condition::Is(_), _) => "API: change if unchanged",
-        Action::Write(_, _) => "API: change",
-        Action::Delete(_) => "API: delete",
+        ClientAction::Read(_) => "API: get",
+        ClientAction::Write(Condition::Absent, _) => "API: create",
+        ClientAction::Write(Condition::Is(_), _) => "API: change if unchanged",
+        ClientAction::Write(_, _) => "API: change",
+        ClientAction::Delete(_) => "API: delete",
     }
 }
 
-fn told(call: &Call) -> String {
+fn told(call: &ObjectCall) -> String {
     match (call.told, call.status) {
         (Told::Done, _) => "done".to_owned(),
         (Told::Refused, _) => "refused".to_owned(),
@@ -196,8 +196,8 @@ fn said(exchange: &Exchange) -> &'static str {
     }
 }
 
-fn is_read(call: &Call) -> bool {
-    matches!(call.action, Action::Read(_))
+fn is_read(call: &ObjectCall) -> bool {
+    matches!(call.action, ClientAction::Read(_))
 }
 
 fn waits(parts: &Parts) -> Result<Vec<(String, Latency)>> {
@@ -276,7 +276,7 @@ fn gap(mut times: Vec<u64>) -> f64 {
     seconds(gaps.max().unwrap_or_default())
 }
 
-impl Display for Report {
+impl Display for ChaosReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let faults: usize = self.faults.values().sum();
         writeln!(
@@ -334,6 +334,6 @@ impl Display for Report {
     }
 }
 
-fn text(record: &Record) -> String {
+fn text(record: &HistoryRecord) -> String {
     serde_json::to_string(record).unwrap_or_else(|error| error.to_string())
 }

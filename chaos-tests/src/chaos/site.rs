@@ -9,14 +9,14 @@ use anyhow::{Context, Result, ensure};
 
 use super::endpoints::Endpoints;
 use super::hardware::Hardware;
-use super::plan::Target;
+use super::plan::FaultTarget;
 use crate::clients::fleet;
 use crate::faults::clock::WallClock;
-use crate::faults::disk::Disk;
+use crate::faults::disk::LoopDisk;
 use crate::faults::slow_disk::SlowDisk;
 use crate::faults::slow_link::SlowLink;
-use crate::lab::cluster::Cluster;
-use crate::lab::node::{Node, binary};
+use crate::lab::cluster::LabCluster;
+use crate::lab::node::{LabNode, binary};
 use crate::lab::{Lab, wait_until};
 
 /// How long the cluster may take to recover after a fault.
@@ -26,12 +26,12 @@ const JOINING: Duration = Duration::from_secs(60);
 
 /// One cluster in a lab of its own.
 #[derive(Debug)]
-pub struct Site {
+pub struct ChaosSite {
     // Declared before the disks, so that the processes are dropped first.
     /// The processes.
-    pub cluster: Cluster,
+    pub cluster: LabCluster,
     /// The disk of each node; None for nodes that were removed.
-    disks: Vec<Option<Disk>>,
+    disks: Vec<Option<LoopDisk>>,
     /// The wall clock of each node.
     clocks: Vec<WallClock>,
     /// The seed of the hardware, if the site is slow.
@@ -46,11 +46,11 @@ pub struct Site {
     on_other: Vec<bool>,
 }
 
-impl Site {
+impl ChaosSite {
     /// Founds a cluster of `size` nodes.
     pub fn found(size: u8, other: Option<PathBuf>, slow_seed: Option<u64>) -> Result<Self> {
         let mut site = Self {
-            cluster: Cluster::empty(Lab::new()?),
+            cluster: LabCluster::empty(Lab::new()?),
             disks: Vec::new(),
             clocks: Vec::new(),
             slow_seed,
@@ -82,7 +82,7 @@ impl Site {
         let lab = self.cluster.lab().clone();
         let node = self.cluster.node(index);
         fleet::widen(node.host())?;
-        let disk = Disk::for_node(&lab, node.name())?;
+        let disk = LoopDisk::for_node(&lab, node.name())?;
         let clock = WallClock::at(lab.dir().join(format!("{}.clock", node.name())))?;
         ensure!(self.disks.len() == index, "nodes are added in order");
         self.disks.push(Some(disk));
@@ -112,7 +112,7 @@ impl Site {
     }
 
     /// A node of the cluster.
-    pub fn node(&self, index: usize) -> &Node {
+    pub fn node(&self, index: usize) -> &LabNode {
         self.cluster.node(index)
     }
 
@@ -122,7 +122,7 @@ impl Site {
     }
 
     /// The disk of a node.
-    pub fn disk(&self, index: usize) -> Result<&Disk> {
+    pub fn disk(&self, index: usize) -> Result<&LoopDisk> {
         let disk = self.disks.get(index).and_then(Option::as_ref);
         disk.context("a node without a disk")
     }
@@ -131,7 +131,7 @@ impl Site {
     pub fn change_disk(
         &mut self,
         index: usize,
-        change: impl FnOnce(Disk) -> Result<Disk>,
+        change: impl FnOnce(LoopDisk) -> Result<LoopDisk>,
     ) -> Result<()> {
         let slot = self.disks.get_mut(index).context("a node without a disk")?;
         let disk = slot.take().context("a node without a disk")?;
@@ -145,15 +145,15 @@ impl Site {
     }
 
     /// The nodes with these roles now. Without a leader, the first node stands in.
-    pub fn find(&self, who: &[Target]) -> Vec<usize> {
+    pub fn find(&self, who: &[FaultTarget]) -> Vec<usize> {
         let known = self.cluster.wait_leader(Duration::from_secs(5)).ok();
         let leader = known.filter(|index| self.members.contains(index));
         let leader = leader.or_else(|| self.members.first().copied());
         let mut followers = self.members.clone();
         followers.retain(|index| Some(*index) != leader);
         let found = who.iter().filter_map(|who| match who {
-            Target::Leader => leader,
-            Target::Follower(number) => followers.get(usize::from(*number)).copied(),
+            FaultTarget::Leader => leader,
+            FaultTarget::Follower(number) => followers.get(usize::from(*number)).copied(),
         });
         found.collect()
     }
@@ -248,7 +248,7 @@ impl Site {
             self.node(old).kill()?;
         }
         let disk = self.disks.get_mut(old).and_then(Option::take);
-        disk.map_or(Ok(()), Disk::discard)
+        disk.map_or(Ok(()), LoopDisk::discard)
     }
 
     /// Calls the command line on one of the members other than these.

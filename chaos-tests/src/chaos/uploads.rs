@@ -4,8 +4,8 @@ use std::fs;
 
 use anyhow::Result;
 
-use super::check::{Rule, Violation};
-use super::site::Site;
+use super::check::{ChaosRule, Violation};
+use super::site::ChaosSite;
 use crate::lab::content;
 
 /// The size of each file.
@@ -20,14 +20,14 @@ fn contents(number: usize) -> String {
 }
 
 /// Uploads the file with this number, while the cluster is whole.
-pub fn upload(site: &Site, number: usize) -> Result<()> {
+pub fn upload(site: &ChaosSite, number: usize) -> Result<()> {
     let file = site.cluster.lab().dir().join("upload");
     fs::write(&file, contents(number))?;
     content::upload(&site.cluster, &file, &path(number))
 }
 
 /// Every member must serve each of the first `count` files.
-pub fn violations(site: &Site, count: usize) -> Vec<Violation> {
+pub fn violations(site: &ChaosSite, count: usize) -> Vec<Violation> {
     let mut violations = Vec::new();
     for node in site.members().iter().map(|index| site.node(*index)) {
         for number in 0..count {
@@ -37,7 +37,7 @@ pub fn violations(site: &Site, count: usize) -> Vec<Violation> {
                 .run("curl", &["--silent", "--fail", "--max-time", "60", &url]);
             if !served.is_ok_and(|served| served == contents(number)) {
                 violations.push(Violation {
-                    rule: Rule::ArtifactKept,
+                    rule: ChaosRule::ArtifactKept,
                     what: format!("{} does not serve {}", node.name(), path(number)),
                     part: Vec::new(),
                 });

@@ -7,8 +7,8 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::endpoints::Endpoints;
-use super::history::{History, Record};
-use crate::lab::socket::Call;
+use super::history::{History, HistoryRecord};
+use crate::lab::socket::SocketCall;
 
 const PAUSE: Duration = Duration::from_millis(200);
 const ANSWER: Duration = Duration::from_secs(5);
@@ -22,17 +22,17 @@ pub fn run(position: usize, endpoints: &Endpoints, history: &History, over: &Ato
         let Some(endpoint) = endpoints.all().into_iter().nth(position) else {
             continue;
         };
-        let call = Call {
+        let call = SocketCall {
             method: "PUT",
             path: &path,
             body: Some(json!({"name": name, "params": {"value": history.now()}}).to_string()),
-            ..Call::default()
+            ..SocketCall::default()
         };
         if call
             .ask(&endpoint.socket, ANSWER)
             .is_ok_and(|answer| answer.status < 300)
         {
-            history.add(Record::Written {
+            history.add(HistoryRecord::Written {
                 at: history.now(),
                 node: endpoint.name,
             });

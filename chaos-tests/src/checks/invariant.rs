@@ -7,8 +7,8 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-use crate::lab::cluster::Cluster;
-use crate::lab::node::Node;
+use crate::lab::cluster::LabCluster;
+use crate::lab::node::LabNode;
 use crate::lab::wait_until;
 
 /// How long nodes that can reach each other may take to agree.
@@ -29,7 +29,7 @@ const RESOURCES: [&str; 10] = [
 ];
 
 /// All objects of a kind as one node has them, without asking others, and at which revision.
-pub fn local(node: &Node, resource: &str) -> Result<(u64, Vec<Value>)> {
+pub fn local(node: &LabNode, resource: &str) -> Result<(u64, Vec<Value>)> {
     let mut all = Vec::new();
     let mut after = String::new();
     loop {
@@ -47,7 +47,7 @@ pub fn local(node: &Node, resource: &str) -> Result<(u64, Vec<Value>)> {
 }
 
 /// Bound leases by address, as (MAC, client id), as one node has them.
-pub fn bound(node: &Node) -> Result<BTreeMap<Ipv4Addr, (Value, Value)>> {
+pub fn bound(node: &LabNode) -> Result<BTreeMap<Ipv4Addr, (Value, Value)>> {
     let (_, leases) = local(node, "leases")?;
     let mut bound = BTreeMap::new();
     for lease in leases.iter().filter(|lease| lease["state"] == "bound") {
@@ -64,12 +64,12 @@ pub fn bound(node: &Node) -> Result<BTreeMap<Ipv4Addr, (Value, Value)>> {
 }
 
 /// Invariants 1 and 8: all running nodes converge on the same leases, each with one owner.
-pub fn one_owner_everywhere(cluster: &Cluster) -> Result<()> {
+pub fn one_owner_everywhere(cluster: &LabCluster) -> Result<()> {
     agree(cluster, "the leases", bound)
 }
 
 /// Invariant 8: all running nodes converge on the same objects.
-pub fn same_everywhere(cluster: &Cluster) -> Result<()> {
+pub fn same_everywhere(cluster: &LabCluster) -> Result<()> {
     agree(cluster, "all objects", |node| {
         let lists = RESOURCES.map(|resource| local(node, resource));
         let lists = lists.into_iter().collect::<Result<Vec<_>>>()?;
@@ -80,9 +80,9 @@ pub fn same_everywhere(cluster: &Cluster) -> Result<()> {
 }
 
 fn agree<T: PartialEq>(
-    cluster: &Cluster,
+    cluster: &LabCluster,
     what: &str,
-    view: impl Fn(&Node) -> Result<T>,
+    view: impl Fn(&LabNode) -> Result<T>,
 ) -> Result<()> {
     wait_until(&format!("the nodes to agree on {what}"), AGREEMENT, || {
         let mut nodes = cluster.running();

@@ -9,17 +9,17 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use nix::sys::signal::Signal;
 
-use crate::clients::dhcp::Client;
+use crate::clients::dhcp::LabDhcpClient;
 use crate::clients::fleet::racks::Racks;
-use crate::faults::network::{self, Fault};
-use crate::lab::cluster::Cluster;
-use crate::lab::node::Node;
+use crate::faults::network::{self, NetworkFault};
+use crate::lab::cluster::LabCluster;
+use crate::lab::node::LabNode;
 
 /// How long a cluster may take to recover.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs the script of this name to its end. It gets the console of the first node.
-pub fn run(cluster: &Cluster, script: &str) -> Result<()> {
+pub fn run(cluster: &LabCluster, script: &str) -> Result<()> {
     let console = crate::project::file("api/console");
     let desk = cluster.lab().host("desk", Some([10, 77, 0, 3].into()))?;
     let first = cluster.node(0);
@@ -63,9 +63,9 @@ pub fn run(cluster: &Cluster, script: &str) -> Result<()> {
 }
 
 struct Wishes<'a> {
-    cluster: &'a Cluster,
+    cluster: &'a LabCluster,
     racks: Option<Racks>,
-    cuts: Vec<Fault>,
+    cuts: Vec<NetworkFault>,
 }
 
 impl Wishes<'_> {
@@ -77,10 +77,10 @@ impl Wishes<'_> {
             ["go-on"] => self.racks()?.go_on()?,
             ["boot", number] => drop(
                 self.racks()?
-                    .boot(&[Client::numbered(8, number.parse()?)])?,
+                    .boot(&[LabDhcpClient::numbered(8, number.parse()?)])?,
             ),
             ["install", number] => {
-                let client = Client::numbered(8, number.parse()?);
+                let client = LabDhcpClient::numbered(8, number.parse()?);
                 self.racks()?.install(client)?;
             }
             ["kill", name] => drop(self.node(name)?.kill()?),
@@ -107,7 +107,7 @@ impl Wishes<'_> {
             .context("wish for the `installer` first")
     }
 
-    fn node(&self, name: &str) -> Result<&Node> {
+    fn node(&self, name: &str) -> Result<&LabNode> {
         let found = self.cluster.nodes().iter().find(|it| it.name() == name);
         found.with_context(|| format!("there is no node {name}"))
     }

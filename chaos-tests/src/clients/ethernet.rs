@@ -13,7 +13,7 @@ use nix::net::if_::if_nametoindex;
 use parking_lot::Mutex;
 use socket2::{Domain, Protocol, SockAddr, SockAddrStorage, SockFilter, Socket, Type};
 
-use crate::lab::Host;
+use crate::lab::LabHost;
 
 /// A hardware address.
 pub type Mac = [u8; 6];
@@ -61,7 +61,7 @@ pub struct Datagram {
 
 impl PacketSocket {
     /// Opens the card of a host, which needs no address.
-    pub fn open(host: &Host) -> Result<Self> {
+    pub fn open(host: &LabHost) -> Result<Self> {
         host.inside(|| Self::on("eth0"))
     }
 

@@ -50,7 +50,7 @@ impl Url {
 
 /// A connection to one server.
 #[derive(Debug)]
-pub struct Connection {
+pub struct HttpConnection {
     stream: TcpStream,
     server: SocketAddr,
     timeouts: Timeouts,
@@ -58,7 +58,7 @@ pub struct Connection {
 
 /// An answer: its length as the head says, and its body.
 #[derive(Debug)]
-pub struct Answer {
+pub struct HttpClientAnswer {
     /// `Content-Length`.
     pub length: usize,
     /// The body; empty after HEAD.
@@ -68,19 +68,19 @@ pub struct Answer {
 /// Fetches a file whole.
 pub fn get(from: Ipv4Addr, url: &str, timeouts: Timeouts) -> Result<Vec<u8>> {
     let url = Url::parse(url)?;
-    let mut connection = Connection::open(from, url.server, timeouts)?;
+    let mut connection = HttpConnection::open(from, url.server, timeouts)?;
     Ok(connection.ask("GET", &url.path, b"")?.body)
 }
 
 /// Sends a body.
 pub fn post(from: Ipv4Addr, url: &str, body: &[u8], timeouts: Timeouts) -> Result<()> {
     let url = Url::parse(url)?;
-    Connection::open(from, url.server, timeouts)?
+    HttpConnection::open(from, url.server, timeouts)?
         .ask("POST", &url.path, body)
         .map(drop)
 }
 
-impl Connection {
+impl HttpConnection {
     /// Connects from an address of this host.
     pub fn open(from: Ipv4Addr, server: SocketAddr, timeouts: Timeouts) -> Result<Self> {
         let socket = Socket::new(Domain::IPV4, Type::STREAM, None).context("opening a socket")?;
@@ -99,7 +99,7 @@ impl Connection {
     }
 
     /// Asks; an answer other than 200 is an error.
-    pub fn ask(&mut self, method: &str, path: &str, body: &[u8]) -> Result<Answer> {
+    pub fn ask(&mut self, method: &str, path: &str, body: &[u8]) -> Result<HttpClientAnswer> {
         let server = self.server;
         let head = format!(
             "{method} {path} HTTP/1.1\r\nHost: {server}\r\nContent-Length: {}\r\n\r\n",
@@ -139,7 +139,7 @@ impl Connection {
             "{server} answers {status} for {path}: {}",
             String::from_utf8_lossy(&body).trim()
         );
-        Ok(Answer { length, body })
+        Ok(HttpClientAnswer { length, body })
     }
 
     /// Reads what has arrived, within the time-out.

@@ -11,11 +11,11 @@ use anyhow::{Result, anyhow, ensure};
 use dhcproto::v4::MessageType;
 use serde::{Deserialize, Serialize};
 
-use super::dhcp::{Client, Port};
+use super::dhcp::{LabDhcpClient, Port};
 use super::fleet;
-use crate::lab::cluster::Cluster;
+use crate::lab::cluster::LabCluster;
 use crate::lab::service_address::ADDRESS;
-use crate::lab::{Host, wait_until};
+use crate::lab::{LabHost, wait_until};
 
 /// The time between two requests, and how long the relay waits for an answer.
 const PACE: Duration = Duration::from_millis(100);
@@ -24,10 +24,10 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Both clients, on a host of their own.
 pub struct OneAddress {
-    host: Host,
+    host: LabHost,
     authority: PathBuf,
     relay: Port,
-    client: Client,
+    client: LabDhcpClient,
     leased: Ipv4Addr,
 }
 
@@ -52,7 +52,7 @@ impl Display for Gaps {
 
 impl OneAddress {
     /// Gets a lease through the relay. The cluster must have the lab's subnet.
-    pub fn new(cluster: &Cluster) -> Result<Self> {
+    pub fn new(cluster: &LabCluster) -> Result<Self> {
         let host = cluster
             .lab()
             .host("one", Some(Ipv4Addr::new(10, 77, 0, 9)))?;
@@ -61,7 +61,7 @@ impl OneAddress {
         std::fs::copy(cluster.node(0).data_dir().join("ca.pem"), &authority)?;
         let (relay, client) = (
             Port::relay(&host, &[ADDRESS], Vec::new())?,
-            Client::numbered(0x3f, 1),
+            LabDhcpClient::numbered(0x3f, 1),
         );
         let ack = relay.bind(&client)?;
         ensure!(

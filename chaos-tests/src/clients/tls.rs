@@ -25,7 +25,7 @@ pub struct Credentials {
 
 /// Where a server is, and how to speak with it.
 #[derive(Clone)]
-pub struct Target {
+pub struct TlsTarget {
     /// Its address and port.
     pub address: SocketAddr,
     /// The clients' source address.
@@ -36,7 +36,7 @@ pub struct Target {
     pub tls: Arc<ClientConfig>,
 }
 
-impl Target {
+impl TlsTarget {
     /// A server that speaks the protocol `alpn`.
     pub fn new(
         address: SocketAddr,

@@ -9,10 +9,10 @@ use anyhow::{Result, anyhow, ensure};
 
 use crate::checks::invariant;
 use crate::clients::dhcp::load::{self, Binding};
-use crate::clients::dhcp::{Client, Port};
+use crate::clients::dhcp::{LabDhcpClient, Port};
 use crate::clients::ethernet::mac_text;
-use crate::lab::cluster::Cluster;
-use crate::lab::node::Node;
+use crate::lab::cluster::LabCluster;
+use crate::lab::node::LabNode;
 use crate::lab::wait_until;
 
 /// How many clients are in flight at any time.
@@ -41,7 +41,7 @@ pub struct Acknowledged {
 /// Writes without a pause while `happens` runs. Returns the acknowledged writes and its result. Each `round` has its
 /// own clients and names.
 pub fn during<T>(
-    cluster: &Cluster,
+    cluster: &LabCluster,
     round: u8,
     happens: impl FnOnce(&Load) -> Result<T>,
 ) -> Result<(Acknowledged, T)> {
@@ -60,11 +60,11 @@ pub fn during<T>(
 impl Load {
     /// Clients get addresses and an operator creates profiles, until [`Load::stop`]. Failed writes are just not
     /// counted.
-    fn run(&self, cluster: &Cluster, round: u8) -> Result<Acknowledged> {
+    fn run(&self, cluster: &LabCluster, round: u8) -> Result<Acknowledged> {
         let host = cluster.lab().host(&format!("load{round}"), None)?;
         let port = Port::direct(&host)?;
-        let clients: Vec<Client> = (0..CLIENTS)
-            .map(|number| Client::numbered(round, number))
+        let clients: Vec<LabDhcpClient> = (0..CLIENTS)
+            .map(|number| LabDhcpClient::numbered(round, number))
             .collect();
         let acknowledged = std::thread::scope(|scope| {
             let operator = scope.spawn(|| self.create_profiles(cluster, round));
@@ -97,7 +97,7 @@ impl Load {
         self.stop.store(true, Ordering::Relaxed);
     }
 
-    fn create_profiles(&self, cluster: &Cluster, round: u8) -> Result<Vec<String>> {
+    fn create_profiles(&self, cluster: &LabCluster, round: u8) -> Result<Vec<String>> {
         let mut created = Vec::new();
         let mut number = 0;
         while !self.stop.load(Ordering::Relaxed) {
@@ -116,7 +116,7 @@ impl Load {
 
 impl Acknowledged {
     /// Fails unless every running node has all of it.
-    pub fn find_everywhere(&self, cluster: &Cluster) -> Result<()> {
+    pub fn find_everywhere(&self, cluster: &LabCluster) -> Result<()> {
         let lost = self.lost(cluster)?;
         ensure!(
             lost.is_empty(),
@@ -128,7 +128,7 @@ impl Acknowledged {
     }
 
     /// What some running node does not have.
-    pub fn lost(&self, cluster: &Cluster) -> Result<Vec<String>> {
+    pub fn lost(&self, cluster: &LabCluster) -> Result<Vec<String>> {
         let mut lost = Vec::new();
         for node in cluster.running() {
             let on = node.name();
@@ -137,7 +137,7 @@ impl Acknowledged {
         Ok(lost)
     }
 
-    fn missing(&self, node: &Node) -> Result<impl Iterator<Item = String>> {
+    fn missing(&self, node: &LabNode) -> Result<impl Iterator<Item = String>> {
         let bound = invariant::bound(node)?;
         let (_, profiles) = invariant::local(node, "profiles")?;
         let owned = |mac: &str, address: Ipv4Addr| {

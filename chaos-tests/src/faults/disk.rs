@@ -26,18 +26,18 @@ const NO_LOG_FLUSH: u32 = 2;
 
 /// A file system in a file, mounted on a directory.
 #[derive(Debug)]
-pub struct Disk {
+pub struct LoopDisk {
     image: PathBuf,
     at: PathBuf,
 }
 
-impl Disk {
+impl LoopDisk {
     /// Makes a disk and mounts it where a node of this name keeps its data.
     pub fn for_node(lab: &Lab, name: &str) -> Result<Self> {
         Self::of_size(lab, name, SIZE)
     }
 
-    /// As [`Disk::for_node`], with a total of `size` bytes.
+    /// As [`LoopDisk::for_node`], with a total of `size` bytes.
     pub fn of_size(lab: &Lab, name: &str, size: u64) -> Result<Self> {
         let image = lab.dir().join(format!("{name}.img"));
         let file = File::create(&image).context("making an image")?;
@@ -106,7 +106,7 @@ impl Disk {
         hang(&self.at)
     }
 
-    /// Returns a function that does what [`Disk::hang`] does. It can be called repeatedly while the disk exists.
+    /// Returns a function that does what [`LoopDisk::hang`] does. It can be called repeatedly while the disk exists.
     pub fn staller(&self) -> impl Fn() -> Result<Hanging> + Send + use<> {
         let at = self.at.clone();
         move || hang(&at)
@@ -157,7 +157,7 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
     run(Command::new("cp").arg("--sparse=always").arg(from).arg(to)).map(drop)
 }
 
-impl Drop for Disk {
+impl Drop for LoopDisk {
     fn drop(&mut self) {
         // The mount is detached at once, even if it is in use.
         let _ = umount2(&self.at, MntFlags::MNT_DETACH);

@@ -10,12 +10,12 @@ use clap::ValueEnum;
 use parking_lot::Mutex;
 
 use crate::checks::invariant;
-use crate::clients::dhcp::load::Outcome;
-use crate::clients::dhcp::stream::{Phase, Report, Stream};
-use crate::clients::dhcp::{Client, Port};
+use crate::clients::dhcp::load::DhcpLoadOutcome;
+use crate::clients::dhcp::stream::{DhcpStreamReport, Phase, Stream};
+use crate::clients::dhcp::{LabDhcpClient, Port};
 use crate::clients::ethernet::mac_text;
-use crate::faults::network::{self, Fault};
-use crate::lab::cluster::Cluster;
+use crate::faults::network::{self, NetworkFault};
+use crate::lab::cluster::LabCluster;
 
 /// How long a cluster may take to recover.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -42,7 +42,7 @@ pub enum Outage {
 #[must_use = "the links are whole again when it is dropped"]
 pub struct Ongoing {
     killed: Option<usize>,
-    faults: Vec<Fault>,
+    faults: Vec<NetworkFault>,
 }
 
 impl Outage {
@@ -59,7 +59,7 @@ impl Outage {
     }
 
     /// Begins the outage. `answering` is the server identifier of the last ACK.
-    pub fn begin(self, cluster: &Cluster, answering: Option<Ipv4Addr>) -> Result<Ongoing> {
+    pub fn begin(self, cluster: &LabCluster, answering: Option<Ipv4Addr>) -> Result<Ongoing> {
         let leader = cluster.wait_leader(TIMEOUT)?;
         let followers = || (0..cluster.nodes().len()).filter(|index| *index != leader);
         let follower = || followers().next().context("the leader is alone");
@@ -71,7 +71,7 @@ impl Outage {
                 faults: Vec::new(),
             })
         };
-        let lose = |faults: Result<Vec<Fault>>| -> Result<Ongoing> {
+        let lose = |faults: Result<Vec<NetworkFault>>| -> Result<Ongoing> {
             Ok(Ongoing {
                 killed: None,
                 faults: faults?,
@@ -98,14 +98,14 @@ impl Outage {
 /// Runs clients during one outage after the other. Each lasts `each`, with as long before and after. Fails if an
 /// acknowledged lease is lost.
 pub fn run_all(
-    cluster: &Cluster,
+    cluster: &LabCluster,
     port: &Port,
     stream: &Stream,
-    clients: impl Iterator<Item = Client> + Send,
+    clients: impl Iterator<Item = LabDhcpClient> + Send,
     outages: &[Outage],
     each: Duration,
-    watch: &mut (dyn FnMut(&Outcome) + Send),
-) -> Result<Report> {
+    watch: &mut (dyn FnMut(&DhcpLoadOutcome) + Send),
+) -> Result<DhcpStreamReport> {
     let over = AtomicBool::new(false);
     let answering: Mutex<Option<Ipv4Addr>> = Mutex::default();
     let (outcome, phases) = std::thread::scope(|scope| {
@@ -137,7 +137,7 @@ pub fn run_all(
 }
 
 fn break_in_turn(
-    cluster: &Cluster,
+    cluster: &LabCluster,
     outages: &[Outage],
     each: Duration,
     answering: &Mutex<Option<Ipv4Addr>>,
@@ -165,8 +165,8 @@ fn break_in_turn(
 
 impl Ongoing {
     /// Ends the outage, and waits for the cluster to recover.
-    pub fn end(self, cluster: &Cluster) -> Result<()> {
-        self.faults.into_iter().for_each(Fault::heal);
+    pub fn end(self, cluster: &LabCluster) -> Result<()> {
+        self.faults.into_iter().for_each(NetworkFault::heal);
         if let Some(index) = self.killed {
             cluster.node(index).start()?;
         }

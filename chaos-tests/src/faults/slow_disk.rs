@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use crate::lab::cluster::Cluster;
+use crate::lab::cluster::LabCluster;
 use crate::lab::node::binary;
-use crate::lab::{Host, Lab};
+use crate::lab::{Lab, LabHost};
 
 const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/libslow_sync.so"));
 
@@ -23,7 +23,7 @@ pub struct SlowDisk {
 
 impl SlowDisk {
     /// A disk that is not slow yet.
-    pub fn of(host: &Host) -> Result<Self> {
+    pub fn of(host: &LabHost) -> Result<Self> {
         let setting = host.lab().dir().join(format!("{}-slow-sync", host.name()));
         let library = setting.with_extension("so");
         fs::write(&library, LIBRARY).context("writing the library for slow disks")?;
@@ -51,8 +51,8 @@ impl SlowDisk {
 }
 
 /// Starts three nodes, and then makes each of their syncs take this much longer.
-pub fn found_cluster(lab: Lab, sync: Duration) -> Result<Cluster> {
-    let mut cluster = Cluster::empty(lab);
+pub fn found_cluster(lab: Lab, sync: Duration) -> Result<LabCluster> {
+    let mut cluster = LabCluster::empty(lab);
     let mut disks = Vec::new();
     for number in 0..3 {
         let index = match number {

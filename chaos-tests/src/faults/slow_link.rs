@@ -16,7 +16,7 @@ use nix::sys::socket::setsockopt;
 use nix::sys::socket::sockopt::SndBufForce;
 use socket2::{Domain, Socket, Type};
 
-use crate::lab::Host;
+use crate::lab::LabHost;
 use crate::lab::cluster::PEER_PORT;
 
 const DEVICE: &str = "slow0";
@@ -32,12 +32,12 @@ type DelayedPacket = (Instant, Vec<u8>);
 #[derive(Debug)]
 #[must_use = "the link is fast again when this is dropped"]
 pub struct SlowLink {
-    host: Host,
+    host: LabHost,
 }
 
 impl SlowLink {
     /// Between two hosts with such a link, a round trip takes `round_trip`.
-    pub fn new(host: &Host, round_trip: Duration, megabits: u32) -> Result<Self> {
+    pub fn new(host: &LabHost, round_trip: Duration, megabits: u32) -> Result<Self> {
         let (device, socket) = host.inside(|| {
             let socket = Socket::new(Domain::IPV4, Type::RAW, Some(libc::IPPROTO_RAW.into()))?;
             // Packets that wait for ARP count against this.
@@ -74,7 +74,7 @@ impl Drop for SlowLink {
 }
 
 /// Limits what a host sends on an interface. A full link delays each packet by 50 ms, and then drops packets.
-pub fn limit_rate(host: &Host, interface: &str, megabits: u32) -> Result<()> {
+pub fn limit_rate(host: &LabHost, interface: &str, megabits: u32) -> Result<()> {
     let command = format!(
         "qdisc replace dev {interface} root tbf rate {megabits}mbit burst 32kb latency 50ms"
     );

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 
-use crate::lab::node::{Answer, Node, Status};
+use crate::lab::node::{CliAnswer, LabClusterStatus, LabNode};
 use crate::lab::{Lab, payload, wait_until};
 
 /// Where nodes look for each other.
@@ -17,9 +17,9 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Some nodes on one switch; node 0 founds, the others join.
 #[derive(Debug)]
-pub struct Cluster {
+pub struct LabCluster {
     // Declared before the lab, so that the processes are dropped first.
-    nodes: Vec<Node>,
+    nodes: Vec<LabNode>,
     /// All nodes, including those that were refused.
     added: u8,
     /// What further nodes are started with, if not with the present binary.
@@ -27,23 +27,23 @@ pub struct Cluster {
     lab: Lab,
 }
 
-impl Cluster {
+impl LabCluster {
     /// Founds a cluster of `size` nodes, 10.77.0.11 and up, and waits until all serve as voters.
     pub fn found(size: u8) -> Result<Self> {
         Self::found_in(Lab::new()?, size)
     }
 
-    /// As [`Cluster::found`], of nodes that are started with this binary.
+    /// As [`LabCluster::found`], of nodes that are started with this binary.
     pub fn found_with(size: u8, binary: &Path) -> Result<Self> {
         Self::found_by(Lab::new()?, size, Some(binary))
     }
 
-    /// As [`Cluster::found`], in an existing lab.
+    /// As [`LabCluster::found`], in an existing lab.
     pub fn found_in(lab: Lab, size: u8) -> Result<Self> {
         Self::found_by(lab, size, None)
     }
 
-    /// As [`Cluster::found_in`], with another binary if there is one.
+    /// As [`LabCluster::found_in`], with another binary if there is one.
     pub fn found_by(lab: Lab, size: u8, binary: Option<&Path>) -> Result<Self> {
         let mut cluster = Self::empty(lab);
         cluster.binary = binary.map(Path::to_owned);
@@ -129,7 +129,7 @@ impl Cluster {
         let last = self.added.checked_add(10).context("too many nodes")?;
         let name = format!("n{}", self.added);
         let host = self.lab.host(&name, Some(Ipv4Addr::new(10, 77, 0, last)))?;
-        let node = Node::new(host, flags)?;
+        let node = LabNode::new(host, flags)?;
         if let Some(binary) = &self.binary {
             node.set_binary(binary);
         }
@@ -143,17 +143,17 @@ impl Cluster {
     }
 
     /// All nodes, running or not, in the order in which they were added.
-    pub fn nodes(&self) -> &[Node] {
+    pub fn nodes(&self) -> &[LabNode] {
         &self.nodes
     }
 
     /// The node at `index`; the founder is 0.
-    pub fn node(&self, index: usize) -> &Node {
+    pub fn node(&self, index: usize) -> &LabNode {
         &self.nodes[index]
     }
 
     /// The same, to change what it is started as.
-    pub fn node_mut(&mut self, index: usize) -> &mut Node {
+    pub fn node_mut(&mut self, index: usize) -> &mut LabNode {
         &mut self.nodes[index]
     }
 
@@ -163,12 +163,12 @@ impl Cluster {
     }
 
     /// The nodes whose process runs.
-    pub fn running(&self) -> impl Iterator<Item = &Node> {
+    pub fn running(&self) -> impl Iterator<Item = &LabNode> {
         self.nodes.iter().filter(|node| node.is_running())
     }
 
     /// Calls the command line on the first running node.
-    pub fn cli(&self, arguments: &[&str]) -> Result<Answer> {
+    pub fn cli(&self, arguments: &[&str]) -> Result<CliAnswer> {
         self.running()
             .next()
             .context("no node runs")?
@@ -213,7 +213,7 @@ impl Cluster {
         Err(last)
     }
 
-    fn leader_in(&self, status: &Status) -> Result<usize> {
+    fn leader_in(&self, status: &LabClusterStatus) -> Result<usize> {
         let name = status.leader_name().context("nobody leads")?;
         let index = self.nodes.iter().position(|node| node.name() == name);
         let index = index.with_context(|| format!("the leader {name} is not ours"))?;
@@ -246,7 +246,7 @@ impl Cluster {
         // Clients may go on writing, so the target is the revision of the first check.
         let mut wanted = None;
         wait_until("the cluster to settle", timeout, || {
-            let running: Vec<&Node> = self.running().collect();
+            let running: Vec<&LabNode> = self.running().collect();
             let mut revisions = Vec::new();
             for node in &running {
                 let status = node.status()?;

@@ -11,7 +11,7 @@ use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue, any_value::Valu
 use parking_lot::Mutex;
 use prost::Message as _;
 
-use crate::lab::Host;
+use crate::lab::LabHost;
 
 /// Where collectors listen.
 const PORT: u16 = 4318;
@@ -41,7 +41,7 @@ pub struct Collector {
 
 impl Collector {
     /// Listens on a host that has an address.
-    pub fn start(host: &Host) -> Result<Self> {
+    pub fn start(host: &LabHost) -> Result<Self> {
         let address = host.address().context("a collector has an address")?;
         let listener = host.inside(|| {
             TcpListener::bind(SocketAddr::from((address, PORT))).context("listening for spans")

@@ -9,15 +9,15 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use crate::lab::cluster::Cluster;
-use crate::lab::{Host, Lab, payload, run, wait_until};
+use crate::lab::cluster::LabCluster;
+use crate::lab::{Lab, LabHost, payload, run, wait_until};
 
 const START: Duration = Duration::from_secs(120);
 
 /// A machine with a disk of its own. Dropping it pulls the plug.
 #[derive(Debug)]
 pub struct Container {
-    host: Host,
+    host: LabHost,
     dir: PathBuf,
     /// The first process of its namespaces. All others end with it.
     running: Option<Child>,
@@ -36,7 +36,7 @@ impl Container {
     }
 
     /// Boots the machine `mNUMBER`, with the label `rack=r1`, and gives it the agent.
-    pub fn enrolled(cluster: &Cluster, number: u8) -> Result<Self> {
+    pub fn enrolled(cluster: &LabCluster, number: u8) -> Result<Self> {
         let name = format!("m{number}");
         cluster.apply(&format!("kind: machine\nname: {name}\nmacs: ['52:54:00:00:01:{number:02x}']\nlabels: {{rack: r1}}\n"))?;
         let machine = Self::boot(cluster.lab(), &name, [10, 77, 0, 200 + number].into())?;
@@ -45,7 +45,7 @@ impl Container {
     }
 
     /// Its place in the network.
-    pub fn host(&self) -> &Host {
+    pub fn host(&self) -> &LabHost {
         &self.host
     }
 

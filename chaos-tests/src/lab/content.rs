@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::Result;
 
-use crate::lab::cluster::Cluster;
+use crate::lab::cluster::LabCluster;
 use crate::lab::payload::{Installer, Payload};
 
 /// Where the kernel is kept.
@@ -63,7 +63,7 @@ pub fn machine(name: &str, mac: &str, color: &str) -> String {
 }
 
 /// Uploads the payload and creates all of the above, with these machines as (name, MAC, color).
-pub fn install(cluster: &Cluster, machines: &[(&str, &str, &str)]) -> Result<()> {
+pub fn install(cluster: &LabCluster, machines: &[(&str, &str, &str)]) -> Result<()> {
     let payload = Payload::assemble()?;
     upload(cluster, &payload.kernel(), KERNEL)?;
     upload(cluster, &payload.initrd(), INITRD)?;
@@ -77,7 +77,7 @@ pub fn install(cluster: &Cluster, machines: &[(&str, &str, &str)]) -> Result<()>
 }
 
 /// Uploads a file of this host as an artifact.
-pub fn upload(cluster: &Cluster, file: &Path, path: &str) -> Result<()> {
+pub fn upload(cluster: &LabCluster, file: &Path, path: &str) -> Result<()> {
     let file = file.display().to_string();
     let call = ["artifacts", "upload", &file, "--path", path];
     cluster.cli(&call)?.ok().map(drop)
@@ -85,7 +85,7 @@ pub fn upload(cluster: &Cluster, file: &Path, path: &str) -> Result<()> {
 
 /// Uploads the installer and an image, and creates the bootenv `install`, which writes the image and
 /// these rendered files to `/dev/vda`: (path, contents).
-pub fn installer(cluster: &Cluster, image: &Path, files: &[(&str, &str)]) -> Result<()> {
+pub fn installer(cluster: &LabCluster, image: &Path, files: &[(&str, &str)]) -> Result<()> {
     let installer = Installer::assemble()?;
     upload(cluster, &installer.kernel(), "installer/vmlinuz")?;
     upload(cluster, &installer.initrd(), "installer/initrd.img")?;

@@ -22,7 +22,7 @@ use socket2::SockRef;
 use tokio::runtime::Runtime;
 use tokio_rustls::TlsAcceptor;
 
-use crate::lab::{Host, Lab};
+use crate::lab::{Lab, LabHost};
 pub use hardware::Hardware;
 pub use maintenance::Maintenance;
 
@@ -125,7 +125,7 @@ pub enum Health {
 
 /// One simulated controller with its machine.
 #[derive(Debug, Default)]
-pub struct Controller {
+pub struct LabBmc {
     /// Its quirks.
     pub make: Make,
     /// How well it works.
@@ -159,10 +159,10 @@ pub struct Controller {
 pub struct Controllers {
     /// The SHA-256 of their certificate.
     pub certificate: String,
-    all: Arc<[Mutex<Controller>]>,
+    all: Arc<[Mutex<LabBmc>]>,
     wiring: Wiring,
     _runtime: Runtime,
-    host: Host,
+    host: LabHost,
 }
 
 impl Controllers {
@@ -173,19 +173,19 @@ impl Controllers {
     }
 
     /// The same on a given host, at the ports from `first` on.
-    pub fn start_on(host: Host, first: SocketAddr, count: usize) -> Result<Self> {
+    pub fn start_on(host: LabHost, first: SocketAddr, count: usize) -> Result<Self> {
         Self::start_by(host, count, Wiring::Ports(first))
     }
 
     /// The same behind a router, to which `clients` get a route. All together need only one open file.
-    pub fn start_routed(lab: &Lab, count: usize, clients: &[&Host]) -> Result<Self> {
+    pub fn start_routed(lab: &Lab, count: usize, clients: &[&LabHost]) -> Result<Self> {
         let host = lab.host("controllers", Some(ADDRESS))?;
         let controllers = Self::start_by(host, count, Wiring::Addresses)?;
         controllers.host.play_network(NETWORK, clients)?;
         Ok(controllers)
     }
 
-    fn start_by(host: Host, count: usize, wiring: Wiring) -> Result<Self> {
+    fn start_by(host: LabHost, count: usize, wiring: Wiring) -> Result<Self> {
         let made = rcgen::generate_simple_self_signed(["controller".to_owned()])?;
         let key = made.signing_key.serialize_der().try_into();
         #[allow(deprecated)] // The provider of the whole program is the nodes' own.
@@ -203,13 +203,13 @@ impl Controllers {
         let (_, most) = nix::sys::resource::getrlimit(files)?;
         nix::sys::resource::setrlimit(files, most, most)?;
         let controller = |number: usize| {
-            Mutex::new(Controller {
+            Mutex::new(LabBmc {
                 serial: format!("SN{number:05}X"),
                 mac: format!("3c:ec:ef:00:{:02x}:{:02x}", number >> 8, number & 0xff),
-                ..Controller::default()
+                ..LabBmc::default()
             })
         };
-        let all: Arc<[Mutex<Controller>]> = (0..count).map(controller).collect();
+        let all: Arc<[Mutex<LabBmc>]> = (0..count).map(controller).collect();
         for listener in host.inside(|| wiring.listen(count))? {
             runtime.spawn(serve(listener, acceptor.clone(), Arc::clone(&all), wiring));
         }
@@ -224,7 +224,7 @@ impl Controllers {
     }
 
     /// One controller, to look at or to change.
-    pub fn get(&self, number: usize) -> MutexGuard<'_, Controller> {
+    pub fn get(&self, number: usize) -> MutexGuard<'_, LabBmc> {
         self.all[number].lock()
     }
 
@@ -253,7 +253,7 @@ impl Controllers {
 async fn serve(
     listener: TcpListener,
     acceptor: TlsAcceptor,
-    all: Arc<[Mutex<Controller>]>,
+    all: Arc<[Mutex<LabBmc>]>,
     wiring: Wiring,
 ) -> Result<()> {
     let listener = tokio::net::TcpListener::from_std(listener)?;
@@ -279,7 +279,7 @@ async fn serve(
 }
 
 async fn answer(
-    controller: &Mutex<Controller>,
+    controller: &Mutex<LabBmc>,
     request: Request<Incoming>,
 ) -> Result<Response<Full<Bytes>>> {
     let (head, body) = request.into_parts();

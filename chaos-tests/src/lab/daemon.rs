@@ -4,7 +4,7 @@ use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context as _, Result};
 
-use super::{Host, Lab, ROUTER, wait_until};
+use super::{Lab, LabHost, ROUTER, wait_until};
 
 /// A process that is killed when this is dropped.
 pub struct Daemon(Child);
@@ -42,7 +42,7 @@ impl Daemon {
     }
 }
 
-fn serves_dhcp(host: &Host) -> Result<bool> {
+fn serves_dhcp(host: &LabHost) -> Result<bool> {
     Ok(host
         .run("ss", &["--udp", "--listening", "--numeric"])?
         .contains(":67 "))

@@ -12,7 +12,7 @@ use anyhow::{Result, ensure};
 
 use self::config::DnsServerConfig;
 use super::daemon::Daemon;
-use super::{Host, Lab, run, wait_until};
+use super::{Lab, LabHost, run, wait_until};
 
 /// Its address.
 pub const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 53);
@@ -66,7 +66,7 @@ pub const READ_ONLY: KeyPolicy = KeyPolicy { types: &[], ..OPEN };
 /// The server. It is killed when this is dropped.
 pub struct DnsServer {
     make: DnsProduct,
-    host: Host,
+    host: LabHost,
     address: Ipv4Addr,
     dir: PathBuf,
     process: Option<Daemon>,
@@ -92,7 +92,7 @@ impl DnsServer {
     }
 
     /// Its host.
-    pub fn host(&self) -> &Host {
+    pub fn host(&self) -> &LabHost {
         &self.host
     }
 

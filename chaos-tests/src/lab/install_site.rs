@@ -9,9 +9,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, ensure};
 use serde_json::Value;
 
-use crate::lab::cluster::Cluster;
+use crate::lab::cluster::LabCluster;
 use crate::lab::machine::Machine;
-use crate::lab::{Host, poll_every, run, wait_until};
+use crate::lab::{LabHost, poll_every, run, wait_until};
 
 /// The name of the machine.
 pub const MACHINE: &str = "web1";
@@ -38,15 +38,15 @@ pub struct SshLogin {
 /// It has no subnet yet.
 pub struct InstallSite {
     /// The nodes.
-    pub cluster: Cluster,
+    pub cluster: LabCluster,
     /// The host from which the operator logs in to the machine.
-    pub operator: Host,
+    pub operator: LabHost,
 }
 
 impl InstallSite {
     /// Starts a cluster of this size, adds the machine, and makes the operator's key.
     pub fn new(nodes: u8) -> Result<Self> {
-        let cluster = Cluster::found(nodes)?;
+        let cluster = LabCluster::found(nodes)?;
         cluster.apply(&format!(
             "kind: machine\nname: {MACHINE}\nmacs: [\"{MAC}\"]\n"
         ))?;

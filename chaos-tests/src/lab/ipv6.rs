@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::cluster::Cluster;
-use super::{Host, service_address, wait_until};
+use super::cluster::LabCluster;
+use super::{LabHost, service_address, wait_until};
 
 /// The prefix of the lab's link.
 pub const NETWORK: &str = "2001:db8:77::/64";
@@ -43,7 +43,7 @@ pub const fn twin_of(address: Ipv4Addr) -> Ipv6Addr {
 }
 
 /// Applies [`SUBNET`] with further lines and objects, and waits until all nodes serve DHCPv6.
-pub fn serve(cluster: &Cluster, more: &str) -> Result<()> {
+pub fn serve(cluster: &LabCluster, more: &str) -> Result<()> {
     cluster.apply(&format!("{SUBNET}{more}"))?;
     for node in cluster.running() {
         wait_until("a node to serve DHCPv6", TIMEOUT, || {
@@ -57,12 +57,12 @@ pub fn serve(cluster: &Cluster, more: &str) -> Result<()> {
 }
 
 /// Waits until exactly one host has [`VIRTUAL_IP`], and returns the index of its node.
-pub fn holder(cluster: &Cluster) -> Result<usize> {
+pub fn holder(cluster: &LabCluster) -> Result<usize> {
     service_address::holder_of(cluster, VIRTUAL_IP.into())
 }
 
 /// Waits until an interface can send from its link-local address.
-pub fn wait_link_local(host: &Host, interface: &str) -> Result<()> {
+pub fn wait_link_local(host: &LabHost, interface: &str) -> Result<()> {
     wait_until("a link-local address", TIMEOUT, || {
         let usable = host.run(
             "ip",

@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::lab::cluster::Cluster;
+use crate::lab::cluster::LabCluster;
 use crate::lab::{Lab, ROUTER, payload, run};
 use crate::project;
 
@@ -83,7 +83,7 @@ impl KubernetesMachine {
 
     /// Boots the machine `mNUMBER`, makes it known to the cluster with a reservation and the label `rack=r1`, and
     /// gives it the agent.
-    pub fn enrolled(cluster: &Cluster, number: u8) -> Result<Self> {
+    pub fn enrolled(cluster: &LabCluster, number: u8) -> Result<Self> {
         let machine = Self::boot(cluster.lab(), number)?;
         cluster.apply(&format!(
             "kind: machine\nname: {}\nmacs: ['{}']\nlabels: {{rack: r1}}\n",
@@ -98,7 +98,7 @@ impl KubernetesMachine {
     }
 
     /// Installs the agent. The cluster must know the machine, and have the program of the agent.
-    pub fn enroll(&self, cluster: &Cluster) -> Result<()> {
+    pub fn enroll(&self, cluster: &LabCluster) -> Result<()> {
         self.shell(&cluster.enrollment(&self.name)?).map(drop)
     }
 

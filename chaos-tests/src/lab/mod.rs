@@ -64,7 +64,7 @@ struct Inner {
 
 /// One plugged-in host: a namespace with `lo` and `eth0`.
 #[derive(Clone, Debug)]
-pub struct Host {
+pub struct LabHost {
     lab: Lab,
     name: String,
     namespace: String,
@@ -136,7 +136,7 @@ impl Lab {
     }
 
     /// Plugs in a host, with an address or (a DHCP client) without one.
-    pub fn host(&self, name: &str, address: Option<Ipv4Addr>) -> Result<Host> {
+    pub fn host(&self, name: &str, address: Option<Ipv4Addr>) -> Result<LabHost> {
         let namespace = format!("{}{name}", self.0.prefix);
         let switch = self.switch();
         run(Command::new("ip").args(["netns", "add", &namespace]))?;
@@ -150,7 +150,7 @@ impl Lab {
         if let Some(address) = address {
             self.give_address(&namespace, address)?;
         }
-        Ok(Host {
+        Ok(LabHost {
             lab: self.clone(),
             name: name.to_owned(),
             namespace,
@@ -194,13 +194,13 @@ impl Lab {
     }
 
     /// Removes a host. The caller closes its sockets.
-    pub fn remove_host(&self, host: Host) -> Result<()> {
+    pub fn remove_host(&self, host: LabHost) -> Result<()> {
         self.ip(&self.switch(), &format!("link delete dev {}", host.name))?;
         run(Command::new("ip").args(["netns", "delete", &host.namespace])).map(drop)
     }
 
     /// A host without an address, for a DHCP client with this MAC.
-    pub fn client(&self, mac: &str) -> Result<Host> {
+    pub fn client(&self, mac: &str) -> Result<LabHost> {
         let host = self.host(&self.unique("c"), None)?;
         self.ip(&host.namespace, &format!("link set eth0 address {mac}"))?;
         Ok(host)
@@ -245,7 +245,7 @@ impl Lab {
         enter(&self.switch(), program)
     }
 
-    /// Calls `f` on a thread in the switch's namespace, as [`Host::inside`] does on a host.
+    /// Calls `f` on a thread in the switch's namespace, as [`LabHost::inside`] does on a host.
     pub fn inside<T: Send>(&self, f: impl FnOnce() -> Result<T> + Send) -> Result<T> {
         inside(&self.switch(), f)
     }
@@ -295,7 +295,7 @@ impl Lab {
     }
 }
 
-impl Host {
+impl LabHost {
     /// The name it was plugged in by, also that of its port on the switch.
     pub fn name(&self) -> &str {
         &self.name

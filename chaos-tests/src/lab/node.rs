@@ -15,8 +15,8 @@ use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::lab::socket::Call;
-use crate::lab::{Host, wait_until};
+use crate::lab::socket::SocketCall;
+use crate::lab::{LabHost, wait_until};
 use crate::project;
 
 /// How long the kernel may take to stop a process.
@@ -26,8 +26,8 @@ const ANSWER: Duration = Duration::from_secs(10);
 
 /// One node: a host, a data directory, and, while it runs, a process.
 #[derive(Debug)]
-pub struct Node {
-    host: Host,
+pub struct LabNode {
+    host: LabHost,
     data_dir: PathBuf,
     log: PathBuf,
     binary: Mutex<PathBuf>,
@@ -38,7 +38,7 @@ pub struct Node {
 
 /// The result of a command-line call.
 #[derive(Debug)]
-pub struct Answer {
+pub struct CliAnswer {
     /// 0 done, 1 refused or failed, 2 usage, 3 not found, 4 conflict, 5 unavailable.
     pub code: i32,
     /// What it wrote to stdout.
@@ -50,21 +50,21 @@ pub struct Answer {
 
 /// `cluster status`.
 #[derive(Clone, Debug, Deserialize)]
-pub struct Status {
+pub struct LabClusterStatus {
     /// Who leads, as its id or name; null while nobody does.
     pub leader: Value,
     /// What the answering node has applied.
     pub revision: u64,
     /// Every member.
-    pub nodes: Vec<Member>,
+    pub nodes: Vec<LabMember>,
     /// The other fields.
     #[serde(flatten)]
     pub rest: HashMap<String, Value>,
 }
 
-/// One member in [`Status`].
+/// One member in [`LabClusterStatus`].
 #[derive(Clone, Debug, Deserialize)]
-pub struct Member {
+pub struct LabMember {
     /// Given by the cluster.
     pub id: Value,
     /// Given by the operator.
@@ -82,9 +82,9 @@ pub struct Member {
     pub rest: HashMap<String, Value>,
 }
 
-impl Node {
+impl LabNode {
     /// A node that has never run, with the flags that it is always started with.
-    pub(crate) fn new(host: Host, flags: &[&str]) -> Result<Self> {
+    pub(crate) fn new(host: LabHost, flags: &[&str]) -> Result<Self> {
         let (name, dir) = (host.name(), host.lab().dir());
         ensure!(host.address().is_some(), "a node has an address");
         Ok(Self {
@@ -127,7 +127,7 @@ impl Node {
     }
 
     /// Its host, to run programs on or to break the network of.
-    pub fn host(&self) -> &Host {
+    pub fn host(&self) -> &LabHost {
         &self.host
     }
 
@@ -146,7 +146,7 @@ impl Node {
         self.start_with(&[])
     }
 
-    /// As [`Node::start`], with further flags.
+    /// As [`LabNode::start`], with further flags.
     pub fn start_with(&self, flags: &[&str]) -> Result<()> {
         ensure!(!self.is_running(), "{} runs already", self.name());
         fs::create_dir_all(&self.data_dir)
@@ -267,12 +267,12 @@ impl Node {
     }
 
     /// Calls the command line over this node's socket, with `-o json` unless it has an `-o`.
-    pub fn cli(&self, arguments: &[&str]) -> Result<Answer> {
+    pub fn cli(&self, arguments: &[&str]) -> Result<CliAnswer> {
         self.cli_with(arguments, "")
     }
 
-    /// As [`Node::cli`], with something on stdin.
-    pub fn cli_with(&self, arguments: &[&str], stdin: &str) -> Result<Answer> {
+    /// As [`LabNode::cli`], with something on stdin.
+    pub fn cli_with(&self, arguments: &[&str], stdin: &str) -> Result<CliAnswer> {
         let call = format!("muster {} (on {})", arguments.join(" "), self.name());
         let mut child = clean(&mut Command::new(self.binary()))
             .arg("--data-dir")
@@ -295,7 +295,7 @@ impl Node {
         let output = child
             .wait_with_output()
             .with_context(|| format!("waiting for {call}"))?;
-        Ok(Answer {
+        Ok(CliAnswer {
             code: output.status.code().unwrap_or(-1),
             stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
             stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
@@ -304,12 +304,12 @@ impl Node {
     }
 
     /// `cluster status` as this node sees it.
-    pub fn status(&self) -> Result<Status> {
+    pub fn status(&self) -> Result<LabClusterStatus> {
         self.cli(&["--timeout", "2s", "cluster", "status"])?.json()
     }
 
     /// The same, with or without a quorum, and without starting a process.
-    pub fn quick_status(&self) -> Result<Status> {
+    pub fn quick_status(&self) -> Result<LabClusterStatus> {
         let (code, body) = self.get("/api/v1/cluster")?;
         ensure!(code == 200, "the status is {code}: {body}");
         serde_json::from_str(&body).context("reading a status")
@@ -342,10 +342,10 @@ impl Node {
 
     /// A GET over its socket. Returns the status and the body.
     pub fn get(&self, path: &str) -> Result<(u16, String)> {
-        let call = Call {
+        let call = SocketCall {
             method: "GET",
             path,
-            ..Call::default()
+            ..SocketCall::default()
         };
         let answer = call.ask(&self.socket(), ANSWER);
         let answer = answer.map_err(|failed| failed.error)?;
@@ -420,7 +420,7 @@ impl Node {
     }
 }
 
-impl Drop for Node {
+impl Drop for LabNode {
     fn drop(&mut self) {
         if self.is_running() {
             let _ = self.kill();
@@ -428,7 +428,7 @@ impl Drop for Node {
     }
 }
 
-impl Answer {
+impl CliAnswer {
     /// The answer, or an error that says what was called and what it said.
     pub fn ok(self) -> Result<Self> {
         match self.code {
@@ -445,7 +445,7 @@ impl Answer {
     }
 }
 
-impl Status {
+impl LabClusterStatus {
     /// The health of a member, such as `healthy` or `port_blocked`.
     pub fn health_of(&self, name: &str) -> Option<&str> {
         let member = self.nodes.iter().find(|member| member.name == name)?;
@@ -454,7 +454,7 @@ impl Status {
 
     /// The leader's name.
     pub fn leader_name(&self) -> Option<&str> {
-        let is_leader = |member: &&Member| {
+        let is_leader = |member: &&LabMember| {
             !self.leader.is_null() && (member.id == self.leader || self.leader == *member.name)
         };
         self.nodes

@@ -8,8 +8,8 @@ use std::process::{Child, Stdio};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-use crate::lab::Host;
-use crate::lab::cluster::Cluster;
+use crate::lab::LabHost;
+use crate::lab::cluster::LabCluster;
 
 /// Where it listens.
 const PORT: u16 = 9090;
@@ -25,7 +25,7 @@ pub fn files() -> PathBuf {
 /// A Prometheus that runs until it is dropped.
 #[derive(Debug)]
 pub struct Prometheus {
-    host: Host,
+    host: LabHost,
     address: Ipv4Addr,
     config: PathBuf,
     log: PathBuf,
@@ -34,7 +34,7 @@ pub struct Prometheus {
 
 impl Prometheus {
     /// Starts it with the example configuration, changing only addresses, paths and intervals.
-    pub fn start(cluster: &Cluster, address: Ipv4Addr) -> Result<Self> {
+    pub fn start(cluster: &LabCluster, address: Ipv4Addr) -> Result<Self> {
         let host = cluster.lab().host("prometheus", Some(address))?;
         let dir = cluster.lab().dir().join("prometheus");
         fs::create_dir_all(&dir).context("making a directory for Prometheus")?;
@@ -102,7 +102,7 @@ impl Drop for Prometheus {
     }
 }
 
-fn configure(cluster: &Cluster, dir: &Path, config: &Path) -> Result<()> {
+fn configure(cluster: &LabCluster, dir: &Path, config: &Path) -> Result<()> {
     let token = cluster.cli(&["users", "token", "admin", "--ttl", "1h"])?;
     fs::write(dir.join("muster.token"), token.ok()?.stdout).context("writing a token")?;
     let authority = cluster.node(0).data_dir().join("ca.pem");

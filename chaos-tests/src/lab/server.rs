@@ -16,7 +16,7 @@ pub const PORT: &str = "Ethernet7";
 const LLDP_EVERY: Duration = Duration::from_secs(1);
 
 /// A server with BIOS, which is off at first. It follows its controller while somebody waits for it.
-pub struct Server<'a> {
+pub struct LabServer<'a> {
     lab: &'a Lab,
     mac: &'a str,
     arguments: Vec<String>,
@@ -27,7 +27,7 @@ pub struct Server<'a> {
     announced: Instant,
 }
 
-impl<'a> Server<'a> {
+impl<'a> LabServer<'a> {
     /// `arguments` are for QEMU. `done` says what the controller has done so far: `on`, `off`, `reset` and `pxe`.
     pub fn new(
         lab: &'a Lab,

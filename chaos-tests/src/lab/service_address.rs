@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 
-use super::cluster::Cluster;
+use super::cluster::LabCluster;
 use super::wait_until;
 
 /// It is in the nodes' network, and in no pool of the lab.
@@ -14,7 +14,7 @@ pub const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 10);
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Sets it, and returns the node that takes it.
-pub fn set(cluster: &Cluster) -> Result<usize> {
+pub fn set(cluster: &LabCluster) -> Result<usize> {
     cluster.apply(&format!(
         "kind: settings\nname: cluster\nservice_addresses: [{ADDRESS}/24]\n"
     ))?;
@@ -22,12 +22,12 @@ pub fn set(cluster: &Cluster) -> Result<usize> {
 }
 
 /// The nodes whose hosts have it, whether they run or not.
-pub fn hosts(cluster: &Cluster) -> Result<Vec<usize>> {
+pub fn hosts(cluster: &LabCluster) -> Result<Vec<usize>> {
     hosts_with(cluster, ADDRESS.into())
 }
 
 /// The nodes whose hosts have an address.
-pub fn hosts_with(cluster: &Cluster, address: IpAddr) -> Result<Vec<usize>> {
+pub fn hosts_with(cluster: &LabCluster, address: IpAddr) -> Result<Vec<usize>> {
     let (mut hosts, address) = (Vec::new(), address.to_string());
     for (index, node) in cluster.nodes().iter().enumerate() {
         if !node
@@ -42,12 +42,12 @@ pub fn hosts_with(cluster: &Cluster, address: IpAddr) -> Result<Vec<usize>> {
 }
 
 /// Waits until exactly one host has it.
-pub fn holder(cluster: &Cluster) -> Result<usize> {
+pub fn holder(cluster: &LabCluster) -> Result<usize> {
     holder_of(cluster, ADDRESS.into())
 }
 
 /// Waits until exactly one host has an address.
-pub fn holder_of(cluster: &Cluster, address: IpAddr) -> Result<usize> {
+pub fn holder_of(cluster: &LabCluster, address: IpAddr) -> Result<usize> {
     wait_until(
         "one node to hold the service address",
         TIMEOUT,

@@ -10,7 +10,7 @@ use socket2::{Domain, SockAddr, Socket, Type};
 
 /// A request.
 #[derive(Clone, Debug, Default)]
-pub struct Call<'a> {
+pub struct SocketCall<'a> {
     /// GET, POST …
     pub method: &'a str,
     /// With its query.
@@ -23,7 +23,7 @@ pub struct Call<'a> {
 
 /// A response.
 #[derive(Clone, Debug)]
-pub struct Answer {
+pub struct SocketAnswer {
     /// The status.
     pub status: u16,
     /// Status line and headers, as they came.
@@ -41,16 +41,16 @@ pub struct Failed {
     pub error: Error,
 }
 
-impl Call<'_> {
+impl SocketCall<'_> {
     /// Sends it. The time-out covers the whole call.
-    pub fn ask(&self, socket: &Path, timeout: Duration) -> Result<Answer, Failed> {
+    pub fn ask(&self, socket: &Path, timeout: Duration) -> Result<SocketAnswer, Failed> {
         let end = Instant::now() + timeout;
         let stream = connect(socket, timeout).map_err(|error| Failed { sent: false, error })?;
         self.exchange(stream, end)
             .map_err(|error| Failed { sent: true, error })
     }
 
-    fn exchange(&self, mut stream: UnixStream, end: Instant) -> Result<Answer> {
+    fn exchange(&self, mut stream: UnixStream, end: Instant) -> Result<SocketAnswer> {
         let mut head = format!(
             "{} {} HTTP/1.0\r\nHost: localhost\r\n",
             self.method, self.path
@@ -85,7 +85,7 @@ impl Call<'_> {
         let answer = String::from_utf8_lossy(&answer);
         let (head, body) = answer.split_once("\r\n\r\n").context("no HTTP answer")?;
         let status = head.split(' ').nth(1).context("no status")?;
-        let answer = Answer {
+        let answer = SocketAnswer {
             status: status.parse().context("a status")?,
             head: head.to_owned(),
             body: body.to_owned(),
@@ -101,7 +101,7 @@ impl Call<'_> {
     }
 }
 
-impl Answer {
+impl SocketAnswer {
     /// The value of a header, whatever case its name is in.
     pub fn header(&self, name: &str) -> Option<&str> {
         let lines = self.head.lines().filter_map(|line| line.split_once(':'));

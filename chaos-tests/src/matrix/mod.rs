@@ -17,10 +17,10 @@ use parking_lot::Mutex;
 use serde::Serialize;
 
 use crate::checks::invariant;
-use crate::clients::dhcp::{Client, Port};
+use crate::clients::dhcp::{LabDhcpClient, Port};
 use crate::clients::ethernet;
-use crate::faults::network::{self, Fault};
-use crate::lab::cluster::Cluster;
+use crate::faults::network::{self, NetworkFault};
+use crate::lab::cluster::LabCluster;
 use crate::lab::machine::{Firmware, Machine};
 use crate::lab::{content, service_address, wait_until};
 pub use mode::Mode;
@@ -70,7 +70,7 @@ pub enum Moment {
 /// How the node fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Failure {
+pub enum MatrixFailure {
     /// SIGKILL; its host refuses connections
     Kill,
     /// Its link drops everything
@@ -83,22 +83,22 @@ pub enum Failure {
 
 /// One boot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
-pub struct Case {
+pub struct MatrixCase {
     /// The firmware.
     pub mode: Mode,
     /// When the node dies.
     pub moment: Moment,
     /// How the node fails.
-    pub blow: Failure,
+    pub blow: MatrixFailure,
     /// Whether the site has a service address. The firmware then gets no second try.
     pub service_address: bool,
 }
 
 /// The result of a boot, in seconds.
 #[derive(Clone, Debug, Serialize)]
-pub struct Outcome {
+pub struct MatrixOutcome {
     /// The case that was booted.
-    pub case: Case,
+    pub case: MatrixCase,
     /// From power-on until the report was committed; None: the machine did not come up.
     pub up: Option<f64>,
     /// From the death of the node until the report was committed.
@@ -164,7 +164,7 @@ fn loaded(mode: Mode, traffic: &Traffic) -> Option<Ipv4Addr> {
     (fetch.octets as u64 >= size).then_some(fetch.server)
 }
 
-impl Failure {
+impl MatrixFailure {
     /// The name of the failure in tables.
     pub fn name(self) -> &'static str {
         match self {
@@ -176,7 +176,7 @@ impl Failure {
     }
 }
 
-impl Case {
+impl MatrixCase {
     /// Whether the firmware has no way to go on: UEFI never resumes a download by HTTP, and gets no second try.
     fn may_be_lost(self) -> bool {
         self.service_address
@@ -188,7 +188,7 @@ impl Case {
     pub fn exists(self) -> bool {
         match self.moment {
             // Without a failure there is only one case.
-            Moment::Never => self.blow == Failure::Kill,
+            Moment::Never => self.blow == MatrixFailure::Kill,
             Moment::Loader | Moment::Loaded => self.mode.loader().is_some(),
             Moment::LoaderOffer | Moment::LoaderAck => self.mode.loads_ipxe(),
             _ => true,
@@ -196,7 +196,7 @@ impl Case {
     }
 }
 
-impl Display for Case {
+impl Display for MatrixCase {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (mode, moment) = (self.mode.name(), self.moment.name());
         match self.moment {
@@ -206,8 +206,8 @@ impl Display for Case {
     }
 }
 
-impl Outcome {
-    fn cluster_failed(case: Case, error: &anyhow::Error) -> Self {
+impl MatrixOutcome {
+    fn cluster_failed(case: MatrixCase, error: &anyhow::Error) -> Self {
         Self {
             case,
             up: None,
@@ -219,7 +219,7 @@ impl Outcome {
     }
 }
 
-impl Display for Outcome {
+impl Display for MatrixOutcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (case, asked) = (self.case, self.asked);
         match (self.up, self.since_death, &self.error) {
@@ -235,11 +235,11 @@ impl Display for Outcome {
 
 /// Boots all cases, `at_once` of them at a time, each series on a cluster of its own.
 pub fn run(
-    cases: &[Case],
+    cases: &[MatrixCase],
     at_once: usize,
     timeout: Duration,
-    show: &(dyn Fn(&Outcome) + Sync),
-) -> Result<Vec<Outcome>> {
+    show: &(dyn Fn(&MatrixOutcome) + Sync),
+) -> Result<Vec<MatrixOutcome>> {
     let next = AtomicUsize::new(0);
     let all = Mutex::new(Vec::new());
     std::thread::scope(|scope| {
@@ -253,7 +253,7 @@ pub fn run(
                             // The next case needs a healthy cluster.
                             Err(error) => {
                                 cluster = prepare()?;
-                                Outcome::cluster_failed(*case, &error)
+                                MatrixOutcome::cluster_failed(*case, &error)
                             }
                         };
                         show(&ended);
@@ -274,8 +274,8 @@ pub fn run(
 }
 
 /// Starts three nodes, and uploads what the machine boots.
-pub fn prepare() -> Result<Cluster> {
-    let cluster = Cluster::found(3)?;
+pub fn prepare() -> Result<LabCluster> {
+    let cluster = LabCluster::found(3)?;
     content::install(&cluster, &[("m1", MAC, "blue")])?;
     for (file, path) in mode::artifacts()? {
         content::upload(&cluster, &file, path)?;
@@ -290,7 +290,7 @@ fn machine(mode: Mode) -> String {
 }
 
 /// Boots one case; the cluster has recovered at the end.
-pub fn boot(cluster: &Cluster, case: Case, timeout: Duration) -> Result<Outcome> {
+pub fn boot(cluster: &LabCluster, case: MatrixCase, timeout: Duration) -> Result<MatrixOutcome> {
     cluster.apply(&machine(case.mode))?;
     match case.service_address {
         true => lead_by(cluster, service_address::set(cluster)?)?,
@@ -301,7 +301,7 @@ pub fn boot(cluster: &Cluster, case: Case, timeout: Duration) -> Result<Outcome>
     let ended = boot_with_failure(cluster, case, &mut machine, &sniffer, timeout, &mut dead);
     let since_death = dead.as_ref().map(|dead: &FailedNode| dead.at.elapsed());
     let up = ended.as_ref().ok().map(|up| up.as_secs_f64());
-    let ended = Outcome {
+    let ended = MatrixOutcome {
         case,
         up,
         since_death: since_death
@@ -320,7 +320,7 @@ pub fn boot(cluster: &Cluster, case: Case, timeout: Duration) -> Result<Outcome>
 }
 
 /// Starts the machine of a case, and listens to its port.
-pub fn switch_on(cluster: &Cluster, case: Case) -> Result<(Machine, Sniffer)> {
+pub fn switch_on(cluster: &LabCluster, case: MatrixCase) -> Result<(Machine, Sniffer)> {
     let machine = Machine::with_card(
         cluster.lab(),
         case.mode.firmware(!case.service_address),
@@ -334,11 +334,11 @@ pub fn switch_on(cluster: &Cluster, case: Case) -> Result<(Machine, Sniffer)> {
 }
 
 /// The node that answers the machine first.
-fn first_to_answer(cluster: &Cluster) -> Result<usize> {
+fn first_to_answer(cluster: &LabCluster) -> Result<usize> {
     let lab = cluster.lab();
     let host = lab.host(&lab.unique("p"), None)?;
     let port = Port::direct(&host)?;
-    let client = Client::new(ethernet::mac(MAC)?).pxe();
+    let client = LabDhcpClient::new(ethernet::mac(MAC)?).pxe();
     let offer = port.retransmit_until(&client.discover(), MessageType::Offer)?;
     drop(port);
     lab.remove_host(host)?;
@@ -347,7 +347,7 @@ fn first_to_answer(cluster: &Cluster) -> Result<usize> {
 }
 
 /// Moves leadership to the node that the machine needs first, so that its death also causes an election.
-fn lead_by(cluster: &Cluster, first: usize) -> Result<()> {
+fn lead_by(cluster: &LabCluster, first: usize) -> Result<()> {
     // On a busy host another node may be elected right afterwards. Then a follower dies instead.
     if let Err(error) = cluster.transfer(first) {
         eprintln!("{}: {error:#}", cluster.node(first).name());
@@ -364,25 +364,25 @@ pub struct FailedNode {
 /// How the cluster is repaired.
 enum Repair {
     Start(usize),
-    Heal(Fault),
+    Heal(NetworkFault),
     Continue(usize),
     Wait,
 }
 
 impl FailedNode {
-    fn inject(cluster: &Cluster, node: usize, blow: Failure) -> Result<Self> {
+    fn inject(cluster: &LabCluster, node: usize, blow: MatrixFailure) -> Result<Self> {
         let at = Instant::now();
         let repair = match blow {
-            Failure::Kill => {
+            MatrixFailure::Kill => {
                 cluster.node(node).kill()?;
                 Repair::Start(node)
             }
-            Failure::Cut => Repair::Heal(network::cut(cluster.node(node).host())?),
-            Failure::Hang => {
+            MatrixFailure::Cut => Repair::Heal(network::cut(cluster.node(node).host())?),
+            MatrixFailure::Hang => {
                 cluster.node(node).freeze()?;
                 Repair::Continue(node)
             }
-            Failure::All => {
+            MatrixFailure::All => {
                 for node in cluster.nodes() {
                     node.kill()?;
                 }
@@ -395,7 +395,7 @@ impl FailedNode {
         Ok(Self { at, repair })
     }
 
-    fn revive(self, cluster: &Cluster) -> Result<()> {
+    fn revive(self, cluster: &LabCluster) -> Result<()> {
         match self.repair {
             Repair::Start(node) => cluster.node(node).start()?,
             Repair::Heal(cut) => cut.heal(),
@@ -408,8 +408,8 @@ impl FailedNode {
 
 /// Boots the machine and injects the failure. Runs until the report is committed.
 fn boot_with_failure(
-    cluster: &Cluster,
-    case: Case,
+    cluster: &LabCluster,
+    case: MatrixCase,
     machine: &mut Machine,
     sniffer: &Sniffer,
     timeout: Duration,
@@ -433,8 +433,8 @@ fn boot_with_failure(
 
 /// Waits for the moment, then makes the node that serves the machine fail.
 pub fn inject(
-    cluster: &Cluster,
-    case: Case,
+    cluster: &LabCluster,
+    case: MatrixCase,
     machine: &mut Machine,
     sniffer: &Sniffer,
     timeout: Duration,
@@ -475,11 +475,11 @@ pub fn inject(
 }
 
 /// Formats the results of all boots as a table.
-pub fn table(ended: &[Outcome]) -> String {
+pub fn table(ended: &[MatrixOutcome]) -> String {
     let mut modes: Vec<Mode> = ended.iter().map(|ended| ended.case.mode).collect();
     modes.sort_unstable();
     modes.dedup();
-    let mut rows: Vec<(Moment, Failure)> = ended
+    let mut rows: Vec<(Moment, MatrixFailure)> = ended
         .iter()
         .map(|ended| (ended.case.moment, ended.case.blow))
         .collect();
@@ -506,7 +506,7 @@ pub fn table(ended: &[Outcome]) -> String {
     text
 }
 
-fn cell(ended: Option<&Outcome>) -> String {
+fn cell(ended: Option<&MatrixOutcome>) -> String {
     match ended.map(|ended| (ended.up, ended.since_death)) {
         None => "–".to_owned(),
         Some((None, _)) => "**lost**".to_owned(),

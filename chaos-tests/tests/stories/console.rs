@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use muster_chaos::clients::browser;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 
 use crate::with_logs;
 
@@ -20,6 +20,6 @@ mod long {
 }
 
 fn story(script: &str) -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || browser::run(&cluster, script))
 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use anyhow::{Result, ensure};
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::lab::kubernetes_machine::KubernetesMachine;
 use muster_chaos::lab::{Lab, content, node, run, wait_until};
 use muster_chaos::project;
@@ -73,7 +73,8 @@ fn the_trial_cluster_starts_and_a_node_on_the_hosts_network_gives_a_lease() -> R
     ))?;
     shell(GUIDE.block("docker stop")?)?;
     wait_serving()?;
-    let lease = Port::direct(&lab.host("client", None)?)?.bind(&Client::numbered(1, 1).pxe())?;
+    let lease =
+        Port::direct(&lab.host("client", None)?)?.bind(&LabDhcpClient::numbered(1, 1).pxe())?;
     ensure!(lease.server() == Some(address), "{lease:?}");
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Takes commands and settings from a page of the manual, so that a story runs what users read.
 
 use anyhow::{Context, Result};
-use muster_chaos::lab::node::{Answer, Node};
+use muster_chaos::lab::node::{CliAnswer, LabNode};
 
 /// The text of a page.
 pub struct Guide(pub &'static str);
@@ -31,7 +31,7 @@ impl Guide {
     }
 
     /// Runs the first command `muster …` that begins with these words.
-    pub fn run(&self, node: &Node, start: &str) -> Result<Answer> {
+    pub fn run(&self, node: &LabNode, start: &str) -> Result<CliAnswer> {
         let words = self.line(&format!("muster {start}"))?.split_whitespace();
         node.cli(&Vec::from_iter(words.skip(1)))
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use muster_chaos::faults::network;
 use muster_chaos::lab::uplink::Uplink;
-use muster_chaos::lab::{Host, Lab, run, wait_until};
+use muster_chaos::lab::{Lab, LabHost, run, wait_until};
 
 use crate::TIMEOUT;
 
@@ -18,10 +18,10 @@ const B: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 12);
 const C: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 13);
 
 /// Whether a datagram sent from one host reaches a port of another.
-fn reaches(from: &Host, to: &Host, port: u16) -> Result<bool> {
+fn reaches(from: &LabHost, to: &LabHost, port: u16) -> Result<bool> {
     let address = SocketAddr::from((to.address().context("an address")?, port));
     let bind =
-        |host: &Host, port| host.inside(|| Ok(UdpSocket::bind((Ipv4Addr::UNSPECIFIED, port))?));
+        |host: &LabHost, port| host.inside(|| Ok(UdpSocket::bind((Ipv4Addr::UNSPECIFIED, port))?));
     let (sender, receiver) = (bind(from, 0)?, bind(to, port)?);
     receiver.set_read_timeout(Some(Duration::from_millis(300)))?;
     sender.send_to(b"hello", address)?;

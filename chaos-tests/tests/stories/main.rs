@@ -46,9 +46,9 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::install_site::MAC;
-use muster_chaos::lab::{Host, wait_until};
+use muster_chaos::lab::{LabHost, wait_until};
 use muster_chaos::project;
 
 /// Long enough for a busy host; never a limit that a story proves.
@@ -57,7 +57,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const BOOT: Duration = Duration::from_secs(300);
 
 /// Runs a story, and adds the nodes' logs to its error.
-fn with_logs<T>(cluster: &Cluster, story: impl FnOnce() -> Result<T>) -> Result<T> {
+fn with_logs<T>(cluster: &LabCluster, story: impl FnOnce() -> Result<T>) -> Result<T> {
     story().with_context(|| cluster.logs())
 }
 
@@ -75,7 +75,7 @@ fn run_script(name: &str, arguments: &[PathBuf]) -> Result<()> {
 }
 
 /// Has curl on a host fetch a URL, as text; an error says what the server said.
-fn curl(host: &Host, arguments: &[&str]) -> Result<String> {
+fn curl(host: &LabHost, arguments: &[&str]) -> Result<String> {
     let quiet = ["--silent", "--show-error", "--fail", "--max-time", "30"];
     host.run("curl", &[&quiet[..], arguments].concat())
 }
@@ -102,7 +102,7 @@ fn release_until(
 }
 
 /// Waits until a node knows that it has no quorum.
-fn wait_alone(cluster: &Cluster, node: usize) -> Result<()> {
+fn wait_alone(cluster: &LabCluster, node: usize) -> Result<()> {
     wait_until("a node to know that it is alone", TIMEOUT, || {
         let call = ["--timeout", "1s", "cluster", "status"];
         Ok((cluster.node(node).cli(&call)?.code == 5).then_some(()))
@@ -110,7 +110,7 @@ fn wait_alone(cluster: &Cluster, node: usize) -> Result<()> {
 }
 
 /// Waits until the doctor has a finding with this text.
-fn wait_finding(cluster: &Cluster, text: &str) -> Result<()> {
+fn wait_finding(cluster: &LabCluster, text: &str) -> Result<()> {
     wait_until(text, TIMEOUT, || {
         let findings = cluster.cli(&["doctor"])?.stdout;
         ensure!(findings.contains(text), "{findings}");

@@ -6,15 +6,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::clients::ethernet::Mac;
 use muster_chaos::clients::fleet::machine::{Content, Machine, Model};
 use muster_chaos::clients::fleet::progress::{Journal, System};
 use muster_chaos::clients::fleet::segment::Segment;
-use muster_chaos::clients::tls::{Credentials, Target};
-use muster_chaos::lab::Host;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
+use muster_chaos::clients::tls::{Credentials, TlsTarget};
+use muster_chaos::lab::LabHost;
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::spawn_blocking;
 
@@ -45,20 +45,20 @@ const BOOTS_MAX: usize = 32;
 const BOOT: Duration = Duration::from_secs(60);
 
 pub struct RoutedNetwork {
-    pub host: Host,
+    pub host: LabHost,
     /// For leases before [`RoutedNetwork::play`].
     pub relay: &'static Port,
     /// Where agents reach the nodes.
-    pub nodes: Vec<Target>,
+    pub nodes: Vec<TlsTarget>,
     segment: Segment<'static>,
     content: Content,
 }
 
 impl RoutedNetwork {
     /// Also gives the cluster the subnet, and made-up media for `discovery` and `image`.
-    pub fn new(cluster: &Cluster) -> Result<Arc<Self>> {
-        let hosts = Vec::from_iter(cluster.nodes().iter().map(Node::host));
-        let addresses = Vec::from_iter(cluster.nodes().iter().map(Node::address));
+    pub fn new(cluster: &LabCluster) -> Result<Arc<Self>> {
+        let hosts = Vec::from_iter(cluster.nodes().iter().map(LabNode::host));
+        let addresses = Vec::from_iter(cluster.nodes().iter().map(LabNode::address));
         let host = cluster
             .lab()
             .host("floor", Some(Ipv4Addr::new(10, 77, 0, 5)))?;
@@ -72,7 +72,7 @@ impl RoutedNetwork {
         };
         let target = |address: Ipv4Addr| {
             let name = address.to_string();
-            Target::new((address, AGENT_PORT).into(), &name, &authority, b"http/1.1")
+            TlsTarget::new((address, AGENT_PORT).into(), &name, &authority, b"http/1.1")
         };
         let network = Self {
             host,
@@ -93,7 +93,7 @@ impl RoutedNetwork {
         Ok(Arc::new(network))
     }
 
-    fn import_medium(&self, cluster: &Cluster, system: &str, file: &str) -> Result<()> {
+    fn import_medium(&self, cluster: &LabCluster, system: &str, file: &str) -> Result<()> {
         let folder = cluster.lab().dir().join(format!("medium-{system}"));
         fs::create_dir_all(&folder)?;
         fs::write(folder.join("vmlinuz"), &self.content.kernel)?;
@@ -128,7 +128,7 @@ impl RoutedNetwork {
         let boot = move || {
             let machine = Machine {
                 model: Model::BiosIpxe,
-                client: Client::new(mac),
+                client: LabDhcpClient::new(mac),
                 host: &network.host,
                 segment: &network.segment,
                 content: &network.content,

@@ -6,13 +6,13 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use dhcproto::v4::{DhcpOption, MessageType};
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::clients::ethernet::PacketSocket;
 use muster_chaos::clients::one_address::OneAddress;
 use muster_chaos::clients::tftp::{self, Settings, Transfer};
 use muster_chaos::faults::clock::WallClock;
 use muster_chaos::faults::network;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::node::binary;
 use muster_chaos::lab::service_address::{self, ADDRESS, holder, hosts};
 use muster_chaos::lab::{Lab, content, wait_until};
@@ -25,8 +25,8 @@ use crate::{MAC, TIMEOUT, wait_alone, wait_finding, with_logs};
 
 const CLIENT: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 5);
 
-fn on_site(nodes: u8, story: impl FnOnce(&Cluster) -> Result<()>) -> Result<()> {
-    let cluster = Cluster::found(nodes)?;
+fn on_site(nodes: u8, story: impl FnOnce(&LabCluster) -> Result<()>) -> Result<()> {
+    let cluster = LabCluster::found(nodes)?;
     with_logs(&cluster, || {
         cluster.apply(content::SUBNET)?;
         service_address::set(&cluster)?;
@@ -34,7 +34,7 @@ fn on_site(nodes: u8, story: impl FnOnce(&Cluster) -> Result<()>) -> Result<()> 
     })
 }
 
-fn wait_moved_from(cluster: &Cluster, node: usize) -> Result<()> {
+fn wait_moved_from(cluster: &LabCluster, node: usize) -> Result<()> {
     wait_until("the address to move", TIMEOUT, || {
         Ok((holder(cluster)? != node).then_some(()))
     })
@@ -114,7 +114,7 @@ fn in_a_split_only_the_holder_with_the_quorum_goes_on_announcing() -> Result<()>
 }
 
 /// A node that is cut off keeps the address, because it cannot know that another has it.
-fn wait_taken_by_another(cluster: &Cluster, cut_off: usize) -> Result<()> {
+fn wait_taken_by_another(cluster: &LabCluster, cut_off: usize) -> Result<()> {
     wait_until("another host to have the address", TIMEOUT, || {
         Ok(hosts(cluster)?.into_iter().find(|it| *it != cut_off))
     })
@@ -178,7 +178,7 @@ fn in_a_split_the_side_with_the_quorum_gives_out_leases() -> Result<()> {
             Vec::new(),
         )?;
         wait_taken_by_another(cluster, first)?;
-        relay.bind(&Client::numbered(1, 1))?;
+        relay.bind(&LabDhcpClient::numbered(1, 1))?;
         drop(split);
         holder(cluster).map(drop)
     })
@@ -188,7 +188,7 @@ fn in_a_split_the_side_with_the_quorum_gives_out_leases() -> Result<()> {
 #[ignore = "needs the lab"]
 fn a_holder_that_hears_nobody_on_the_link_gives_way_although_it_has_a_quorum() -> Result<()> {
     // The site lists no router, because that is the switch itself, which no fault reaches.
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let first = service_address::set(&cluster)?;
         let _fault = network::drop_arp(cluster.node(first).host())?;
@@ -288,8 +288,8 @@ fn a_second_nic_of_the_holder_is_not_taken_for_another_host() -> Result<()> {
 }
 
 /// Founds a cluster in which each node has a wall clock of its own.
-fn found_with_clocks(size: usize) -> Result<(Cluster, Vec<WallClock>)> {
-    let mut cluster = Cluster::empty(Lab::new()?);
+fn found_with_clocks(size: usize) -> Result<(LabCluster, Vec<WallClock>)> {
+    let mut cluster = LabCluster::empty(Lab::new()?);
     let mut clocks = Vec::new();
     for number in 0..size {
         let index = match number {
@@ -414,8 +414,10 @@ fn firmware_is_sent_to_the_address_and_kernels_come_from_all_nodes() -> Result<(
         content::install(cluster, &[("m", MAC, "blue")])?;
         cluster.apply(&machines.collect::<Vec<_>>().join("---\n"))?;
         let host = cluster.lab().host("client", Some(CLIENT))?;
-        let offer = Port::direct(&host)?
-            .retransmit_until(&Client::numbered(1, 1).pxe().discover(), MessageType::Offer)?;
+        let offer = Port::direct(&host)?.retransmit_until(
+            &LabDhcpClient::numbered(1, 1).pxe().discover(),
+            MessageType::Offer,
+        )?;
         ensure!(offer.message.siaddr() == ADDRESS, "{:?}", offer.message);
         let read = |path: &str| -> Result<String> {
             Ok(String::from_utf8(host.inside(|| {
@@ -448,7 +450,7 @@ fn firmware_is_sent_to_the_address_and_kernels_come_from_all_nodes() -> Result<(
 #[test]
 #[ignore = "needs the lab"]
 fn the_address_of_an_old_server_is_taken_when_that_is_gone() -> Result<()> {
-    let cluster = Cluster::found(2)?;
+    let cluster = LabCluster::found(2)?;
     with_logs(&cluster, || {
         cluster.apply(
             &content::SUBNET.replace("10.77.0.100-10.77.0.199", &format!("{ADDRESS}-10.77.0.13")),
@@ -468,7 +470,7 @@ fn the_address_of_an_old_server_is_taken_when_that_is_gone() -> Result<()> {
 
         // No client gets the address, and one that names it as its server is answered.
         let port = Port::direct(&cluster.lab().host("client", None)?)?;
-        let client = Client::numbered(1, 1);
+        let client = LabDhcpClient::numbered(1, 1);
         let offer = port.retransmit_until(&client.discover(), MessageType::Offer)?;
         ensure!(offer.address() == Ipv4Addr::new(10, 77, 0, 13), "{offer:?}");
         let mut request = client.select(&offer)?;
@@ -511,8 +513,8 @@ fn a_routed_address_is_served_by_each_host_that_has_it() -> Result<()> {
                 &cluster.node(0).address().to_string(),
             ],
         )?;
-        let ack =
-            Port::relay(&relay, &[routed], Vec::new())?.bind(&Client::numbered(1, 1).pxe())?;
+        let ack = Port::relay(&relay, &[routed], Vec::new())?
+            .bind(&LabDhcpClient::numbered(1, 1).pxe())?;
         ensure!(
             (ack.server(), ack.message.siaddr()) == (Some(routed), routed),
             "{ack:?}"
@@ -527,7 +529,7 @@ fn a_routed_address_is_served_by_each_host_that_has_it() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_file_that_names_no_address_is_not_taken_for_a_change_by_others() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     let file = cluster.lab().dir().join("settings.yaml");
     for addresses in ["[10.77.0.10/24]", "", "[10.77.0.10/24]"] {
         fs::write(

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use muster_agent_protocol::messages::Host;
+use muster_agent_protocol::messages::HostIdentity;
 
 use crate::hardware::text;
 
@@ -17,7 +17,7 @@ const MACS_OF_DOCKER: &str = "02:42:";
 /// `NET_ADDR_RANDOM` of Linux: the driver makes up another MAC at each boot.
 const RANDOM: &str = "1";
 
-pub fn read(root: &Path) -> Host {
+pub fn read(root: &Path) -> HostIdentity {
     let links = fs::read_dir(root.join("sys/class/net"))
         .into_iter()
         .flatten();
@@ -26,9 +26,9 @@ pub fn read(root: &Path) -> Host {
     // A container sees the firmware of its host, as all others there do.
     if cards.is_empty() {
         let macs = links.iter().filter_map(|it| mac_in_container(it));
-        return Host {
+        return HostIdentity {
             macs: macs.collect(),
-            ..Host::default()
+            ..HostIdentity::default()
         };
     }
     let serials = [
@@ -36,7 +36,7 @@ pub fn read(root: &Path) -> Host {
         "proc/device-tree/serial-number",
     ];
     let mut serials = serials.into_iter().map(|it| text(root.join(it)));
-    Host {
+    HostIdentity {
         uuid: text(root.join("sys/class/dmi/id/product_uuid")),
         serial: serials.find(|it| !it.is_empty()).unwrap_or_default(),
         macs: cards.into_iter().filter_map(|it| lasting_mac(it)).collect(),
@@ -65,7 +65,7 @@ fn lasting_mac(card: &Path) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn host_with(files: &[(&str, &str)]) -> Host {
+    fn host_with(files: &[(&str, &str)]) -> HostIdentity {
         let root = tempfile::tempdir().unwrap();
         for (path, text) in files {
             let file = root.path().join("sys/class").join(path);

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use muster_agent_protocol::messages::{Login, Program};
 
 use crate::home::{self, Home, Settings};
-use crate::{Error, given_authority, nodes, service, variable};
+use crate::{AgentError, given_authority, nodes, service, variable};
 
 const UNIT: &str = "/etc/systemd/system/muster-agent.service";
 const ENABLED: &str = "/etc/systemd/system/multi-user.target.wants/muster-agent.service";
@@ -44,7 +44,7 @@ pub enum When {
     InBackground,
 }
 
-pub fn run(when: When) -> Result<(), Error> {
+pub fn run(when: When) -> Result<(), AgentError> {
     let home = Home::open().map_err(|error| {
         format!("cannot make the folders of the agent: {error}; run this as root")
     })?;
@@ -121,7 +121,7 @@ pub fn run(when: When) -> Result<(), Error> {
 }
 
 /// Fetches another build.
-pub fn download(program: &Program) -> Result<Vec<u8>, Error> {
+pub fn download(program: &Program) -> Result<Vec<u8>, AgentError> {
     let bytes = nodes::download(&program.url)?;
     (nodes::sha256(&bytes) == program.sha256)
         .then_some(bytes)
@@ -129,7 +129,7 @@ pub fn download(program: &Program) -> Result<Vec<u8>, Error> {
 }
 
 /// Becomes another build, if that one can call a node. Returns only if it fails. The old file stays beside the new one.
-pub fn replace_with(home: &Home, bytes: &[u8]) -> Result<(), Error> {
+pub fn replace_with(home: &Home, bytes: &[u8]) -> Result<(), AgentError> {
     let next = home.program.with_extension("next");
     muster_agent_protocol::file::replace(&next, bytes, 0o755)?;
     let mut check = Command::new(&next)

@@ -18,12 +18,12 @@ const ETHER_TYPE: u16 = 0x88cc;
 const PATIENCE: Duration = Duration::from_secs(65);
 
 /// The name of a switch, and that of its port.
-type Link = (String, String);
+type SwitchPortName = (String, String);
 
 pub struct Listener {
     since: Instant,
     /// By the index of the card.
-    heard: Arc<Mutex<BTreeMap<usize, Link>>>,
+    heard: Arc<Mutex<BTreeMap<usize, SwitchPortName>>>,
 }
 
 impl Listener {
@@ -66,7 +66,7 @@ impl Listener {
 }
 
 /// Each field has 7 bits of type and 9 bits of length.
-fn read(mut frame: &[u8]) -> Option<Link> {
+fn read(mut frame: &[u8]) -> Option<SwitchPortName> {
     let mut fields = BTreeMap::new();
     while let Some((head, rest)) = frame.split_first_chunk::<2>() {
         let head = u16::from_be_bytes(*head);

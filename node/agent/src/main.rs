@@ -15,7 +15,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use muster_agent_protocol::messages::{Authorities, REPORT_PATH, Reply, Report};
+use muster_agent_protocol::messages::{AgentReply, AgentReport, Authorities, REPORT_PATH};
 
 use install::When;
 use nodes::Nodes;
@@ -30,17 +30,17 @@ const USAGE: &str = "usage: muster-agent hardware           prints what this mac
 `discover`, `install` and `start` read MUSTER_NODES (URLs with commas between them), MUSTER_CA_SHA256 and MUSTER_TOKEN;
 the last two also MUSTER_MACHINE. `muster machines enroll` prints a command that sets them.";
 
-type Error = Box<dyn std::error::Error>;
+type AgentError = Box<dyn std::error::Error>;
 
 /// The pause after no node has answered, and the longest that a node can ask for.
 const PAUSE_SECS: (u64, u64) = (3, 600);
 
 fn main() -> ExitCode {
     let arguments = Vec::from_iter(std::env::args().skip(1));
-    let done: Result<(), Error> =
+    let done: Result<(), AgentError> =
         match Vec::from_iter(arguments.iter().map(String::as_str)).as_slice() {
             ["hardware"] => serde_json::to_string_pretty(&hardware::read(Path::new("/")))
-                .map_err(Error::from)
+                .map_err(AgentError::from)
                 .and_then(|json| Ok(writeln!(io::stdout(), "{json}")?)),
             ["discover", card] => discover(card),
             ["install"] => install::run(When::Now),
@@ -89,10 +89,10 @@ fn given_authority() -> Authorities {
     }
 }
 
-fn discover(card: &str) -> Result<(), Error> {
+fn discover(card: &str) -> Result<(), AgentError> {
     let mut nodes = Nodes::new(&variable("MUSTER_NODES"), given_authority())?;
     let (root, switches) = (Path::new("/"), lldp::Listener::start());
-    let mut report = Report {
+    let mut report = AgentReport {
         mac: hardware::text(root.join("sys/class/net").join(card).join("address")),
         secret: hex::encode(rand::random::<[u8; 32]>()),
         token: variable("MUSTER_TOKEN"),
@@ -102,7 +102,7 @@ fn discover(card: &str) -> Result<(), Error> {
     loop {
         hardware::refresh(root, &mut report.hardware);
         switches.fill_in(root, &mut report.hardware);
-        let reply = nodes.post::<Reply>(REPORT_PATH, &shortened(&report));
+        let reply = nodes.post::<AgentReply>(REPORT_PATH, &shortened(&report));
         if let Some(authorities) = reply
             .as_ref()
             .ok()
@@ -130,7 +130,7 @@ fn discover(card: &str) -> Result<(), Error> {
 }
 
 /// A report without what a node would cut off. With hundreds of SAN paths, all of it is more than a node reads.
-fn shortened(report: &Report) -> Report {
+fn shortened(report: &AgentReport) -> AgentReport {
     let mut report = report.clone();
     report.hardware = report.hardware.tidied();
     report
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn the_report_of_a_machine_with_very_many_disks_fits_and_says_so() {
-        let mut report = Report::default();
+        let mut report = AgentReport::default();
         report.hardware.disks = vec![muster_agent_protocol::Disk::default(); 5000];
         let sent = shortened(&report);
         let size = serde_json::to_vec(&sent).map(|json| json.len());

@@ -27,7 +27,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use socket2::{SockRef, TcpKeepalive};
 
-use crate::Error;
+use crate::AgentError;
 
 /// How long a connection, and each part of an answer, may take.
 const CONNECT: Duration = Duration::from_secs(3);
@@ -101,7 +101,7 @@ impl Nodes {
     }
 
     /// Streams so many bytes of a file to the node that has answered last.
-    pub fn upload(&mut self, path: &str, file: File, size: u64) -> Result<(), Error> {
+    pub fn upload(&mut self, path: &str, file: File, size: u64) -> Result<(), AgentError> {
         let address = *self.addresses.first().ok_or("no node is known")?;
         let mut stream = secured(address, self.tls(address)?)?;
         let head = format!(
@@ -164,7 +164,7 @@ impl Nodes {
     }
 
     /// The first time, this fetches the authority from whoever is there, and checks its digest.
-    fn tls(&mut self, address: SocketAddr) -> Result<Arc<ClientConfig>, Error> {
+    fn tls(&mut self, address: SocketAddr) -> Result<Arc<ClientConfig>, AgentError> {
         if let Some(tls) = &self.tls {
             return Ok(Arc::clone(tls));
         }
@@ -190,7 +190,7 @@ pub fn sha256(bytes: &[u8]) -> String {
 }
 
 /// Fetches a program from the boot service of a node.
-pub fn download(url: &str) -> Result<Vec<u8>, Error> {
+pub fn download(url: &str) -> Result<Vec<u8>, AgentError> {
     let (address, path) = url
         .trim_start_matches("http://")
         .split_once('/')
@@ -213,7 +213,7 @@ fn crypto() -> CryptoProvider {
     provider
 }
 
-fn trusting(authority: Option<RootCertStore>) -> Result<Arc<ClientConfig>, Error> {
+fn trusting(authority: Option<RootCertStore>) -> Result<Arc<ClientConfig>, AgentError> {
     let provider = crypto();
     let verifier = OfCluster {
         authority,
@@ -229,7 +229,7 @@ fn trusting(authority: Option<RootCertStore>) -> Result<Arc<ClientConfig>, Error
     ))
 }
 
-fn connect(address: SocketAddr, patience: Duration) -> Result<TcpStream, Error> {
+fn connect(address: SocketAddr, patience: Duration) -> Result<TcpStream, AgentError> {
     let socket = TcpStream::connect_timeout(&address, CONNECT)?;
     let keepalive = TcpKeepalive::new()
         .with_time(KEEPALIVE)
@@ -245,7 +245,7 @@ fn connect(address: SocketAddr, patience: Duration) -> Result<TcpStream, Error> 
 fn secured(
     address: SocketAddr,
     tls: Arc<ClientConfig>,
-) -> Result<StreamOwned<ClientConnection, TcpStream>, Error> {
+) -> Result<StreamOwned<ClientConnection, TcpStream>, AgentError> {
     // A node that is stopped still takes connections, and must not cost the patience for an answer.
     let (mut connection, mut socket) = (
         ClientConnection::new(tls, ServerName::from(address.ip()))?,
@@ -263,7 +263,7 @@ fn exchange(
     (host, headers): (SocketAddr, &str),
     body: &[u8],
     most: usize,
-) -> Result<Vec<u8>, Error> {
+) -> Result<Vec<u8>, AgentError> {
     // An answer to HTTP/1.0 has no chunks, and ends with its connection.
     let head = format!(
         "{line} HTTP/1.0\r\nHost: {host}\r\n{headers}Content-Type: application/json\r\nContent-Length: {}\r\n\r\n",
@@ -274,13 +274,15 @@ fn exchange(
 }
 
 /// The body of an answer of at most so many bytes.
-fn answer_from(stream: impl Read, most: usize) -> Result<Vec<u8>, Error> {
+fn answer_from(stream: impl Read, most: usize) -> Result<Vec<u8>, AgentError> {
     let mut answer = Vec::new();
     let read = stream.take(most as u64).read_to_end(&mut answer);
     let mut headers = [httparse::EMPTY_HEADER; 64];
     let mut response = httparse::Response::new(&mut headers);
     let httparse::Status::Complete(length) = response.parse(&answer)? else {
-        return Err(read.map_or_else(Error::from, |_| "the node closed the connection".into()));
+        return Err(read.map_or_else(AgentError::from, |_| {
+            "the node closed the connection".into()
+        }));
     };
     let body = answer.get(length..).unwrap_or_default();
     match response.code {
@@ -352,7 +354,7 @@ mod tests {
 
     use super::*;
 
-    fn authority() -> Result<CertifiedIssuer<'static, KeyPair>, Error> {
+    fn authority() -> Result<CertifiedIssuer<'static, KeyPair>, AgentError> {
         Ok(CertifiedIssuer::self_signed(
             CertificateParams::default(),
             KeyPair::generate()?,
@@ -360,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_clock_does_not_matter_but_a_wrong_authority_does() -> Result<(), Error> {
+    fn a_wrong_clock_does_not_matter_but_a_wrong_authority_does() -> Result<(), AgentError> {
         let (own, foreign, mut roots) = (authority()?, authority()?, RootCertStore::empty());
         roots.add(own.der().clone())?;
         let verifier = OfCluster {

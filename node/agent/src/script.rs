@@ -15,23 +15,23 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use muster_agent_protocol::messages::{Ending, LeftFile, Progress, Script, Ticket};
+use muster_agent_protocol::messages::{LeftFile, Script, ScriptEnding, ScriptProgress, Ticket};
 use nix::fcntl::{Flock, FlockArg};
 
-use crate::Error;
+use crate::AgentError;
 use crate::home::{self, Home};
 use folders::Folders;
 
-pub struct Running {
+pub struct RunningScript {
     folders: Folders,
     ticket: Ticket,
     /// Is closed when the runner has let go of the ticket.
     ended: Receiver<()>,
 }
 
-impl Running {
+impl RunningScript {
     /// Starts a runner. It gets the script only when it holds the ticket, so no script runs that a new service would miss.
-    pub fn start(home: &Home, script: &Script) -> Result<(), Error> {
+    pub fn start(home: &Home, script: &Script) -> Result<(), AgentError> {
         let folders = Folders::of(home);
         folders.clear();
         home::make_private(&folders.shared)
@@ -76,10 +76,10 @@ impl Running {
     }
 
     /// The next piece of its log for a node that has this much of it.
-    pub fn progress(&self, logged: u64) -> Progress {
+    pub fn progress(&self, logged: u64) -> ScriptProgress {
         let (offset, bytes) =
             log::piece(&self.folders.shared, logged).unwrap_or((logged, Vec::new()));
-        Progress {
+        ScriptProgress {
             ticket: self.ticket,
             offset,
             log: BASE64_STANDARD.encode(bytes),
@@ -91,7 +91,7 @@ impl Running {
     }
 
     /// None if the runner was killed.
-    pub fn ending(&self) -> Option<Ending> {
+    pub fn ending(&self) -> Option<ScriptEnding> {
         self.folders.ending().filter(|it| it.ticket == self.ticket)
     }
 

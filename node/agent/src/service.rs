@@ -8,14 +8,15 @@ use std::time::{Duration, Instant};
 
 use backon::{BackoffBuilder as _, ExponentialBuilder};
 use muster_agent_protocol::messages::{
-    Answer, CALL_PATH, Call, ENDING_PATH, ENROLL_PATH, Ending, Enrollment, FILE_PATH, Host, Ticket,
+    AgentAnswer, AgentCall, CALL_PATH, ENDING_PATH, ENROLL_PATH, Enrollment, FILE_PATH,
+    HostIdentity, ScriptEnding, Ticket,
 };
 use nix::fcntl::{Flock, FlockArg};
 
 use crate::home::{self, Home, Settings};
 use crate::nodes::{self, Nodes};
-use crate::script::Running;
-use crate::{Error, host, install, pause};
+use crate::script::RunningScript;
+use crate::{AgentError, host, install, pause};
 
 /// The longest pause after an error. If the agent has worked for longer, the pauses begin anew.
 const AFTER_ERROR_MAX: Duration = Duration::from_secs(20);
@@ -46,9 +47,9 @@ const BAD_BUILD: Duration = Duration::from_secs(600);
 /// After so many calls in a row that got no work and were not held for this long, the agent pauses.
 const NOT_HELD: (u32, Duration) = (5, Duration::from_secs(1));
 
-struct Service {
+struct AgentService {
     home: Home,
-    call: Call,
+    call: AgentCall,
     /// The digest of this program.
     own: String,
     /// The last script that it was given. No node can make it run that one again.
@@ -57,22 +58,22 @@ struct Service {
     bad_build: Option<(String, Instant)>,
 }
 
-pub fn run() -> Result<(), Error> {
+pub fn run() -> Result<(), AgentError> {
     let home = Home::open()?;
     let only_one = Flock::lock(
         File::create(home.passing.join("lock"))?,
         FlockArg::LockExclusiveNonblock,
     );
     let _only_one = only_one.map_err(|_| "an agent is running already")?;
-    let call = Call {
+    let call = AgentCall {
         boot: home.boot_id()?,
         process: hex::encode(rand::random::<[u8; 16]>()),
         arch: std::env::consts::ARCH.to_owned(),
-        ..Call::default()
+        ..AgentCall::default()
     };
     let own = nodes::sha256(&fs::read(&home.program).unwrap_or_default());
     let (mut service, mut said) = (
-        Service {
+        AgentService {
             home,
             call,
             own,
@@ -101,24 +102,24 @@ pub fn run() -> Result<(), Error> {
 }
 
 /// The nodes in a random order, so that each gets its share of the agents.
-pub fn nodes(settings: &Settings) -> Result<Nodes, Error> {
+pub fn nodes(settings: &Settings) -> Result<Nodes, AgentError> {
     let mut urls = settings.nodes.clone();
     rand::seq::SliceRandom::shuffle(urls.as_mut_slice(), &mut rand::rng());
     Ok(Nodes::new(&urls.join(","), settings.authorities.clone())?.logged_in(&settings.login))
 }
 
-pub fn enroll(nodes: &mut Nodes, settings: &mut Settings) -> Result<(), Error> {
+pub fn enroll(nodes: &mut Nodes, settings: &mut Settings) -> Result<(), AgentError> {
     let enrollment = Enrollment {
         token: settings.token.clone().unwrap_or_default(),
         host: host::read(Path::new("/")),
     };
-    nodes.post::<Answer>(ENROLL_PATH, &enrollment)?;
+    nodes.post::<AgentAnswer>(ENROLL_PATH, &enrollment)?;
     settings.token = None;
     Ok(())
 }
 
 /// Succeeds if a node accepts the login of this machine.
-pub fn check() -> Result<(), Error> {
+pub fn check() -> Result<(), AgentError> {
     let mut settings = home::read(&Home::open()?.settings())?;
     enroll(&mut nodes(&settings)?, &mut settings)
 }
@@ -131,7 +132,7 @@ fn try_to_save(file: &Path, settings: &Settings) {
 }
 
 /// Reboots the machine. If it refuses, the nodes are told why.
-fn reboot(nodes: &mut Nodes, ticket: Option<Ticket>) -> Result<(), Error> {
+fn reboot(nodes: &mut Nodes, ticket: Option<Ticket>) -> Result<(), AgentError> {
     println!("muster-agent: it reboots the machine");
     let Some(why) = refusal_of_reboot() else {
         sleep(SHUTDOWN);
@@ -158,19 +159,23 @@ fn refusal_of_reboot() -> Option<String> {
     })
 }
 
-fn report_failure(nodes: &mut Nodes, ticket: Ticket, message: String) -> Result<(), Error> {
-    let ending = Ending {
+fn report_failure(nodes: &mut Nodes, ticket: Ticket, message: String) -> Result<(), AgentError> {
+    let ending = ScriptEnding {
         ticket,
         message,
-        ..Ending::default()
+        ..ScriptEnding::default()
     };
-    nodes.post::<Answer>(ENDING_PATH, &ending)?;
+    nodes.post::<AgentAnswer>(ENDING_PATH, &ending)?;
     Ok(())
 }
 
 /// Sends an ending, and the files that the node asks for. Another node asks for them again.
-fn report(nodes: &mut Nodes, running: &Running, mut ending: Ending) -> Result<(), Error> {
-    while let Some(name) = nodes.post::<Answer>(ENDING_PATH, &ending)?.wanted_file {
+fn report(
+    nodes: &mut Nodes,
+    running: &RunningScript,
+    mut ending: ScriptEnding,
+) -> Result<(), AgentError> {
+    while let Some(name) = nodes.post::<AgentAnswer>(ENDING_PATH, &ending)?.wanted_file {
         let file = ending.files.iter().find(|it| it.name == name);
         let file = file.ok_or("a node asks for a file that the script has not left")?;
         let path = format!("{FILE_PATH}/{}/{name}", ending.ticket.start);
@@ -182,9 +187,9 @@ fn report(nodes: &mut Nodes, running: &Running, mut ending: Ending) -> Result<()
     Ok(())
 }
 
-impl Service {
+impl AgentService {
     /// Works until an error. The settings are read anew each time, because the machine may have enrolled again.
-    fn serve(&mut self) -> Result<(), Error> {
+    fn serve(&mut self) -> Result<(), AgentError> {
         let file = self.home.settings();
         let mut settings: Settings = home::read(&file).map_err(|error| {
             format!("{}: {error}; run `muster machines enroll`", file.display())
@@ -197,7 +202,7 @@ impl Service {
         self.call.authorities = Some(settings.authorities.clone());
         let mut in_vain = 0;
         loop {
-            if let Some(running) = Running::find(&self.home) {
+            if let Some(running) = RunningScript::find(&self.home) {
                 self.follow(&mut nodes, running)?;
             }
             let bad = self
@@ -208,7 +213,7 @@ impl Service {
             self.call.builds = bad.chain([&self.own]).cloned().collect();
             self.call.host = host::read(Path::new("/"));
             let began = Instant::now();
-            let answer: Answer = nodes.wait_for(CALL_PATH, &self.call)?;
+            let answer: AgentAnswer = nodes.wait_for(CALL_PATH, &self.call)?;
             let is_in_vain = answer.script.is_none() && began.elapsed() < NOT_HELD.1;
             in_vain = if is_in_vain { in_vain + 1 } else { 0 };
             if in_vain >= NOT_HELD.0 {
@@ -220,7 +225,7 @@ impl Service {
                 }
                 self.last = Some(script.ticket);
                 println!("muster-agent: it runs a step of job {}", script.ticket.job);
-                if let Err(error) = Running::start(&self.home, &script) {
+                if let Err(error) = RunningScript::start(&self.home, &script) {
                     self.give_up(&mut nodes, script.ticket, &error)?;
                 }
             } else if answer.reboot {
@@ -252,14 +257,19 @@ impl Service {
     }
 
     /// Says that a script could not be started. If no node hears that, a new id tells them that the script is lost.
-    fn give_up(&mut self, nodes: &mut Nodes, ticket: Ticket, why: &Error) -> Result<(), Error> {
+    fn give_up(
+        &mut self,
+        nodes: &mut Nodes,
+        ticket: Ticket,
+        why: &AgentError,
+    ) -> Result<(), AgentError> {
         self.call.process = hex::encode(rand::random::<[u8; 16]>());
         let message = format!("the agent cannot start the script: {why}");
         report_failure(nodes, ticket, message)
     }
 
     /// Sends the log of a script while it runs, and then its ending.
-    fn follow(&mut self, nodes: &mut Nodes, running: Running) -> Result<(), Error> {
+    fn follow(&mut self, nodes: &mut Nodes, running: RunningScript) -> Result<(), AgentError> {
         let (mut logged, mut wait) = (0, WHILE_RUNNING.0);
         while !running.ends_within(wait) {
             let progress = running.progress(logged);
@@ -269,15 +279,15 @@ impl Service {
                 WHILE_RUNNING.0
             };
             // The script goes on without a quorum.
-            match nodes.post::<Answer>(
+            match nodes.post::<AgentAnswer>(
                 CALL_PATH,
-                &Call {
+                &AgentCall {
                     running: Some(progress),
-                    host: Host::default(),
+                    host: HostIdentity::default(),
                     ..self.call.clone()
                 },
             ) {
-                Ok(Answer { stop: true, .. }) => running.stop()?,
+                Ok(AgentAnswer { stop: true, .. }) => running.stop()?,
                 Ok(answer) => {
                     wait = wait.max(Duration::from_millis(answer.pause_millis).min(PAUSE_MAX));
                     if answer.logged != u64::MAX {

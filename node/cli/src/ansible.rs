@@ -6,14 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{ArgGroup, Args};
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::machines::{InventoryHost, LIST_HOSTS, PoolState};
 use muster_types::selector::quoted;
 use serde_json::{Map, Value, json};
 
 use crate::requests::{pages, read};
 use crate::resource::Selector;
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 /// The labels of which Cobbler's plugin makes groups.
 const COBBLER_LABELS: [&str; 3] = ["mgmt_classes", "owners", "status"];
@@ -42,14 +42,14 @@ pub struct InventoryOptions {
     selector: Selector,
 }
 
-pub async fn run(context: &Context, options: &InventoryOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: &InventoryOptions) -> Result<(), CliError> {
     let mut selector = options.selector.clone();
     // Which machine a renamed host is depends on all others.
     if let Some(name) = options.host.as_ref().filter(|it| !it.ends_with(RENAMED)) {
         selector.conditions.push(format!("name={}", quoted(name)));
     }
     let condition = selector.condition()?;
-    let call = Call::to(&LIST_HOSTS, &[]);
+    let call = ApiCall::to(&LIST_HOSTS, &[]);
     let call = condition
         .into_iter()
         .fold(call, |call, it| call.query("where", it));
@@ -68,7 +68,7 @@ pub async fn run(context: &Context, options: &InventoryOptions) -> Result<(), Er
             inventory(&hosts, options.cobbler_groups)
         }
         Some(name) => variables_of(name, &hosts, options.cobbler_groups).ok_or_else(|| {
-            Error::NotFound(match options.selector.is_empty() {
+            CliError::NotFound(match options.selector.is_empty() {
                 true => format!("machine `{name}` does not exist"),
                 false => format!("no machine `{name}` meets the conditions"),
             })

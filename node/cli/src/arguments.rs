@@ -4,7 +4,7 @@ use clap::error::ErrorKind::{DisplayHelp, DisplayHelpOnMissingArgumentOrSubcomma
 use clap::{CommandFactory as _, FromArgMatches as _};
 
 use crate::command::{Cli, Command};
-use crate::connection::Connection;
+use crate::connection::CliConnection;
 use crate::guesses::with_tip;
 use crate::help;
 use crate::hints::Hints;
@@ -27,7 +27,7 @@ impl Cli {
             }
             _ => with_tip(&root, error).exit(),
         });
-        let read = Connection::read(&matches).and_then(|connection| {
+        let read = CliConnection::read(&matches).and_then(|connection| {
             let command = Command::from_arg_matches(&matches)?;
             Ok((
                 Self {

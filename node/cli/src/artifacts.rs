@@ -8,7 +8,7 @@ use muster_model::{ObjectKind, Sha256};
 use crate::resource::edit::{self, EditOptions};
 use crate::resource::write::{self, PatchOptions};
 use crate::resource::{Look, look, upload};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What can be done with artifacts.
 #[derive(Debug, Subcommand)]
@@ -38,7 +38,7 @@ pub enum ArtifactVerb {
 }
 
 /// A verb on artifacts.
-pub async fn run(context: &Context, verb: ArtifactVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: ArtifactVerb) -> Result<(), CliError> {
     match verb {
         ArtifactVerb::Look(verb) => look(context, "artifacts", verb).await,
         ArtifactVerb::Patch(options) => write::patch(context, "artifacts", options).await,

@@ -5,13 +5,13 @@ mod table;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::audit::{AuditQuery, Head, LIST_AUDIT, VERIFY_AUDIT, VerifyQuery};
 use muster_types::limits::PAGE_DEFAULT;
 use muster_types::query::Order;
 use serde_json::Value;
 
-use super::{Context, Error, moment, output};
+use super::{CliError, Context, moment, output};
 use crate::requests::{items, read};
 
 /// How long a node may take for one answer. It may have to read the whole record.
@@ -71,7 +71,7 @@ pub struct Filter {
 }
 
 impl Filter {
-    fn query(self, order: Order) -> Result<AuditQuery, Error> {
+    fn query(self, order: Order) -> Result<AuditQuery, CliError> {
         Ok(AuditQuery {
             actor: self.actor,
             kind: self.kind,
@@ -86,7 +86,7 @@ impl Filter {
     }
 }
 
-pub async fn run(context: &Context, verb: AuditVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: AuditVerb) -> Result<(), CliError> {
     match verb {
         AuditVerb::List { filter, limit } => list(context, filter, limit).await,
         AuditVerb::Export(filter) => {
@@ -106,7 +106,7 @@ pub async fn run(context: &Context, verb: AuditVerb) -> Result<(), Error> {
     }
 }
 
-async fn list(context: &Context, filter: Filter, limit: Option<u64>) -> Result<(), Error> {
+async fn list(context: &Context, filter: Filter, limit: Option<u64>) -> Result<(), CliError> {
     let limit = limit.unwrap_or(if filter.since.is_some() {
         LIST_SINCE
     } else {
@@ -136,7 +136,7 @@ struct LeftOut {
 }
 
 impl LeftOut {
-    fn report(self) -> Result<(), Error> {
+    fn report(self) -> Result<(), CliError> {
         if self.more {
             eprintln!(
                 "muster: there are older entries; raise --limit, or run `muster audit export`"
@@ -147,7 +147,7 @@ impl LeftOut {
         }
         match self.lost.is_empty() {
             true => Ok(()),
-            false => Err(Error::PartlyDone(format!(
+            false => Err(CliError::PartlyDone(format!(
                 "{}; run `muster audit verify`",
                 self.lost.join("\nmuster: ")
             ))),
@@ -160,15 +160,17 @@ async fn pages(
     context: &Context,
     mut query: AuditQuery,
     mut left: u64,
-    mut each: impl FnMut(Vec<Value>) -> Result<(), Error>,
-) -> Result<LeftOut, Error> {
+    mut each: impl FnMut(Vec<Value>) -> Result<(), CliError>,
+) -> Result<LeftOut, CliError> {
     let mut left_out = LeftOut {
         more: true,
         ..LeftOut::default()
     };
     while left_out.more && left > 0 {
         query.limit = Some(left.min(PAGE_DEFAULT as u64) as usize);
-        let call = Call::to(&LIST_AUDIT, &[]).with(&query).patience(PATIENCE);
+        let call = ApiCall::to(&LIST_AUDIT, &[])
+            .with(&query)
+            .patience(PATIENCE);
         let (page, json) = context.client.ask_with_json(call).await?;
         query.after = page.next;
         left_out.more = query.after.is_some();
@@ -180,9 +182,9 @@ async fn pages(
     Ok(left_out)
 }
 
-async fn verify(context: &Context, head: Option<Head>) -> Result<(), Error> {
+async fn verify(context: &Context, head: Option<Head>) -> Result<(), CliError> {
     let head = head.map(|head| head.to_string());
-    let call = Call::to(&VERIFY_AUDIT, &[]).with(&VerifyQuery { head });
+    let call = ApiCall::to(&VERIFY_AUDIT, &[]).with(&VerifyQuery { head });
     let (report, json) = context
         .client
         .ask_with_json(call.patience(PATIENCE))
@@ -196,7 +198,7 @@ async fn verify(context: &Context, head: Option<Head>) -> Result<(), Error> {
         false => printer.text(&output::table(&report.streams, &columns))?,
     }
     if !report.whole {
-        return Err(Error::Failed(report.problems.join("\nmuster: ")));
+        return Err(CliError::Failed(report.problems.join("\nmuster: ")));
     }
     printer.done(&format!(
 "\nThe audit log is intact on node {}. Keep its head in another place, and give it to --head next time:\n{}",

@@ -8,15 +8,15 @@ use std::path::{Path, PathBuf};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_common::reserve::Guarded;
 use muster_types::cluster::{BackupQuery, GET_BACKUP};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use super::host::{self, Host};
+use super::host::{self, HostProgram};
 use super::output::Printer;
-use super::{Context, Error, files, reserve};
+use super::{CliError, Context, files, reserve};
 
 /// `muster backup`.
 #[derive(Clone, Debug, Args)]
@@ -38,10 +38,10 @@ pub struct BackupOptions {
 
 /// Makes a backup of a running cluster. The file gets its name only when it is complete, checked
 /// and on the disk.
-pub(crate) async fn make(context: &Context, options: &BackupOptions) -> Result<(), Error> {
+pub(crate) async fn make(context: &Context, options: &BackupOptions) -> Result<(), CliError> {
     let passphrase = passphrase(options.passphrase_file.as_deref())?;
     let partial = Partial::new(&options.file)?;
-    let call = Call::to(&GET_BACKUP, &[])
+    let call = ApiCall::to(&GET_BACKUP, &[])
         .with(&BackupQuery {
             artifacts: options.artifacts,
         })
@@ -52,19 +52,18 @@ pub(crate) async fn make(context: &Context, options: &BackupOptions) -> Result<(
         eprintln!("muster: this node has no quorum, so the backup may lack the latest writes");
     }
     let mut file = partial.create()?;
-    while let Some(piece) = response
-        .chunk()
-        .await
-        .map_err(|error| Error::Failed(format!("the backup stopped early: {error}; try again")))?
-    {
+    while let Some(piece) = response.chunk().await.map_err(|error| {
+        CliError::Failed(format!("the backup stopped early: {error}; try again"))
+    })? {
         file.write_all(&piece).map_err(partial.failed())?;
     }
     file.inner.sync_all().map_err(partial.failed())?;
     drop(file);
     let mut described = match context.host {
         Some(host) => host.check_backup(&partial.path, Some(&passphrase))?,
-        None => check_sums(&partial.path)
-            .map_err(|error| Error::Failed(format!("the backup is damaged: {error}; try again")))?,
+        None => check_sums(&partial.path).map_err(|error| {
+            CliError::Failed(format!("the backup is damaged: {error}; try again"))
+        })?,
     };
     partial.keep(&options.file)?;
     described["file"] = options.file.to_string_lossy().into();
@@ -74,9 +73,9 @@ pub(crate) async fn make(context: &Context, options: &BackupOptions) -> Result<(
 /// Checks a backup.
 pub(crate) fn check(
     printer: Printer,
-    host: Option<&dyn Host>,
+    host: Option<&dyn HostProgram>,
     options: &BackupOptions,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let host = host.ok_or_else(host::missing)?;
     let passphrase = options
         .passphrase_file
@@ -120,8 +119,8 @@ pub fn check_sums(file: &Path) -> io::Result<Value> {
     ))
 }
 
-fn passphrase(file: Option<&Path>) -> Result<String, Error> {
-    let file = file.ok_or_else(|| Error::Usage("give --passphrase-file".to_owned()))?;
+fn passphrase(file: Option<&Path>) -> Result<String, CliError> {
+    let file = file.ok_or_else(|| CliError::Usage("give --passphrase-file".to_owned()))?;
     crate::file_text::passphrase(file)
 }
 
@@ -132,10 +131,10 @@ pub(super) struct Partial {
 }
 
 impl Partial {
-    pub(super) fn new(file: &Path) -> Result<Self, Error> {
+    pub(super) fn new(file: &Path) -> Result<Self, CliError> {
         let name = file
             .file_name()
-            .ok_or_else(|| Error::Usage(format!("{} is not a file name", file.display())))?;
+            .ok_or_else(|| CliError::Usage(format!("{} is not a file name", file.display())))?;
         let dir = match file.parent() {
             Some(dir) if !dir.as_os_str().is_empty() => dir.to_owned(),
             _ => PathBuf::from("."),
@@ -147,20 +146,20 @@ impl Partial {
         })
     }
 
-    pub(super) fn failed(&self) -> impl FnOnce(std::io::Error) -> Error {
+    pub(super) fn failed(&self) -> impl FnOnce(std::io::Error) -> CliError {
         let path = self.path.display().to_string();
-        move |error| Error::Failed(format!("cannot write {path}: {error}"))
+        move |error| CliError::Failed(format!("cannot write {path}: {error}"))
     }
 
     /// Only the owner can read the file: it has password hashes and params.
-    pub(super) fn create(&self) -> Result<Guarded<File>, Error> {
+    pub(super) fn create(&self) -> Result<Guarded<File>, CliError> {
         let mut options = OpenOptions::new();
         options.write(true).create_new(true).mode(0o600);
         let file = options.open(&self.path).map_err(self.failed())?;
         Ok(reserve::guard(&self.dir).around(file))
     }
 
-    pub(super) fn keep(&self, name: &Path) -> Result<(), Error> {
+    pub(super) fn keep(&self, name: &Path) -> Result<(), CliError> {
         let keep = || {
             fs::rename(&self.path, name)?;
             File::open(&self.dir)?.sync_all()

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::Sha256;
 use muster_types::cluster::{
     BEGIN_CA_ROTATION, CANCEL_CA_ROTATION, CaRotation, CaRotationEnd, FINISH_CA_ROTATION,
@@ -13,7 +13,7 @@ use muster_types::cluster::{
 use super::duration::duration;
 use super::output::table;
 use super::trust::Authority;
-use super::{Context, Error, confirm, requests};
+use super::{CliError, Context, confirm, requests};
 
 /// Between two looks at who has the new CA.
 const LOOK: Duration = Duration::from_secs(1);
@@ -49,15 +49,15 @@ pub struct RotateCa {
     yes: bool,
 }
 
-pub async fn run(context: &Context, flags: RotateCa) -> Result<(), Error> {
+pub async fn run(context: &Context, flags: RotateCa) -> Result<(), CliError> {
     let Context {
         client, printer, ..
     } = context;
     if flags.cancel {
-        client.send(Call::to(&CANCEL_CA_ROTATION, &[])).await?;
+        client.send(ApiCall::to(&CANCEL_CA_ROTATION, &[])).await?;
         return printer.done("the cluster keeps its CA, and trusts no other one");
     }
-    let call = Call::to(&GET_CA_ROTATION, &[]);
+    let call = ApiCall::to(&GET_CA_ROTATION, &[]);
     let (status, json) = client.ask_with_json(call).await?;
     if flags.status {
         return match printer.for_programs() {
@@ -108,22 +108,22 @@ fn next_step(status: Option<CaRotation>) -> &'static str {
 
 impl RotateCa {
     /// Asks on a terminal. `outcome` says what holds after a no.
-    fn confirm(&self, question: &str, outcome: &str) -> Result<(), Error> {
+    fn confirm(&self, question: &str, outcome: &str) -> Result<(), CliError> {
         match self.yes || !confirm::can_ask() || confirm::ask(question)? {
             true => Ok(()),
-            false => Err(Error::Failed(outcome.to_owned())),
+            false => Err(CliError::Failed(outcome.to_owned())),
         }
     }
 }
 
 /// Begins a rotation, or finds the one that is under way. Returns it with the new CA and its digest.
-async fn begin(context: &Context) -> Result<(CaRotation, Authority, Sha256), Error> {
-    let call = Call::to(&BEGIN_CA_ROTATION, &[]).body(&Nothing {});
+async fn begin(context: &Context) -> Result<(CaRotation, Authority, Sha256), CliError> {
+    let call = ApiCall::to(&BEGIN_CA_ROTATION, &[]).body(&Nothing {});
     let begun = context.client.ask(call).await?;
     let next = begun.next_ca_pem.as_deref().and_then(Authority::parse);
     let digest = begun.next_ca_sha256.as_deref();
     let Some((next, digest)) = next.zip(digest.and_then(|digest| digest.parse().ok())) else {
-        return Err(Error::Usage(
+        return Err(CliError::Usage(
             "somebody else has just ended the rotation; see `muster cluster rotate-ca --status`"
                 .to_owned(),
         ));
@@ -140,7 +140,7 @@ async fn finish(
     flags: &RotateCa,
     obstacles: &[String],
     ca_sha256: Sha256,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let force = flags.force;
     if force {
         requests::warn(obstacles);
@@ -150,7 +150,7 @@ async fn finish(
         let outcome = "both CAs stay trusted; run the command again to finish, or with --cancel";
         flags.confirm(QUESTION, outcome)?;
     }
-    let call = Call::to(&FINISH_CA_ROTATION, &[]).body(&CaRotationEnd { ca_sha256, force });
+    let call = ApiCall::to(&FINISH_CA_ROTATION, &[]).body(&CaRotationEnd { ca_sha256, force });
     context.client.send(call.patience(RESEALING)).await?;
     Ok(())
 }
@@ -159,7 +159,7 @@ async fn finish(
 async fn wait_for_backup(context: &Context) -> Option<CaRotation> {
     let began = Instant::now();
     loop {
-        let call = Call::to(&GET_CA_ROTATION, &[]);
+        let call = ApiCall::to(&GET_CA_ROTATION, &[]);
         let status = context.client.ask(call).await.ok()?;
         if status.backup != Some(RotationBackup::Scheduled) || began.elapsed() > BACKUP_WAIT {
             return Some(status);
@@ -197,14 +197,17 @@ async fn wait_for_all(
     context: &Context,
     mut status: CaRotation,
     wait: Duration,
-) -> Result<Vec<String>, Error> {
+) -> Result<Vec<String>, CliError> {
     let began = Instant::now();
     if !status.obstacles.is_empty() && !wait.is_zero() {
         eprintln!("muster: waiting: {}", status.obstacles.join(". "));
     }
     while !status.obstacles.is_empty() && began.elapsed() < wait {
         tokio::time::sleep(LOOK).await;
-        status = context.client.ask(Call::to(&GET_CA_ROTATION, &[])).await?;
+        status = context
+            .client
+            .ask(ApiCall::to(&GET_CA_ROTATION, &[]))
+            .await?;
     }
     Ok(status.obstacles)
 }

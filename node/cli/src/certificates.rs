@@ -3,13 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::ObjectKind;
 use muster_types::objects::{GET_OBJECT, Item, ObjectBody, PATCH_OBJECT, PUT_OBJECT, PatchBody};
 use serde_json::json;
 
 use super::resource::{self, Mode, Verb};
-use super::{Context, Error, files};
+use super::{CliError, Context, files};
 
 /// What can be done with certificates.
 #[derive(Debug, Subcommand)]
@@ -44,14 +44,14 @@ pub struct SetOptions {
 }
 
 /// A verb on certificates.
-pub async fn run(context: &Context, verb: CertificateVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: CertificateVerb) -> Result<(), CliError> {
     match verb {
         CertificateVerb::Set(options) => set(context, options).await,
         CertificateVerb::Verb(verb) => resource::run(context, ObjectKind::Certificate, verb).await,
     }
 }
 
-async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
+async fn set(context: &Context, options: SetOptions) -> Result<(), CliError> {
     let name = &options.name;
     let (chain, included) = split_off_key(&pem(&options.chain)?);
     let mut body = json!({"name": name, "chain": chain});
@@ -66,10 +66,12 @@ async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
     }
     let path = ["certificates", name];
     // A patch keeps the description.
-    let write = match context.client.json(Call::to(&GET_OBJECT, &path)).await {
-        Ok(_) => Call::to(&PATCH_OBJECT, &path).body(&PatchBody(body)).cast(),
+    let write = match context.client.json(ApiCall::to(&GET_OBJECT, &path)).await {
+        Ok(_) => ApiCall::to(&PATCH_OBJECT, &path)
+            .body(&PatchBody(body))
+            .cast(),
         Err(ClientError::Problem { status: 404, .. }) => {
-            Call::to(&PUT_OBJECT, &path).body(&ObjectBody(body))
+            ApiCall::to(&PUT_OBJECT, &path).body(&ObjectBody(body))
         }
         Err(error) => return Err(error.into()),
     };
@@ -90,9 +92,9 @@ async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
     ))
 }
 
-fn pem(file: &Path) -> Result<String, Error> {
+fn pem(file: &Path) -> Result<String, CliError> {
     files::text(file).map_err(|error| match error {
-        Error::Usage(_) => Error::Usage(format!(
+        CliError::Usage(_) => CliError::Usage(format!(
             "{} is not PEM text; convert DER with `openssl x509 -inform der -in FILE` (a key: `openssl pkey`), \
              and PKCS #12 with `openssl pkcs12 -nodes -in FILE`",
             file.display()

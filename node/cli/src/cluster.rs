@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-use muster_client::{Call, Payload};
+use muster_client::{ApiCall, Payload};
 use muster_types::cluster::{
-    CONFIRM_NODE_OFF, CORRECT_TIME, CREATE_JOIN_TOKEN, Cluster, ClusterNode, END_DRAIN,
+    CONFIRM_NODE_OFF, CORRECT_TIME, CREATE_JOIN_TOKEN, ClusterAnswer, ClusterNode, END_DRAIN,
     GET_CLUSTER, GET_OUTAGE, NewJoinToken, NodeChoice, Nothing, OutageQuery, RENEW_CERTIFICATES,
     REPLACE_NODE, REVOKE_JOIN_TOKENS, ROTATE_KEYS, RemovedNode, Replacement, Room, ServiceAddress,
     TRANSFER_LEADERSHIP,
@@ -17,7 +17,7 @@ use super::drill::DrillCommand;
 use super::duration::duration;
 use super::output::{aligned, table};
 use super::upgrade::UpgradeCommand;
-use super::{Context, Error, requests, upgrade};
+use super::{CliError, Context, requests, upgrade};
 use crate::resource::node_removal;
 
 /// `muster cluster`.
@@ -141,7 +141,7 @@ pub enum ClusterCommand {
     Drill(DrillCommand),
 }
 
-pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error> {
+pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), CliError> {
     let Context {
         client, printer, ..
     } = context;
@@ -149,18 +149,18 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
         ClusterCommand::Status => status(context).await,
         ClusterCommand::WhatIf { nodes } => what_if(context, &nodes).await,
         ClusterCommand::JoinToken { revoke: true, .. } => {
-            client.send(Call::to(&REVOKE_JOIN_TOKENS, &[])).await?;
+            client.send(ApiCall::to(&REVOKE_JOIN_TOKENS, &[])).await?;
             printer.done("all join tokens are revoked")
         }
         ClusterCommand::JoinToken { ttl, revoke: false } => {
             let ttl_secs = ttl.as_secs();
-            let call = Call::to(&CREATE_JOIN_TOKEN, &[]).body(&NewJoinToken { ttl_secs });
+            let call = ApiCall::to(&CREATE_JOIN_TOKEN, &[]).body(&NewJoinToken { ttl_secs });
             printer.text(&format!("{}\n", client.ask(call).await?.token))
         }
         ClusterCommand::Remove { node, wait } => node_removal::remove(context, &node, wait).await,
         ClusterCommand::Replace { dead, new } => {
             let done = format!("node {new} has replaced node {dead}");
-            let call = Call::to(&REPLACE_NODE, &[]).body(&Replacement { dead, new });
+            let call = ApiCall::to(&REPLACE_NODE, &[]).body(&Replacement { dead, new });
             client.send(call).await?;
             node_removal::remind_of_confirmation(context).await;
             printer.done(&done)
@@ -168,18 +168,18 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
         ClusterCommand::ConfirmOff { node } => {
             let done = format!("node {node} is confirmed to be off");
             client
-                .send(Call::to(&CONFIRM_NODE_OFF, &[]).body(&RemovedNode { node }))
+                .send(ApiCall::to(&CONFIRM_NODE_OFF, &[]).body(&RemovedNode { node }))
                 .await?;
             printer.done(&done)
         }
         ClusterCommand::Transfer { node } => {
-            let call = Call::to(&TRANSFER_LEADERSHIP, &[]).body(&NodeChoice { node });
+            let call = ApiCall::to(&TRANSFER_LEADERSHIP, &[]).body(&NodeChoice { node });
             client.send(call).await?;
             printer.done("leadership is handed over")
         }
         ClusterCommand::RenewCertificates { node } => {
             let choice = NodeChoice { node };
-            let call = Call::to(&RENEW_CERTIFICATES, &[]).body(&choice);
+            let call = ApiCall::to(&RENEW_CERTIFICATES, &[]).body(&choice);
             client.send(call).await?;
             printer.done(&match choice.node {
                 Some(node) => format!("node {node} has a new certificate"),
@@ -187,28 +187,30 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
             })
         }
         ClusterCommand::RotateKeys { force } => {
-            let call = Call::to(&ROTATE_KEYS, &[]).payload(Payload::Json(json!({})));
+            let call = ApiCall::to(&ROTATE_KEYS, &[]).payload(Payload::Json(json!({})));
             let call = requests::forced(call, force).patience(ca_rotation::RESEALING);
             printer.object(&client.json(call).await?)
         }
         ClusterCommand::RotateCa(flags) => ca_rotation::run(context, flags).await,
         ClusterCommand::CorrectTime => {
-            let call = Call::to(&CORRECT_TIME, &[]).body(&Nothing {});
+            let call = ApiCall::to(&CORRECT_TIME, &[]).body(&Nothing {});
             printer.object(&client.json(call).await?)
         }
         ClusterCommand::Resume => {
             client
-                .send(Call::to(&muster_types::power::RESUME_CLUSTER, &[]).body(&Nothing {}))
+                .send(ApiCall::to(&muster_types::power::RESUME_CLUSTER, &[]).body(&Nothing {}))
                 .await?;
             printer.done("the cluster acts on machines; `muster doctor` lists the installs, releases and jobs that still wait for you")
         }
-        ClusterCommand::Drill(_) => Err(Error::Usage("drills are run elsewhere".to_owned())),
+        ClusterCommand::Drill(_) => Err(CliError::Usage("drills are run elsewhere".to_owned())),
         ClusterCommand::Drain {
             node, end: true, ..
         } => {
             let done = format!("node {node} takes work again");
             let choice = NodeChoice { node: Some(node) };
-            client.send(Call::to(&END_DRAIN, &[]).body(&choice)).await?;
+            client
+                .send(ApiCall::to(&END_DRAIN, &[]).body(&choice))
+                .await?;
             printer.done(&done)
         }
         ClusterCommand::Drain {
@@ -232,21 +234,21 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
     }
 }
 
-async fn status(context: &Context) -> Result<(), Error> {
-    let call = Call::to(&GET_CLUSTER, &[]);
+async fn status(context: &Context) -> Result<(), CliError> {
+    let call = ApiCall::to(&GET_CLUSTER, &[]);
     let (status, json) = context.client.ask_with_json(call).await?;
     match context.printer.for_programs() {
         true => context.printer.object(&json)?,
         false => context.printer.text(&for_people(&status))?,
     }
-    status.quorum.then_some(()).ok_or(Error::NoQuorum)
+    status.quorum.then_some(()).ok_or(CliError::NoQuorum)
 }
 
-async fn what_if(context: &Context, nodes: &[String]) -> Result<(), Error> {
+async fn what_if(context: &Context, nodes: &[String]) -> Result<(), CliError> {
     let query = OutageQuery {
         nodes: Some(nodes.join(",")),
     };
-    let call = Call::to(&GET_OUTAGE, &[]).with(&query);
+    let call = ApiCall::to(&GET_OUTAGE, &[]).with(&query);
     let (outage, json) = context.client.ask_with_json(call).await?;
     if context.printer.for_programs() {
         context.printer.object(&json)?;
@@ -255,7 +257,7 @@ async fn what_if(context: &Context, nodes: &[String]) -> Result<(), Error> {
         context.printer.text(answer)?;
     }
     outage.problem.map_or(Ok(()), |problem| {
-        Err(Error::Failed(format!(
+        Err(CliError::Failed(format!(
             "without {}, {problem}",
             nodes.join(", ")
         )))
@@ -282,7 +284,7 @@ fn holder_lines(status: &ServiceAddress) -> String {
     )
 }
 
-fn for_people(status: &Cluster) -> String {
+fn for_people(status: &ClusterAnswer) -> String {
     let mut nodes = status.nodes.iter().map(|node| &node.identity);
     let leader = nodes.find(|node| Some(node.id) == status.leader);
     let mut columns = vec![
@@ -345,7 +347,7 @@ fn room_lines(rooms: &[Room]) -> String {
 }
 
 /// The sync time and the round trips of each node, and then the warnings.
-fn latency_lines(status: &Cluster) -> String {
+fn latency_lines(status: &ClusterAnswer) -> String {
     let rows = status.nodes.iter().filter_map(|node| {
         let round_trips = node.status.round_trips_ms.iter();
         let mut row = vec![

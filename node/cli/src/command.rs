@@ -11,7 +11,7 @@ use super::backup::BackupOptions;
 use super::certificates::CertificateVerb;
 use super::cluster::ClusterCommand;
 use super::completion::CompletionOptions;
-use super::connection::Connection;
+use super::connection::CliConnection;
 use super::content::ContentVerb;
 use super::contexts::ContextCommand;
 use super::dhcp::DhcpVerb;
@@ -50,8 +50,8 @@ use super::zones::ZoneVerb;
 )]
 pub struct Cli {
     /// How to reach a node and log in.
-    #[command(flatten, next_help_heading = Connection::HEADING)]
-    pub connection: Connection,
+    #[command(flatten, next_help_heading = CliConnection::HEADING)]
+    pub connection: CliConnection,
     /// What to do.
     #[command(subcommand)]
     pub command: Command,

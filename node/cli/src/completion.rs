@@ -13,8 +13,8 @@ use clap::{Args, ValueEnum};
 use clap_complete::CompletionCandidate;
 
 use super::output::Printer;
-use super::{Connection, Error};
-use line::Line;
+use super::{CliConnection, CliError};
+use line::CompletionLine;
 
 /// `muster completion`.
 #[derive(Debug, Args)]
@@ -41,7 +41,7 @@ pub fn run(
     printer: Printer,
     root: clap::Command,
     options: &CompletionOptions,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let Some(line) = &options.line else {
         return printer.text(match options.shell {
             Shell::Bash => include_str!("completion/muster.bash"),
@@ -49,7 +49,7 @@ pub fn run(
             Shell::Fish => include_str!("completion/muster.fish"),
         });
     };
-    let line = Line::read(line);
+    let line = CompletionLine::read(line);
     let rows = candidates(root, &line).into_iter().filter_map(|candidate| {
         let value = candidate
             .get_value()
@@ -73,7 +73,7 @@ pub fn run(
     printer.text(&rows.collect::<String>())
 }
 
-fn candidates(root: clap::Command, line: &Line) -> Vec<CompletionCandidate> {
+fn candidates(root: clap::Command, line: &CompletionLine) -> Vec<CompletionCandidate> {
     let mut command = sources::attach(root, None, connection(line).as_ref());
     let words = line
         .before
@@ -98,9 +98,9 @@ fn candidates(root: clap::Command, line: &Line) -> Vec<CompletionCandidate> {
 }
 
 /// The connection that the flags on the line and the environment describe.
-fn connection(line: &Line) -> Option<Connection> {
+fn connection(line: &CompletionLine) -> Option<CliConnection> {
     // The rest of the line is unfinished, and could not be parsed.
-    let flags = Connection::augment_args(clap::Command::new("muster")).no_binary_name(true);
+    let flags = CliConnection::augment_args(clap::Command::new("muster")).no_binary_name(true);
     let mut words = line.before.iter();
     let mut given = Vec::new();
     while let Some(word) = words.next() {
@@ -115,5 +115,5 @@ fn connection(line: &Line) -> Option<Connection> {
             }
         }
     }
-    Connection::read(&flags.try_get_matches_from(given).ok()?).ok()
+    CliConnection::read(&flags.try_get_matches_from(given).ok()?).ok()
 }

@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal as _};
 
 use muster_model::listing;
 
-use super::Error;
+use super::CliError;
 
 /// How many names stand before a question.
 const NAMED_MAX: usize = 20;
@@ -15,11 +15,11 @@ pub fn can_ask() -> bool {
 }
 
 /// Asks a question that is answered with yes or no.
-pub fn ask(question: &str) -> Result<bool, Error> {
+pub fn ask(question: &str) -> Result<bool, CliError> {
     if !can_ask() {
         let advice =
             "cannot ask for confirmation without a terminal; add --yes to go on without it";
-        return Err(Error::Usage(advice.to_owned()));
+        return Err(CliError::Usage(advice.to_owned()));
     }
     eprint!("{question} [y/N] ");
     let mut answer = String::new();
@@ -29,10 +29,10 @@ pub fn ask(question: &str) -> Result<bool, Error> {
 }
 
 /// As [`ask`], but a no is an error.
-pub fn require(question: &str) -> Result<(), Error> {
+pub fn require(question: &str) -> Result<(), CliError> {
     match ask(question)? {
         true => Ok(()),
-        false => Err(Error::Failed("nothing was done".to_owned())),
+        false => Err(CliError::Failed("nothing was done".to_owned())),
     }
 }
 

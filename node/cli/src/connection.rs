@@ -9,17 +9,17 @@ use std::time::Duration;
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, FromArgMatches as _};
-use muster_client::{Client, Credentials, Error as ClientError, Target};
+use muster_client::{ApiClient, ClientError, ClientTarget, Credentials};
 
-use super::Error;
+use super::CliError;
 use super::duration::duration;
 use super::output::Format;
-use crate::context_store::Site;
+use crate::context_store::StoredContext;
 use choice::Chosen;
 
 /// How to reach a node and log in, and how to print answers.
 #[derive(Clone, Debug, Args)]
-pub struct Connection {
+pub struct CliConnection {
     /// Use this context of `muster login`, or `local` for the node on this host [default: the current
     /// context, unless an endpoint, a socket or a data directory is given].
     #[arg(long, global = true, value_name = "NAME", env = "MUSTER_CONTEXT")]
@@ -110,7 +110,7 @@ pub struct Connection {
     sources: BTreeMap<String, ValueSource>,
 }
 
-impl Connection {
+impl CliConnection {
     /// The heading of these flags in the help. All commands take them.
     pub const HEADING: &str = "Connection and output";
 
@@ -134,7 +134,7 @@ impl Connection {
     }
 
     /// Whose password is meant: the user that is given, or else the last one at this site.
-    pub(super) fn user_at<'a>(&'a self, site: Option<&'a Site>) -> &'a str {
+    pub(super) fn user_at<'a>(&'a self, site: Option<&'a StoredContext>) -> &'a str {
         let last = site
             .filter(|site| site.provider.is_none())
             .and_then(|site| site.user.as_deref());
@@ -166,10 +166,10 @@ impl Connection {
     }
 
     /// A client for the API.
-    pub(super) fn client(&self) -> Result<Client, Error> {
+    pub(super) fn client(&self) -> Result<ApiClient, CliError> {
         let target = if self.is_local() {
             let default = || self.data_dir.join("muster.sock");
-            Target::Socket(self.socket.clone().unwrap_or_else(default))
+            ClientTarget::Socket(self.socket.clone().unwrap_or_else(default))
         } else {
             let read = |path: &PathBuf| {
                 std::fs::read(path).map_err(|source| ClientError::File {
@@ -177,12 +177,12 @@ impl Connection {
                     source,
                 })
             };
-            Target::Https {
+            ClientTarget::Https {
                 endpoints: self.endpoint.clone(),
                 ca_pem: self.ca_file.as_ref().map(read).transpose()?,
             }
         };
-        let client = Client::new(target, self.credentials(), self.timeout)?;
+        let client = ApiClient::new(target, self.credentials(), self.timeout)?;
         Ok(client
             .overriding(&self.override_in_use)
             .accepting_single_copy(self.accept_single_copy))

@@ -8,29 +8,29 @@ mod show;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::Content;
 use muster_types::objects::{DELETE_OBJECT, LIST_OBJECTS};
 
 use super::resource::{Mode, stored};
-use super::{Context, Error};
+use super::{CliError, Context};
 use crate::requests::forced;
 use install::{InstallOptions, UpgradeOptions};
 pub use install::{ensure, ensure_in, installed_version, offer_upgrade};
-use muster_content::{Catalog, Catalogs, Refusal};
+use muster_content::{Catalog, Catalogs, ContentRefusal};
 
 /// What can be done with content packs.
 #[derive(Debug, Subcommand)]
 pub enum ContentVerb {
     /// List the content packs that are installed, and those that can be.
-    List(Source),
+    List(PackSource),
     /// Show what a content pack does, which params it takes, and which objects it has.
     #[command(visible_alias = "get")]
     Show {
         /// Name of the content pack.
         name: String,
         #[command(flatten)]
-        source: Source,
+        source: PackSource,
     },
     /// Install a content pack, with all packs that it requires.
     ///
@@ -63,15 +63,15 @@ pub enum ContentVerb {
 
 /// Where content packs come from.
 #[derive(Debug, Default, Args)]
-pub struct Source {
+pub struct PackSource {
     /// Take content packs from this folder, folder of folders, or tar archive [default: the built-in ones].
     #[arg(short, long, value_name = "PATH")]
     file: Option<PathBuf>,
 }
 
-impl Source {
+impl PackSource {
     /// The user's own content. Empty if no path is given.
-    fn own(&self) -> Result<Catalog, Error> {
+    fn own(&self) -> Result<Catalog, CliError> {
         Ok(self
             .file
             .as_deref()
@@ -81,28 +81,28 @@ impl Source {
     }
 }
 
-impl From<muster_content::Error> for Error {
-    fn from(error: muster_content::Error) -> Self {
+impl From<muster_content::ContentError> for CliError {
+    fn from(error: muster_content::ContentError) -> Self {
         Self::Usage(error.to_string())
     }
 }
 
-impl From<Refusal> for Error {
-    fn from(refusal: Refusal) -> Self {
+impl From<ContentRefusal> for CliError {
+    fn from(refusal: ContentRefusal) -> Self {
         match refusal {
-            Refusal::Usage(why) => Self::Usage(why),
-            Refusal::NotFound(why) => Self::NotFound(why),
-            Refusal::Conflict(why) => Self::Conflict(why),
-            Refusal::Failed(why) => Self::Failed(why),
-            Refusal::Unreadable { path, source } => {
-                muster_client::Error::File { path, source }.into()
+            ContentRefusal::Usage(why) => Self::Usage(why),
+            ContentRefusal::NotFound(why) => Self::NotFound(why),
+            ContentRefusal::Conflict(why) => Self::Conflict(why),
+            ContentRefusal::Failed(why) => Self::Failed(why),
+            ContentRefusal::Unreadable { path, source } => {
+                muster_client::ClientError::File { path, source }.into()
             }
         }
     }
 }
 
 /// A verb on content.
-pub async fn run(context: &Context, verb: ContentVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: ContentVerb) -> Result<(), CliError> {
     match verb {
         ContentVerb::List(source) => show::list(context, &source).await,
         ContentVerb::Show { name, source } => show::one(context, &name, &source).await,
@@ -110,7 +110,7 @@ pub async fn run(context: &Context, verb: ContentVerb) -> Result<(), Error> {
         ContentVerb::Upgrade(options) => install::upgrade(context, &options).await,
         ContentVerb::Copy { name, dir } => copy::run(context, &name, &dir).await,
         ContentVerb::Remove { name, force, mode } => {
-            let call = Call::to(&DELETE_OBJECT, &["content", &name]);
+            let call = ApiCall::to(&DELETE_OBJECT, &["content", &name]);
             mode.delete(
                 context,
                 forced(call, force).cast(),
@@ -122,12 +122,12 @@ pub async fn run(context: &Context, verb: ContentVerb) -> Result<(), Error> {
 }
 
 /// The content that the cluster has.
-pub async fn installed(context: &Context) -> Result<Vec<Content>, Error> {
-    stored::all(context, Call::to(&LIST_OBJECTS, &["content"])).await
+pub async fn installed(context: &Context) -> Result<Vec<Content>, CliError> {
+    stored::all(context, ApiCall::to(&LIST_OBJECTS, &["content"])).await
 }
 
 /// Content from all places.
-async fn catalogs(context: &Context, source: &Source) -> Result<Catalogs, Error> {
+async fn catalogs(context: &Context, source: &PackSource) -> Result<Catalogs, CliError> {
     Ok(Catalogs {
         own: source.own()?,
         built_in: Catalog::built_in()?,
@@ -136,11 +136,15 @@ async fn catalogs(context: &Context, source: &Source) -> Result<Catalogs, Error>
 }
 
 /// Refuses to replace content that somebody has changed since it was read, for example while the user was asked.
-async fn check_unchanged(context: &Context, read: &Catalogs, new: &[Content]) -> Result<(), Error> {
+async fn check_unchanged(
+    context: &Context,
+    read: &Catalogs,
+    new: &[Content],
+) -> Result<(), CliError> {
     let present: Catalog = installed(context).await?.into_iter().collect();
     let is_changed = |it: &&Content| present.get(&it.name) != read.installed.get(&it.name);
     match new.iter().find(is_changed) {
-        Some(Content { name, .. }) => Err(Error::Conflict(format!(
+        Some(Content { name, .. }) => Err(CliError::Conflict(format!(
             "somebody has changed content pack `{name}` in the meantime; run the command again to see the new difference"
         ))),
         None => Ok(()),

@@ -2,18 +2,18 @@
 
 use std::io;
 
-use muster_client::Client;
+use muster_client::ApiClient;
 
 use crate::context_ca::ContextCa;
 use crate::hints::Hints;
-use crate::host::Host;
+use crate::host::HostProgram;
 use crate::output::Printer;
 
 /// What every command needs.
 pub struct Context {
-    pub(crate) client: Client,
+    pub(crate) client: ApiClient,
     pub(crate) printer: Printer,
-    pub(crate) host: Option<&'static dyn Host>,
+    pub(crate) host: Option<&'static dyn HostProgram>,
     pub(crate) hints: Hints,
     pub(crate) ca: Option<ContextCa>,
 }

@@ -1,9 +1,9 @@
 //! How a context follows a rotation of its cluster's CA.
 
-use muster_client::Client;
+use muster_client::ApiClient;
 
-use crate::Error;
-use crate::connection::Connection;
+use crate::CliError;
+use crate::connection::CliConnection;
 use crate::context_store::Store;
 use crate::trust::{Authority, ask_for_authority};
 
@@ -15,7 +15,7 @@ pub struct ContextCa {
 
 impl ContextCa {
     /// None without a context, or if it trusts the CAs of this host.
-    pub fn of(connection: &Connection) -> Option<Self> {
+    pub fn of(connection: &CliConnection) -> Option<Self> {
         let (store, name) = (Store::of_user().ok()?, &connection.chosen.as_ref()?.name);
         let is_used = connection.ca_file == Some(store.ca_file(name));
         is_used.then(|| Self {
@@ -25,7 +25,7 @@ impl ContextCa {
     }
 
     /// Trusts these certificates from now on, unless the context has a CA of the user's company.
-    pub fn replace(&self, pem: &str) -> Result<(), Error> {
+    pub fn replace(&self, pem: &str) -> Result<(), CliError> {
         let file = self.store.ca_file(&self.name);
         if Authority::read(&file)?.cluster_cas().is_none() {
             return Ok(());
@@ -34,7 +34,7 @@ impl ContextCa {
     }
 
     /// Trusts the next CA too.
-    pub fn add(&self, next: &Authority) -> Result<(), Error> {
+    pub fn add(&self, next: &Authority) -> Result<(), CliError> {
         let stored = Authority::read(&self.store.ca_file(&self.name))?;
         match stored.includes(next) {
             true => Ok(()),
@@ -43,7 +43,7 @@ impl ContextCa {
     }
 
     /// A context from the middle of a rotation has both CAs. Drops the one that the cluster has dropped since.
-    pub async fn drop_former(&self, client: &Client) {
+    pub async fn drop_former(&self, client: &ApiClient) {
         let Ok(stored) = Authority::read(&self.store.ca_file(&self.name)) else {
             return;
         };
@@ -61,7 +61,7 @@ impl ContextCa {
 }
 
 /// The CAs that the cluster trusts now, from a node that the client has verified.
-async fn present(client: &Client) -> Option<Authority> {
+async fn present(client: &ApiClient) -> Option<Authority> {
     let answer = client.send(ask_for_authority()).await.ok()?;
     Authority::parse(&answer.text().await.ok()?)
 }

@@ -6,14 +6,14 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
-use muster_input::read::{self, Content, Node};
+use muster_input::read::{self, Content, InputNode};
 use muster_input::yaml::yaml;
 use muster_types::nearest::advice;
 use rustix::fs::{FlockOperation, flock};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::Error;
+use crate::CliError;
 
 /// Stands for the node on this host where a context is expected.
 pub const LOCAL: &str = "local";
@@ -29,12 +29,12 @@ pub struct Contexts {
     pub current: Option<String>,
     /// By the name of the context.
     #[serde(rename = "contexts")]
-    pub sites: BTreeMap<String, Site>,
+    pub sites: BTreeMap<String, StoredContext>,
 }
 
 /// How to reach one cluster and log in. Its authority is in [`Store::ca_file`].
 #[derive(Clone, Serialize, Deserialize)]
-pub struct Site {
+pub struct StoredContext {
     /// The URL of the login, then those of the other nodes.
     pub endpoints: Vec<String>,
     /// The bearer token.
@@ -56,14 +56,14 @@ pub struct Site {
 
 impl Contexts {
     /// The site of a context that has to exist.
-    pub fn get(&self, name: &str) -> Result<&Site, Error> {
+    pub fn get(&self, name: &str) -> Result<&StoredContext, CliError> {
         self.sites.get(name).ok_or_else(|| {
             let known: Vec<&String> = self.sites.keys().collect();
             let next = match known.is_empty() {
                 true => "to add one, run `muster login URL`".to_owned(),
                 false => advice(name, &known),
             };
-            Error::Usage(format!("there is no context `{name}`; {next}"))
+            CliError::Usage(format!("there is no context `{name}`; {next}"))
         })
     }
 
@@ -79,18 +79,18 @@ impl Contexts {
 }
 
 /// Refuses a name that a stored context cannot have.
-pub fn check_name(name: &str) -> Result<(), Error> {
+pub fn check_name(name: &str) -> Result<(), CliError> {
     let is_plain = name.len() <= NAME_MAX
         && name.starts_with(|c: char| c.is_ascii_alphanumeric())
         && name
             .chars()
             .all(|c| c.is_ascii_alphanumeric() || "-_.@".contains(c));
     match name {
-        LOCAL => Err(Error::Usage(format!(
+        LOCAL => Err(CliError::Usage(format!(
             "`{LOCAL}` stands for the node on this host; choose another name with --context"
         ))),
         _ if is_plain => Ok(()),
-        _ => Err(Error::Usage(format!(
+        _ => Err(CliError::Usage(format!(
             "`{name}` is not a valid name for a context; use up to {NAME_MAX} letters, digits and `-_.@`, \
              and begin with a letter or digit"
         ))),
@@ -113,7 +113,7 @@ pub fn parse(text: &str) -> Result<Contexts, String> {
 }
 
 /// The file has no numbers, so a name such as `1_000` is a text also without quotes.
-fn as_typed(node: Node) -> Value {
+fn as_typed(node: InputNode) -> Value {
     match node.content {
         Content::Plain {
             typed: Some(text),
@@ -132,7 +132,7 @@ pub struct Store(PathBuf);
 
 impl Store {
     /// The store of the user who runs the command, by the XDG Base Directory Specification.
-    pub fn of_user() -> Result<Self, Error> {
+    pub fn of_user() -> Result<Self, CliError> {
         let set = |name| {
             std::env::var_os(name)
                 .filter(|value| !value.is_empty())
@@ -143,7 +143,7 @@ impl Store {
             .or_else(|| Some(set("HOME")?.join(".config")));
         let dir = set("MUSTER_CONFIG_DIR").or_else(|| Some(base?.join("muster")));
         dir.map(Self).ok_or_else(|| {
-            Error::Usage(
+            CliError::Usage(
                 "there is no directory for contexts; set HOME or MUSTER_CONFIG_DIR".to_owned(),
             )
         })
@@ -159,14 +159,14 @@ impl Store {
     }
 
     /// The contexts as they are now.
-    pub fn read(&self) -> Result<Contexts, Error> {
+    pub fn read(&self) -> Result<Contexts, CliError> {
         let file = self.file();
         // Also if HOME is the closed directory of another user, as it can be after `su`.
         if !file.exists() {
             return Ok(Contexts::default());
         }
         let failed = |error: &dyn std::fmt::Display| {
-            Error::Usage(format!(
+            CliError::Usage(format!(
                 "cannot read the contexts in {}: {error}; correct the file, or delete it and run `muster login URL`",
                 file.display()
             ))
@@ -186,8 +186,8 @@ impl Store {
     /// Changes the contexts. Other processes that do so wait for their turn.
     pub fn change<T>(
         &self,
-        change: impl FnOnce(&mut Contexts) -> Result<T, Error>,
-    ) -> Result<T, Error> {
+        change: impl FnOnce(&mut Contexts) -> Result<T, CliError>,
+    ) -> Result<T, CliError> {
         let _lock = self.lock().map_err(|error| self.unwritable(&error))?;
         let mut contexts = self.read()?;
         let before: Vec<String> = contexts.sites.keys().cloned().collect();
@@ -204,7 +204,7 @@ impl Store {
     }
 
     /// Replaces a file of the store in one step, with mode 0600. Call it within [`Store::change`].
-    pub fn write(&self, path: &Path, text: &str) -> Result<(), Error> {
+    pub fn write(&self, path: &Path, text: &str) -> Result<(), CliError> {
         muster_common::file::replace(path, text.as_bytes(), 0o600)
             .map_err(|error| self.unwritable(&error))
     }
@@ -223,8 +223,8 @@ impl Store {
         Ok(file)
     }
 
-    fn unwritable(&self, error: &dyn std::fmt::Display) -> Error {
-        Error::Failed(format!(
+    fn unwritable(&self, error: &dyn std::fmt::Display) -> CliError {
+        CliError::Failed(format!(
             "cannot write to {}: {error}; check its owner and free space, or set MUSTER_CONFIG_DIR",
             self.0.display()
         ))

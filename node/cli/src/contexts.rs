@@ -1,12 +1,12 @@
 //! `muster context`: the sites that a user has logged in to.
 
 use clap::Subcommand;
-use muster_client::Error as ClientError;
+use muster_client::ClientError;
 use muster_types::bearer::token_id;
 use serde_json::json;
 
 use super::output::Printer;
-use super::{Connection, Error, tokens};
+use super::{CliConnection, CliError, tokens};
 use crate::connection::choice;
 use crate::context_store::{LOCAL, Store};
 use crate::trust::authority::Authority;
@@ -34,9 +34,9 @@ pub enum ContextCommand {
 /// Lists or changes the contexts. It works without a server.
 pub fn run(
     printer: Printer,
-    connection: &Connection,
+    connection: &CliConnection,
     command: &ContextCommand,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let store = Store::of_user()?;
     match command {
         ContextCommand::List => list(printer, &store),
@@ -71,7 +71,7 @@ pub fn run(
 }
 
 /// Revokes the token that the login made. If the cluster does not do that, the user gets a warning.
-fn log_out(given: &Connection, store: &Store, name: &str) -> Result<(), Error> {
+fn log_out(given: &CliConnection, store: &Store, name: &str) -> Result<(), CliError> {
     let contexts = store.read()?;
     let site = contexts.get(name)?;
     // Others may use a token that was given.
@@ -89,7 +89,7 @@ fn log_out(given: &Connection, store: &Store, name: &str) -> Result<(), Error> {
             .await?)
     };
     match super::runtime()?.block_on(revoke) {
-        Ok(_) | Err(Error::Api(ClientError::Problem { status: 401, .. })) => {}
+        Ok(_) | Err(CliError::Api(ClientError::Problem { status: 401, .. })) => {}
         Err(error) => {
             eprintln!("muster: token {id} is not revoked, and stays valid until {end}: {error}")
         }
@@ -97,7 +97,7 @@ fn log_out(given: &Connection, store: &Store, name: &str) -> Result<(), Error> {
     Ok(())
 }
 
-fn list(printer: Printer, store: &Store) -> Result<(), Error> {
+fn list(printer: Printer, store: &Store) -> Result<(), CliError> {
     let contexts = store.read()?;
     if contexts.sites.is_empty() && !printer.for_programs() {
         return printer.done("there are no contexts; to add one, run `muster login URL`");

@@ -11,12 +11,12 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::dhcp::{COMPARE_DHCP, ComparedClient, Exchange, Exchanges};
 use muster_types::limits::BODY_MAX;
 use serde_json::json;
 
-use crate::{Context, Error, files};
+use crate::{CliError, Context, files};
 use pairs::Pairs;
 
 /// How many values of one cause, and how many clients of one value, people are shown. JSON has all.
@@ -42,7 +42,7 @@ pub enum DhcpVerb {
     },
 }
 
-pub async fn run(context: &Context, verb: DhcpVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: DhcpVerb) -> Result<(), CliError> {
     let DhcpVerb::Compare { capture, server } = verb;
     let (exchanges, warnings) = match capture == Path::new("-") {
         true => read(io::stdin(), &capture, server)?,
@@ -61,7 +61,7 @@ pub async fn run(context: &Context, verb: DhcpVerb) -> Result<(), Error> {
         (BODY_MAX / exchanges.iter().map(size).max().unwrap_or(1)).clamp(1, Exchanges::MAX);
     let mut items = Vec::new();
     for part in exchanges.chunks(at_once) {
-        let call = Call::to(&COMPARE_DHCP, &[]).body(&Exchanges {
+        let call = ApiCall::to(&COMPARE_DHCP, &[]).body(&Exchanges {
             exchanges: part.to_vec(),
         });
         items.extend(context.client.ask(call).await?.items);
@@ -84,12 +84,12 @@ pub async fn run(context: &Context, verb: DhcpVerb) -> Result<(), Error> {
     if same == clients {
         Ok(())
     } else {
-        Err(Error::Differs)
+        Err(CliError::Differs)
     }
 }
 
-fn unreadable(path: &Path, error: io::Error) -> Error {
-    Error::Usage(format!("cannot read {}: {error}", files::name(path)))
+fn unreadable(path: &Path, error: io::Error) -> CliError {
+    CliError::Usage(format!("cannot read {}: {error}", files::name(path)))
 }
 
 /// The exchanges of a capture, and warnings.
@@ -97,12 +97,12 @@ fn read(
     input: impl Read,
     path: &Path,
     server: Option<Ipv4Addr>,
-) -> Result<(Vec<Exchange>, Vec<String>), Error> {
+) -> Result<(Vec<Exchange>, Vec<String>), CliError> {
     let name = files::name(path);
     let mut pairs = Pairs::new(server);
     let losses = capture::read(input, |it| pairs.add(it)).map_err(|it| unreadable(path, it))?;
     let losses = losses
-        .ok_or_else(|| Error::Usage(format!("{name} is not a pcap or pcapng file; {ADVICE}")))?;
+        .ok_or_else(|| CliError::Usage(format!("{name} is not a pcap or pcapng file; {ADVICE}")))?;
     let mut warnings = Vec::new();
     warnings.extend(losses.broken_after.map(|count| {
         format!("{name} is cut off or damaged after {count} packets; only these are used")
@@ -137,7 +137,7 @@ fn read(
             _ => format!("has DHCP requests, but no reply to them; {ADVICE}"),
         };
         let warnings = String::from_iter(warnings.iter().map(|it| format!("\n  {it}")));
-        return Err(Error::Usage(format!("{name} {problem}{warnings}")));
+        return Err(CliError::Usage(format!("{name} {problem}{warnings}")));
     }
     let mut exchanges = pairs.finish();
     exchanges.retain(|it| it.reply.is_some() || losses.cut == 0);

@@ -1,10 +1,10 @@
 //! `muster doctor`.
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use serde_json::{Value, json};
 
-use super::{Connection, Context, Error};
+use super::{CliConnection, CliError, Context};
 use muster_config::ServeOptions;
 use muster_types::cluster::{DIAGNOSE, Diagnosis, Finding, Probe, Severity};
 
@@ -22,9 +22,9 @@ pub struct DoctorOptions {
 
 pub async fn run(
     context: &Context,
-    connection: &Connection,
+    connection: &CliConnection,
     options: &DoctorOptions,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let Diagnosis { findings, .. } =
         crate::requests::read(&diagnosis(context, connection, options).await?)?;
     if context.printer.for_programs() {
@@ -35,7 +35,7 @@ pub async fn run(
     let errors = findings.iter().filter(|it| it.severity == Severity::Error);
     match errors.count() {
         0 => Ok(()),
-        errors => Err(Error::Failed(format!("errors found: {errors}"))),
+        errors => Err(CliError::Failed(format!("errors found: {errors}"))),
     }
 }
 
@@ -43,10 +43,10 @@ pub async fn run(
 /// and the facts behind them.
 pub(super) async fn diagnosis(
     context: &Context,
-    connection: &Connection,
+    connection: &CliConnection,
     options: &DoctorOptions,
-) -> Result<Value, Error> {
-    let call = Call::to(&DIAGNOSE, &[]).with(&Probe {
+) -> Result<Value, CliError> {
+    let call = ApiCall::to(&DIAGNOSE, &[]).with(&Probe {
         probe: options.probe,
         quick: false,
     });

@@ -6,7 +6,7 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 pub use muster_types::duration::duration;
 
-use crate::Error;
+use crate::CliError;
 
 /// `--timeout` of a command that waits, if it was typed. The global flag with this name hands down its default and its
 /// variable, which are meant for short commands.
@@ -26,14 +26,14 @@ impl Timeout {
     /// Waits for `work` until the time is up. `advice` says how it goes on then.
     pub async fn limit<T>(
         self,
-        work: impl Future<Output = Result<T, Error>>,
+        work: impl Future<Output = Result<T, CliError>>,
         advice: &str,
-    ) -> Result<T, Error> {
+    ) -> Result<T, CliError> {
         let Some(limit) = self.0 else {
             return work.await;
         };
         let in_time = tokio::time::timeout(limit, work).await;
-        in_time.map_err(|_| Error::TimedOut(format!("the time is up; {advice}")))?
+        in_time.map_err(|_| CliError::TimedOut(format!("the time is up; {advice}")))?
     }
 }
 

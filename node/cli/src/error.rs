@@ -2,11 +2,11 @@
 
 use std::io;
 
-use muster_client::Error as ClientError;
+use muster_client::ClientError;
 
 /// Why a command failed.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum CliError {
     /// The flags or the input are wrong.
     #[error("{0}")]
     Usage(String),
@@ -48,7 +48,7 @@ pub enum Error {
     Output(#[from] io::Error),
 }
 
-impl Error {
+impl CliError {
     /// The result of a command that has done its work for some objects, and not for others.
     pub(crate) fn unless_all_done(
         done: usize,

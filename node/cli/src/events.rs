@@ -1,13 +1,13 @@
 //! `muster events`.
 
 use clap::Subcommand;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::events::GET_EVENTS;
 use muster_types::resource::event_kind;
 
 use crate::requests::{columns, pages};
 use crate::resource::watch::{self, WatchOptions};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What can be done with events.
 #[derive(Debug, Subcommand)]
@@ -32,11 +32,11 @@ pub enum EventVerb {
 }
 
 /// A verb on events.
-pub async fn run(context: &Context, verb: EventVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: EventVerb) -> Result<(), CliError> {
     match verb {
         EventVerb::Watch { kind, options } => watch::run(context, kind.as_deref(), options).await,
         EventVerb::List { after, kind } => {
-            let mut call = Call::to(&GET_EVENTS, &[]);
+            let mut call = ApiCall::to(&GET_EVENTS, &[]);
             if let Some(kind) = kind {
                 if let Err(unknown) = event_kind(&kind) {
                     eprintln!("muster: {unknown}");

@@ -8,12 +8,12 @@ use muster_types::resource::Resource;
 use muster_types::resource_schemas::resource_schema;
 use serde_json::Value;
 
-use super::Error;
+use super::CliError;
 use super::fields::{Field, fields, said};
 use super::output::{Printer, aligned};
 
 /// Prints what is at a path such as `subnet.classes.match`. Without a path, prints all kinds.
-pub fn run(printer: Printer, path: Option<&str>) -> Result<(), Error> {
+pub fn run(printer: Printer, path: Option<&str>) -> Result<(), CliError> {
     let Some(path) = path else {
         let rows = Resource::all().map(|it| vec![it.singular().to_owned(), summary(it).to_owned()]);
         return printer.text(&aligned(rows.collect()));
@@ -127,6 +127,6 @@ fn about_field(path: &str, field: &Field<'_>) -> String {
     text
 }
 
-fn unknown(problem: &str, written: &str, known: &[&str]) -> Error {
-    Error::Usage(format!("{problem}; {}", advice(written, known)))
+fn unknown(problem: &str, written: &str, known: &[&str]) -> CliError {
+    CliError::Usage(format!("{problem}; {}", advice(written, known)))
 }

@@ -9,8 +9,8 @@ mod local_checks;
 use std::path::Path;
 
 use clap::Args;
-use muster_client::Error as ClientError;
-use muster_input::read::{self, Content, Field, Node};
+use muster_client::ClientError;
+use muster_input::read::{self, Content, Field, InputNode};
 use muster_input::{Empty, fit_object};
 use muster_model::ObjectKind;
 use muster_types::headers::FROM_EXPORT;
@@ -19,9 +19,9 @@ use muster_types::writes::{Listed, ObjectProblem, ProblemBody};
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::{Context, Error};
+use super::{CliError, Context};
 pub use crate::file_text::{bytes, name, secret, text};
-pub use listing::{Choice, Contents};
+pub use listing::{Contents, FileChoice};
 pub use muster_input::file::lines;
 
 /// Fields that may stand beside `items` in a page of a list, as this API and other programs write
@@ -35,7 +35,7 @@ const WARNINGS_MAX: usize = 20;
 #[derive(Clone, Debug, Args)]
 pub struct FileArgument {
     #[command(flatten)]
-    pub choice: Choice,
+    pub choice: FileChoice,
     /// Write even if templates no longer render for some machines.
     #[arg(long)]
     pub force: bool,
@@ -45,20 +45,20 @@ pub struct FileArgument {
 pub const EXPORT_COMMENT: &str = "# Written by `muster export`.";
 
 /// The objects of some files, and where each one stands.
-pub struct Written {
+pub struct ObjectsInFiles {
     /// The objects as they are sent.
     pub objects: Vec<Value>,
     /// Whether `muster export` has written all their files.
     pub is_export: bool,
-    places: Vec<Place>,
+    places: Vec<ObjectPlace>,
 }
 
 /// Where an object stands.
-struct Place {
+struct ObjectPlace {
     file: String,
     is_exported: bool,
     kind: Option<ObjectKind>,
-    node: Node,
+    node: InputNode,
 }
 
 /// Reads all objects of the chosen files. The items of a list are separate objects. An object without a `kind` of its
@@ -68,19 +68,19 @@ struct Place {
 /// If something cannot be read or is wrong. The error has everything that can be found in one pass.
 pub async fn objects(
     context: &Context,
-    choice: &Choice,
+    choice: &FileChoice,
     kind: Option<ObjectKind>,
-) -> Result<Written, Error> {
+) -> Result<ObjectsInFiles, CliError> {
     objects_of(context, choice, choice.list(kind)?.contents()?, kind).await
 }
 
 /// As [`objects`], for files that are already read.
 pub async fn objects_of(
     context: &Context,
-    choice: &Choice,
+    choice: &FileChoice,
     contents: Contents,
     kind: Option<ObjectKind>,
-) -> Result<Written, Error> {
+) -> Result<ObjectsInFiles, CliError> {
     let written = objects_in(context, contents, kind).await?;
     if written.objects.is_empty() {
         eprintln!("muster: {}: no objects found", choice.names());
@@ -89,15 +89,15 @@ pub async fn objects_of(
 }
 
 /// The contents of a file, or of the files in a directory.
-pub fn contents(path: &Path) -> Result<Contents, Error> {
-    Choice::of(path).list(None)?.contents()
+pub fn contents(path: &Path) -> Result<Contents, CliError> {
+    FileChoice::of(path).list(None)?.contents()
 }
 
 async fn objects_in(
     context: &Context,
     contents: Contents,
     kind: Option<ObjectKind>,
-) -> Result<Written, Error> {
+) -> Result<ObjectsInFiles, CliError> {
     let mut written = parse(contents, kind)?;
     written.fit_params(context).await?;
     written.print_warnings();
@@ -105,13 +105,13 @@ async fn objects_in(
 }
 
 /// As [`objects`], without the messages that quote values.
-pub async fn secrets(context: &Context, path: &Path) -> Result<Written, Error> {
+pub async fn secrets(context: &Context, path: &Path) -> Result<ObjectsInFiles, CliError> {
     let contents = contents(path)?;
     let unread = contents
         .iter()
         .find_map(|(file, bytes)| Some((file, read::all(bytes).1.first()?.line)));
     if let Some((file, line)) = unread {
-        return Err(Error::Usage(format!(
+        return Err(CliError::Usage(format!(
             "{file}:{line}: this is not valid YAML in UTF-8 or UTF-16; indent with spaces, and put secrets in quotes"
         )));
     }
@@ -120,7 +120,7 @@ pub async fn secrets(context: &Context, path: &Path) -> Result<Written, Error> {
     Ok(written)
 }
 
-fn parse(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error> {
+fn parse(contents: Contents, kind: Option<ObjectKind>) -> Result<ObjectsInFiles, CliError> {
     let (mut places, mut faults, mut others) = (Vec::new(), Vec::new(), Vec::new());
     for (file, bytes) in contents {
         let is_exported = String::from_utf8_lossy(&bytes)
@@ -137,7 +137,7 @@ fn parse(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error>
                 others.push(no_object(&file, &node));
                 continue;
             }
-            places.push(Place {
+            places.push(ObjectPlace {
                 is_exported,
                 file: file.clone(),
                 kind: fit_object(kind, &mut node, Empty::Kept),
@@ -149,7 +149,7 @@ fn parse(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error>
         .iter()
         .map(|place| place.node.clone().into())
         .collect();
-    let written = Written {
+    let written = ObjectsInFiles {
         objects,
         is_export: false,
         places,
@@ -163,15 +163,15 @@ fn parse(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error>
         // A document that can be read but is not an object has always given exit code 1, like an
         // invalid object.
         return Err(match unread {
-            true => Error::Usage(told),
-            false => Error::Failed(told),
+            true => CliError::Usage(told),
+            false => CliError::Failed(told),
         });
     }
     Ok(written)
 }
 
 /// The error for a document or item that is not an object.
-fn no_object(file: &str, node: &Node) -> String {
+fn no_object(file: &str, node: &InputNode) -> String {
     let line = node.line;
     let what = match &node.content {
         Content::List(_) => "this is a list inside a list; write an object here",
@@ -184,8 +184,8 @@ fn no_object(file: &str, node: &Node) -> String {
 }
 
 /// The objects of a document: one, a list of them, or a page of a list as the API answers it.
-fn items(document: Node) -> Vec<Node> {
-    let Node { line, content } = document;
+fn items(document: InputNode) -> Vec<InputNode> {
+    let InputNode { line, content } = document;
     match content {
         Content::List(items) => items,
         Content::Map(fields) if is_page(&fields) => {
@@ -197,7 +197,7 @@ fn items(document: Node) -> Vec<Node> {
                 });
             items.unwrap_or_default()
         }
-        content => vec![Node { line, content }],
+        content => vec![InputNode { line, content }],
     }
 }
 
@@ -220,7 +220,7 @@ pub async fn object(
     context: &Context,
     contents: Contents,
     kind: Option<ObjectKind>,
-) -> Result<Written, Error> {
+) -> Result<ObjectsInFiles, CliError> {
     let name = contents
         .first()
         .map_or("the directory", |(name, _)| name)
@@ -228,16 +228,16 @@ pub async fn object(
     let found = objects_in(context, contents, kind).await?;
     match found.objects.len() {
         1 => Ok(found),
-        count => Err(Error::Usage(format!(
+        count => Err(CliError::Usage(format!(
             "{name}: this command takes exactly one object, but found {count}"
         ))),
     }
 }
 
-impl Written {
+impl ObjectsInFiles {
     /// For each object, a word that says whether it comes from an export.
     pub fn origins(&self) -> Vec<&str> {
-        let origin = |place: &Place| {
+        let origin = |place: &ObjectPlace| {
             if place.is_exported {
                 FROM_EXPORT
             } else {
@@ -325,7 +325,7 @@ impl Written {
 
     /// Adds files and lines to an error of the API. The error is about all objects, or about the
     /// one at `index`.
-    pub fn explain(&self, index: Option<usize>, error: ClientError) -> Error {
+    pub fn explain(&self, index: Option<usize>, error: ClientError) -> CliError {
         let ClientError::Problem {
             status,
             code,
@@ -353,7 +353,7 @@ impl Written {
             };
             told.insert(0, first);
         }
-        Error::Api(ClientError::Problem {
+        CliError::Api(ClientError::Problem {
             status,
             code,
             detail: lines(&told),
@@ -362,7 +362,7 @@ impl Written {
     }
 }
 
-impl Place {
+impl ObjectPlace {
     fn named(&self) -> String {
         let kind = self.kind.map_or("object", ObjectKind::singular);
         let key = self.kind.and_then(|kind| self.node.text(kind.key_field()));

@@ -9,7 +9,7 @@ use clap::builder::Styles;
 use clap::{Arg, Command, CommandFactory as _};
 use muster_model::{HelpGroup, ObjectKind};
 
-use crate::{Cli, Connection};
+use crate::{Cli, CliConnection};
 
 /// The groups in their order, each with the commands that it begins with. Its other kinds of objects follow these.
 #[rustfmt::skip]
@@ -123,7 +123,7 @@ pub fn command(width: Option<usize>) -> Command {
     let names: Vec<String> = names.map(|name| format!("--{name}")).collect();
     let ending = format!(
         "{} (see `muster --help`)\n  {}",
-        heading(Connection::HEADING),
+        heading(CliConnection::HEADING),
         names.join(", ")
     );
     let template = format!(

@@ -4,7 +4,7 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::ObjectKind;
 use muster_types::audit::{
     GET_HISTORY, ObjectVersion, REVERT, Revert, UNDELETE, Undelete, VersionAction,
@@ -17,7 +17,7 @@ use serde_json::Value;
 
 use super::output::{shown, table};
 use super::resource::diff;
-use super::{Context, Error, files};
+use super::{CliError, Context, files};
 use crate::requests::{forced, items, matching, read, tell_of_trial};
 use crate::resource::consent::{Consent, Review};
 
@@ -32,8 +32,8 @@ struct Named {
 }
 
 impl Named {
-    fn call<A, B, Q>(&self, endpoint: &Endpoint<A, B, Q>) -> Call<A, B, Q> {
-        Call::to(endpoint, &[self.kind.plural(), &self.key])
+    fn call<A, B, Q>(&self, endpoint: &Endpoint<A, B, Q>) -> ApiCall<A, B, Q> {
+        ApiCall::to(endpoint, &[self.kind.plural(), &self.key])
     }
 }
 
@@ -103,7 +103,7 @@ struct RestoreOptions {
 }
 
 /// Prints the versions of an object, oldest first.
-pub async fn list(context: &Context, options: HistoryOptions) -> Result<(), Error> {
+pub async fn list(context: &Context, options: HistoryOptions) -> Result<(), CliError> {
     let mut versions = newest_versions(context, &options).await?;
     versions.reverse();
     if context.printer.for_programs() {
@@ -126,7 +126,10 @@ pub async fn list(context: &Context, options: HistoryOptions) -> Result<(), Erro
     })
 }
 
-async fn newest_versions(context: &Context, options: &HistoryOptions) -> Result<Vec<Value>, Error> {
+async fn newest_versions(
+    context: &Context,
+    options: &HistoryOptions,
+) -> Result<Vec<Value>, CliError> {
     let mut first = options.object.call(&GET_HISTORY);
     if let Some(limit) = options.limit {
         first = first.query("limit", limit.to_string());
@@ -173,7 +176,7 @@ fn difference(version: ObjectVersion) -> String {
 }
 
 /// Writes an earlier version again.
-pub async fn revert(context: &Context, options: RevertOptions) -> Result<(), Error> {
+pub async fn revert(context: &Context, options: RevertOptions) -> Result<(), CliError> {
     let RevertOptions {
         to,
         mut if_match,
@@ -192,7 +195,7 @@ pub async fn revert(context: &Context, options: RevertOptions) -> Result<(), Err
 }
 
 /// Creates a deleted object again.
-pub async fn undelete(context: &Context, options: UndeleteOptions) -> Result<(), Error> {
+pub async fn undelete(context: &Context, options: UndeleteOptions) -> Result<(), CliError> {
     let UndeleteOptions {
         common,
         with_secrets,
@@ -206,16 +209,16 @@ pub async fn undelete(context: &Context, options: UndeleteOptions) -> Result<(),
 }
 
 impl RestoreOptions {
-    fn secret(&self) -> Result<Option<String>, Error> {
+    fn secret(&self) -> Result<Option<String>, CliError> {
         self.secret_file.as_deref().map(files::secret).transpose()
     }
 
     async fn write<B: Clone>(
         &self,
         context: &Context,
-        call: Call<Item, B>,
+        call: ApiCall<Item, B>,
         done: &str,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         let call = forced(call, self.force);
         self.consent
             .review(context, call.clone().rehearsed(), |preview| {

@@ -1,5 +1,5 @@
 //! The commands that need the code of a node. Their flags are here, so that both programs have the same help. Only
-//! the full program can run them, through [`Host`].
+//! the full program can run them, through [`HostProgram`].
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -8,23 +8,24 @@ use clap::{Args, Subcommand};
 use muster_config::ServeOptions;
 use serde_json::Value;
 
-use crate::{Error, Printer};
+use crate::{CliError, Printer};
 
 /// What the full program adds to the client.
-pub trait Host {
+pub trait HostProgram {
     /// Runs a command on the data directory of this host.
-    fn run(&self, printer: Printer, dir: &Path, command: HostCommand) -> Result<ExitCode, Error>;
+    fn run(&self, printer: Printer, dir: &Path, command: HostCommand)
+    -> Result<ExitCode, CliError>;
 
     /// Checks all of a backup, and describes it.
-    fn check_backup(&self, file: &Path, passphrase: Option<&str>) -> Result<Value, Error>;
+    fn check_backup(&self, file: &Path, passphrase: Option<&str>) -> Result<Value, CliError>;
 
     /// The diagnosis of this host, whose node does not serve. A node that runs gives a `refusal`.
     fn diagnose(&self, dir: &Path, options: &ServeOptions, refusal: Option<String>) -> Value;
 }
 
 /// The error of the client alone.
-pub(crate) fn missing() -> Error {
-    Error::Usage(
+pub(crate) fn missing() -> CliError {
+    CliError::Usage(
         "this command needs the full program `muster`, and this is only its client; run it on a node"
             .to_owned(),
     )
@@ -75,7 +76,7 @@ pub struct RestoreOptions {
 
 impl RestoreOptions {
     /// Reads the passphrase.
-    pub fn passphrase(&self) -> Result<String, Error> {
+    pub fn passphrase(&self) -> Result<String, CliError> {
         crate::file_text::passphrase(&self.passphrase_file)
     }
 }

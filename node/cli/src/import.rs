@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use ipnet::Ipv4Net;
-use muster_import::{Finding, Imported, Kind, Options, Source, Written};
+use muster_import::{Finding, FindingKind, ImportOutput, ImportSource, Imported, MigrationOptions};
 use serde_json::json;
 
-use crate::{Error, Printer, runtime};
+use crate::{CliError, Printer, runtime};
 use netbox::NetBoxOptions;
 
 /// How many errors the command itself shows.
@@ -21,7 +21,7 @@ const SHOWN_MAX: usize = 10;
 #[derive(Clone, Debug, Args)]
 pub struct ImportOptions {
     /// The kind of server.
-    source: Source,
+    source: ImportSource,
     /// Its files or directories. With cobbler, maas and foreman, also name the dhcpd.conf that it uses. With netbox,
     /// its URL.
     #[arg(value_name = "PATH", required = true)]
@@ -52,14 +52,14 @@ pub struct ImportOptions {
 }
 
 impl ImportOptions {
-    fn read_files(&self) -> Result<Imported, Error> {
+    fn read_files(&self) -> Result<Imported, CliError> {
         if self.netbox != NetBoxOptions::default() {
-            return Err(Error::Usage(
+            return Err(CliError::Usage(
                 "--site, --tag, --role, --range-role, --mode, --allow-empty and --netbox-… are only for `muster import netbox`"
                     .to_owned(),
             ));
         }
-        Ok(muster_import::import(&Options {
+        Ok(muster_import::import(&MigrationOptions {
             source: self.source,
             paths: self.paths.clone(),
             root: self.root.clone(),
@@ -70,7 +70,7 @@ impl ImportOptions {
         })?)
     }
 
-    fn read_netbox(&self) -> Result<Imported, Error> {
+    fn read_netbox(&self) -> Result<Imported, CliError> {
         let flags_for_files = [
             ("--root", self.root.is_some()),
             ("--server", !self.server.is_empty()),
@@ -80,12 +80,12 @@ impl ImportOptions {
             ("--offline", self.offline),
         ];
         if let Some((flag, _)) = flags_for_files.iter().find(|(_, is_given)| *is_given) {
-            return Err(Error::Usage(format!(
+            return Err(CliError::Usage(format!(
                 "{flag} is for the files of other servers, not for NetBox; leave it out"
             )));
         }
         let [url] = self.paths.as_slice() else {
-            return Err(Error::Usage(
+            return Err(CliError::Usage(
                 "give one URL of NetBox; for several sites or tags, repeat --site or --tag"
                     .to_owned(),
             ));
@@ -104,18 +104,18 @@ fn server(text: &str) -> Result<Ipv4Net, &'static str> {
     )
 }
 
-impl From<muster_import::Error> for Error {
-    fn from(error: muster_import::Error) -> Self {
+impl From<muster_import::ImportError> for CliError {
+    fn from(error: muster_import::ImportError) -> Self {
         match error {
-            muster_import::Error::Usage(problem) => Self::Usage(problem),
-            muster_import::Error::File(error) => error.into(),
-            muster_import::Error::Failed(problem) => Self::Failed(problem),
+            muster_import::ImportError::Usage(problem) => Self::Usage(problem),
+            muster_import::ImportError::File(error) => error.into(),
+            muster_import::ImportError::Failed(problem) => Self::Failed(problem),
         }
     }
 }
 
-pub fn run(printer: Printer, flags: &ImportOptions) -> Result<(), Error> {
-    let imported = if flags.source == Source::Netbox {
+pub fn run(printer: Printer, flags: &ImportOptions) -> Result<(), CliError> {
+    let imported = if flags.source == ImportSource::Netbox {
         flags.read_netbox()?
     } else {
         flags.read_files()?
@@ -130,7 +130,9 @@ pub fn run(printer: Printer, flags: &ImportOptions) -> Result<(), Error> {
             "notes": findings,
         }));
     }
-    let errors = findings.iter().filter(|it| it.kind == Kind::SourceError);
+    let errors = findings
+        .iter()
+        .filter(|it| it.kind == FindingKind::SourceError);
     for error in errors.take(SHOWN_MAX) {
         eprintln!("muster: warning: {error}");
     }
@@ -138,8 +140,8 @@ pub fn run(printer: Printer, flags: &ImportOptions) -> Result<(), Error> {
 }
 
 /// What was written, how many findings of each kind there are, and what to do next.
-fn summary(dir: &Path, written: &Written, findings: &[Finding]) -> String {
-    let mut counts = BTreeMap::<Kind, usize>::new();
+fn summary(dir: &Path, written: &ImportOutput, findings: &[Finding]) -> String {
+    let mut counts = BTreeMap::<FindingKind, usize>::new();
     for finding in findings {
         *counts.entry(finding.kind).or_default() += 1;
     }

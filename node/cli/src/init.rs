@@ -9,13 +9,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::setup::{
     LIST_NODE_NETWORKS, MAKE_SITE_FILE, NetworksQuery, NodeNetwork, NodeNetworks,
 };
 
 use crate::resource::{ApplyOptions, apply_bundle};
-use crate::{Context, Error, confirm, status};
+use crate::{CliError, Context, confirm, status};
 use questions::{AnswerFlags, Prompt};
 
 /// How long the node may take to probe its networks.
@@ -40,17 +40,17 @@ pub struct InitOptions {
     yes: bool,
 }
 
-pub async fn run(context: &Context, options: &InitOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: &InitOptions) -> Result<(), CliError> {
     let file = options.out.display();
     if options.out.exists() {
-        return Err(Error::Usage(format!(
+        return Err(CliError::Usage(format!(
             "{file} exists; apply it with `muster apply -f {file}`, or choose another file with --out"
         )));
     }
     if !options.yes && !confirm::can_ask() {
         let advice =
             "cannot ask questions without a terminal; add --yes to take the suggested answers";
-        return Err(Error::Usage(advice.to_owned()));
+        return Err(CliError::Usage(advice.to_owned()));
     }
     let prompt = Prompt {
         takes_defaults: options.yes,
@@ -59,12 +59,12 @@ pub async fn run(context: &Context, options: &InitOptions) -> Result<(), Error> 
     let answers = options
         .answers
         .complete(prompt, &network, status::site_keys(context).await?)?;
-    let call = Call::to(&MAKE_SITE_FILE, &[]).body(&answers);
+    let call = ApiCall::to(&MAKE_SITE_FILE, &[]).body(&answers);
     let text = context.client.ask(call).await?.text;
     File::create_new(&options.out)
         .and_then(|mut out| out.write_all(text.as_bytes()))
         .map_err(|error| {
-            Error::Failed(format!(
+            CliError::Failed(format!(
                 "cannot write {file}: {error}; choose another file with --out"
             ))
         })?;
@@ -84,19 +84,19 @@ pub async fn run(context: &Context, options: &InitOptions) -> Result<(), Error> 
 }
 
 /// The networks of the node that have no subnet yet. There is at least one.
-async fn probe(context: &Context, options: &InitOptions) -> Result<Vec<NodeNetwork>, Error> {
+async fn probe(context: &Context, options: &InitOptions) -> Result<Vec<NodeNetwork>, CliError> {
     eprintln!("Probing for DHCP servers ...");
     let query = NetworksQuery {
         interface: options.interface.clone(),
     };
-    let call = Call::to(&LIST_NODE_NETWORKS, &[])
+    let call = ApiCall::to(&LIST_NODE_NETWORKS, &[])
         .with(&query)
         .patience(PROBE_WAIT);
     let NodeNetworks { node, mut networks } = context.client.ask(call).await?;
     if networks.is_empty() {
         if let (None, Some(subnet)) = (&options.interface, status::subnets6(context).await?.first())
         {
-            return Err(Error::Conflict(format!(
+            return Err(CliError::Conflict(format!(
                 "node {node} has no IPv4 network to set up, and the site already has the IPv6 subnet `{}`; see \
                  `muster status` for the next step",
                 subnet.name
@@ -106,7 +106,7 @@ async fn probe(context: &Context, options: &InitOptions) -> Result<Vec<NodeNetwo
             .interface
             .as_ref()
             .map_or_else(|| "any interface".to_owned(), |name| format!("`{name}`"));
-        return Err(Error::Usage(format!(
+        return Err(CliError::Usage(format!(
             "node {node} does not serve DHCP on {which}; an interface must be up, have an IPv4 address, and be allowed \
              by --dhcp-interfaces of `muster serve`. For a network with only IPv6, write a subnet6; see `muster explain \
              subnet6`"
@@ -118,7 +118,7 @@ async fn probe(context: &Context, options: &InitOptions) -> Result<Vec<NodeNetwo
     networks.retain(|network| network.subnet.is_none());
     if networks.is_empty() {
         let advice = "this network is already set up; to change it, edit its site file or run `muster subnets edit NAME`";
-        return Err(Error::Conflict(advice.to_owned()));
+        return Err(CliError::Conflict(advice.to_owned()));
     }
     Ok(networks)
 }
@@ -142,7 +142,7 @@ fn describe(network: &NodeNetwork) -> String {
     )
 }
 
-fn choose_network(prompt: Prompt, networks: Vec<NodeNetwork>) -> Result<NodeNetwork, Error> {
+fn choose_network(prompt: Prompt, networks: Vec<NodeNetwork>) -> Result<NodeNetwork, CliError> {
     let find = |typed: &str| {
         let mut found = networks
             .iter()
@@ -159,7 +159,7 @@ fn choose_network(prompt: Prompt, networks: Vec<NodeNetwork>) -> Result<NodeNetw
         [only] => Ok(only.clone()),
         [first, ..] if !prompt.takes_defaults => prompt.ask("On which interface do machines boot?", &first.interface, find),
         // A wrong guess would start a DHCP server in somebody else's network.
-        _ => Err(Error::Usage(
+        _ => Err(CliError::Usage(
             "the node has several networks; give one of the interfaces or addresses above with --interface".to_owned(),
         )),
     }

@@ -11,18 +11,18 @@ pub(crate) mod steps;
 pub(crate) mod wait;
 
 use clap::{Args, Subcommand};
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::command::Steering;
 use muster_types::jobs::{
-    DELETE_JOB, GET_JOB, Job, JobDecision, JobMachine, JobState, JobsQuery, LIST_JOB_MACHINES,
-    LIST_JOBS, STEER_JOB,
+    DELETE_JOB, GET_JOB, JobAnswer, JobDecision, JobMachine, JobState, JobsQuery,
+    LIST_JOB_MACHINES, LIST_JOBS, STEER_JOB,
 };
 use muster_types::values::to_json;
 
 use crate::output::{friendly, with_header};
 use crate::requests::{pages, pages_up_to, read};
 use crate::resource::consent::{Consent, Review};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What can be done with jobs.
 #[derive(Debug, Subcommand)]
@@ -87,7 +87,7 @@ pub struct SomeMachines {
     machines: Vec<String>,
 }
 
-pub async fn run(context: &Context, verb: JobVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: JobVerb) -> Result<(), CliError> {
     let whole = |whole| SomeMachines {
         whole,
         machines: Vec::new(),
@@ -125,7 +125,7 @@ pub async fn run(context: &Context, verb: JobVerb) -> Result<(), Error> {
         whole: WholeJob { job, consent },
         machines,
     } = meant;
-    let call = Call::to(&STEER_JOB, &[&job]).body(&JobDecision { action, machines });
+    let call = ApiCall::to(&STEER_JOB, &[&job]).body(&JobDecision { action, machines });
     let mode = consent.mode;
     let may_run_twice = action == Steering::Retry
         && consent.asks()
@@ -149,7 +149,7 @@ pub async fn run(context: &Context, verb: JobVerb) -> Result<(), Error> {
     }
 }
 
-async fn delete(context: &Context, WholeJob { job, consent }: WholeJob) -> Result<(), Error> {
+async fn delete(context: &Context, WholeJob { job, consent }: WholeJob) -> Result<(), CliError> {
     if consent.asks() {
         let found = get(context, &job).await?;
         // The cluster refuses one that has not ended, and says what to do.
@@ -160,15 +160,15 @@ async fn delete(context: &Context, WholeJob { job, consent }: WholeJob) -> Resul
             )))?;
         }
     }
-    let call = Call::to(&DELETE_JOB, &[&job]);
+    let call = ApiCall::to(&DELETE_JOB, &[&job]);
     consent
         .mode
         .write(context, call, &format!("job {job} is deleted"))
         .await
 }
 
-async fn get(context: &Context, job: &str) -> Result<Job, Error> {
-    Ok(context.client.ask(Call::to(&GET_JOB, &[job])).await?)
+async fn get(context: &Context, job: &str) -> Result<JobAnswer, CliError> {
+    Ok(context.client.ask(ApiCall::to(&GET_JOB, &[job])).await?)
 }
 
 /// The machines of a job. `filter` is a parameter of the query.
@@ -176,19 +176,19 @@ async fn machines(
     context: &Context,
     job: u64,
     filter: Option<(&str, &str)>,
-) -> Result<Vec<JobMachine>, Error> {
-    let call = Call::to(&LIST_JOB_MACHINES, &[&job.to_string()]);
+) -> Result<Vec<JobMachine>, CliError> {
+    let call = ApiCall::to(&LIST_JOB_MACHINES, &[&job.to_string()]);
     let call = filter
         .into_iter()
         .fold(call, |call, (name, value)| call.query(name, value));
     pages(context, call, None).await?.iter().map(read).collect()
 }
 
-fn is_open(job: &Job) -> bool {
+fn is_open(job: &JobAnswer) -> bool {
     matches!(job.phase, JobState::Running | JobState::Paused)
 }
 
-fn counts(job: &Job) -> String {
+fn counts(job: &JobAnswer) -> String {
     Vec::from_iter(
         job.counts
             .iter()
@@ -197,7 +197,7 @@ fn counts(job: &Job) -> String {
     .join(", ")
 }
 
-fn step_name(job: &Job, step: usize) -> String {
+fn step_name(job: &JobAnswer, step: usize) -> String {
     let name = job.steps.get(step).map_or("", |it| &it.name);
     match job.steps.len() {
         1 => name.to_owned(),
@@ -205,7 +205,7 @@ fn step_name(job: &Job, step: usize) -> String {
     }
 }
 
-fn summary(job: &Job) -> String {
+fn summary(job: &JobAnswer) -> String {
     let state = match job.phase {
         JobState::Failed => "has failed".to_owned(),
         JobState::Running if job.cleans_up => "is cancelled, and cleans up".to_owned(),
@@ -224,9 +224,14 @@ fn summary(job: &Job) -> String {
     )
 }
 
-async fn list(context: &Context, query: JobsQuery, limit: usize) -> Result<(), Error> {
-    let mut items =
-        pages_up_to(context, Call::to(&LIST_JOBS, &[]).with(&query), None, limit).await?;
+async fn list(context: &Context, query: JobsQuery, limit: usize) -> Result<(), CliError> {
+    let mut items = pages_up_to(
+        context,
+        ApiCall::to(&LIST_JOBS, &[]).with(&query),
+        None,
+        limit,
+    )
+    .await?;
     items.truncate(limit);
     if !context.printer.is_table() {
         return context.printer.list(
@@ -241,7 +246,7 @@ async fn list(context: &Context, query: JobsQuery, limit: usize) -> Result<(), E
             ],
         );
     }
-    let jobs: Vec<Job> = items.iter().map(read).collect::<Result<_, _>>()?;
+    let jobs: Vec<JobAnswer> = items.iter().map(read).collect::<Result<_, _>>()?;
     let rows = jobs.iter().map(|it| {
         vec![
             it.id.to_string(),
@@ -259,7 +264,7 @@ async fn list(context: &Context, query: JobsQuery, limit: usize) -> Result<(), E
 }
 
 /// Prints a job with its machines.
-async fn show(context: &Context, job: &Job) -> Result<(), Error> {
+async fn show(context: &Context, job: &JobAnswer) -> Result<(), CliError> {
     let all = machines(context, job.id, None).await?;
     if context.printer.is_sheet() {
         return context.printer.list(

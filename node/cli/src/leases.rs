@@ -6,15 +6,15 @@ mod import;
 use std::net::Ipv4Addr;
 
 use clap::Subcommand;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::leases::{EXPLAIN_LEASE, GET_PAST_LEASE, LeaseStory, When};
-use muster_types::values::Fields;
+use muster_types::values::OpenFields;
 use serde::Serialize;
 use serde_json::Value;
 
 use crate::output::{plain, shown, table};
 use crate::resource::Look;
-use crate::{Context, Error, moment};
+use crate::{CliError, Context, moment};
 use export::ExportOptions;
 use import::ImportOptions;
 
@@ -56,14 +56,14 @@ pub enum LeaseVerb {
 }
 
 /// A verb on leases.
-pub async fn run(context: &Context, verb: LeaseVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: LeaseVerb) -> Result<(), CliError> {
     match verb {
         LeaseVerb::Look(verb) => crate::resource::look(context, "leases", verb).await,
         LeaseVerb::Import(options) => import::run(context, &options).await,
         LeaseVerb::Export(options) => export::run(context, &options).await,
         LeaseVerb::At { time, address } => at(context, [time, vec![address]].concat()).await,
         LeaseVerb::Why { key } => {
-            let call = Call::to(&EXPLAIN_LEASE, &[&key]);
+            let call = ApiCall::to(&EXPLAIN_LEASE, &[&key]);
             let (story, json) = context.client.ask_with_json(call).await?;
             match context.printer.for_programs() {
                 true => context.printer.object(&json),
@@ -74,16 +74,16 @@ pub async fn run(context: &Context, verb: LeaseVerb) -> Result<(), Error> {
 }
 
 /// The address may stand before or after the words of the time.
-async fn at(context: &Context, words: Vec<String>) -> Result<(), Error> {
+async fn at(context: &Context, words: Vec<String>) -> Result<(), CliError> {
     let (addresses, time): (Vec<_>, Vec<_>) = words
         .into_iter()
         .partition(|it| it.parse::<Ipv4Addr>().is_ok());
     let [address] = addresses.as_slice() else {
         let usage = "give a time and one IPv4 address, as in `muster leases at 2h 10.77.0.50`";
-        return Err(Error::Usage(usage.to_owned()));
+        return Err(CliError::Usage(usage.to_owned()));
     };
-    let time = moment::parse(&time.join(" ")).map_err(Error::Usage)?;
-    let call = Call::to(&GET_PAST_LEASE, &[address]).with(&When { time: Some(time) });
+    let time = moment::parse(&time.join(" ")).map_err(CliError::Usage)?;
+    let call = ApiCall::to(&GET_PAST_LEASE, &[address]).with(&When { time: Some(time) });
     let (answer, json) = context.client.ask_with_json(call).await?;
     if context.printer.for_programs() {
         return context.printer.object(&json);
@@ -105,7 +105,7 @@ async fn at(context: &Context, words: Vec<String>) -> Result<(), Error> {
 /// A title, and below it a line for each item; nothing if there are no items.
 fn lines(
     title: &str,
-    items: &[Fields],
+    items: &[OpenFields],
     line: impl Fn(&dyn Fn(&str) -> String) -> String,
 ) -> String {
     let lines = items.iter().map(|item| {

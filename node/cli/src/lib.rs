@@ -76,19 +76,19 @@ use std::io;
 use std::process::ExitCode;
 
 use clap::CommandFactory as _;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_types::access::WHOAMI;
 
 use cluster::ClusterCommand;
 use command::BootCommand;
 pub use command::{Cli, Command};
-use connection::Connection;
+use connection::CliConnection;
 pub use context::Context;
 use context::runtime;
-pub use error::Error;
+pub use error::CliError;
 pub use file_text::{exact_secret as read_secret, without_blank_lines};
 use hints::Hints;
-use host::Host;
+use host::HostProgram;
 pub use output::Printer;
 use render::Rendering;
 use resource::kinds::ObjectCommand;
@@ -96,7 +96,7 @@ use support::SupportCommand;
 pub use terminal::tell;
 
 /// Runs the command that the process was started with. The client alone has no `host`.
-pub fn main(host: Option<&'static dyn Host>) -> ExitCode {
+pub fn main(host: Option<&'static dyn HostProgram>) -> ExitCode {
     // One provider for TLS in the whole program; an error means that it is installed already.
     let _ = muster_client::outbound::crypto().install_default();
     if muster_terraform::is_started() {
@@ -123,9 +123,11 @@ pub fn main(host: Option<&'static dyn Host>) -> ExitCode {
     };
     result.unwrap_or_else(|error| {
         ExitCode::from(match error {
-            Error::Differs => 1,
+            CliError::Differs => 1,
             // The reader of our output has closed it, as `head` does. That is no error.
-            Error::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => u8::from(is_diff),
+            CliError::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => {
+                u8::from(is_diff)
+            }
             error => {
                 eprintln!(
                     "muster: {}",
@@ -140,11 +142,11 @@ pub fn main(host: Option<&'static dyn Host>) -> ExitCode {
 
 /// The text of an error on a terminal. If the login failed, it names flags and commands, where the
 /// API names headers.
-fn error_text(error: &Error, connection: &Connection) -> String {
+fn error_text(error: &CliError, connection: &CliConnection) -> String {
     if let Some(text) = connection.chosen.as_ref().and_then(|it| it.explain(error)) {
         return text;
     }
-    let Error::Api(ClientError::Problem {
+    let CliError::Api(ClientError::Problem {
         status: 401,
         detail,
         ..
@@ -177,11 +179,11 @@ fn error_text(error: &Error, connection: &Connection) -> String {
 /// Leaves in `connection` what was really used, for [`error_text`].
 fn execute(
     printer: Printer,
-    connection: &mut Connection,
+    connection: &mut CliConnection,
     command: Command,
-    host: Option<&'static dyn Host>,
+    host: Option<&'static dyn HostProgram>,
     hints: &Hints,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     match command {
         Command::Host(_) => return Err(host::missing()),
         Command::Explain { path } => return explain::run(printer, path.as_deref()),
@@ -227,7 +229,7 @@ fn execute(
     }
 }
 
-async fn online(context: &Context, command: Command) -> Result<(), Error> {
+async fn online(context: &Context, command: Command) -> Result<(), CliError> {
     match command {
         Command::Init(options) => init::run(context, &options).await,
         Command::Status => status::run(context).await,
@@ -237,7 +239,7 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         Command::Sets(verb) => sets::run(context, verb).await,
         Command::Diff { site, hide_secrets } => {
             match resource::compare(context, site, hide_secrets).await? {
-                true => Err(Error::Differs),
+                true => Err(CliError::Differs),
                 false => Ok(()),
             }
         }
@@ -279,7 +281,7 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         Command::Leases(verb) => leases::run(context, verb).await,
         Command::Artifacts(verb) => artifacts::run(context, verb).await,
         Command::Whoami => {
-            let account = context.client.json(Call::to(&WHOAMI, &[]));
+            let account = context.client.json(ApiCall::to(&WHOAMI, &[]));
             context.printer.object(&account.await?)
         }
         Command::Tokens(verb) => tokens::run(context, verb).await,
@@ -301,6 +303,6 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         | Command::Manual { .. }
         | Command::Doctor(_)
         | Command::Explain { .. }
-        | Command::Support(_) => Err(Error::Usage("this command needs no server".to_owned())),
+        | Command::Support(_) => Err(CliError::Usage("this command needs no server".to_owned())),
     }
 }

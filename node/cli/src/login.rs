@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::parser::ValueSource;
-use muster_client::{Call, Client, Credentials, Error as ClientError};
+use muster_client::{ApiCall, ApiClient, ClientError, Credentials};
 use muster_types::access::{CREATE_TOKEN, NewToken};
 use reqwest::Url;
 
@@ -16,9 +16,9 @@ use serde_json::json;
 
 use super::duration::duration;
 use super::output::Printer;
-use super::{Connection, Error, confirm};
+use super::{CliConnection, CliError, confirm};
 use crate::connection::choice::warn_if_overridden;
-use crate::context_store::{Contexts, Site, Store, check_name};
+use crate::context_store::{Contexts, Store, StoredContext, check_name};
 use crate::file_text::{exact_secret, without_blank_lines};
 use crate::trust::authority::{Authority, Fingerprint};
 use crate::trust::{self, Contact};
@@ -50,12 +50,12 @@ pub struct LoginOptions {
 
 impl LoginOptions {
     /// In `login --sso https://HOST`, the word after the flag is the URL. No name has `//`.
-    fn as_meant(&self) -> Result<Self, Error> {
+    fn as_meant(&self) -> Result<Self, CliError> {
         let mut options = self.clone();
         if let (None, Some(Some(word))) = (&self.url, &self.sso)
             && word.contains("//")
         {
-            options.url = Some(endpoint(word).map_err(Error::Usage)?);
+            options.url = Some(endpoint(word).map_err(CliError::Usage)?);
             options.sso = Some(None);
         }
         Ok(options)
@@ -74,9 +74,9 @@ struct Grant {
 /// that a refusal can be explained.
 pub async fn run(
     printer: Printer,
-    connection: &mut Connection,
+    connection: &mut CliConnection,
     options: &LoginOptions,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let options = &options.as_meant()?;
     let store = Store::of_user()?;
     let contexts = store.read()?;
@@ -122,7 +122,7 @@ pub async fn run(
         if let Some(other) = contexts.sites.get(&name)
             && let Some(known) = trust::stored(&store, &name, other)?
         {
-            let found = authority.ok_or_else(|| Error::Failed(trust::changed(&name, "")))?;
+            let found = authority.ok_or_else(|| CliError::Failed(trust::changed(&name, "")))?;
             trust::check_same(&name, &known, found)?;
         }
         if let Some(authority) = authority {
@@ -148,7 +148,12 @@ pub async fn run(
 }
 
 /// Revokes the token that the login before has made. It may have ended already, so a failure is no error.
-async fn end_session(contact: &Contact, authority: Option<&Authority>, last: &Site, new: &Site) {
+async fn end_session(
+    contact: &Contact,
+    authority: Option<&Authority>,
+    last: &StoredContext,
+    new: &StoredContext,
+) {
     if last.expires_at.is_some()
         && last.token != new.token
         && last.user == new.user
@@ -162,10 +167,10 @@ async fn end_session(contact: &Contact, authority: Option<&Authority>, last: &Si
 
 /// The name of the context, unless one has to be made up, and the endpoints to log in at.
 fn destination(
-    connection: &Connection,
+    connection: &CliConnection,
     options: &LoginOptions,
     contexts: &Contexts,
-) -> Result<(Option<String>, Vec<String>), Error> {
+) -> Result<(Option<String>, Vec<String>), CliError> {
     let named = connection.context.as_ref();
     named.map(|name| check_name(name)).transpose()?;
     let has_flag = connection.source("endpoint") == Some(ValueSource::CommandLine);
@@ -177,7 +182,7 @@ fn destination(
         (None, Some(name)) if !has_flag => {
             Ok((Some(name.clone()), contexts.get(name)?.endpoints.clone()))
         }
-        (None, _) => Err(Error::Usage(
+        (None, _) => Err(CliError::Usage(
             "say where to log in: `muster login https://HOST:8092`".to_owned(),
         )),
     }
@@ -187,10 +192,10 @@ fn destination(
 async fn with_credentials(
     contact: &Contact,
     authority: Option<&Authority>,
-    connection: &mut Connection,
+    connection: &mut CliConnection,
     options: &LoginOptions,
-) -> Result<(Client, Grant), Error> {
-    let attempt = async |connection: &Connection| {
+) -> Result<(ApiClient, Grant), CliError> {
+    let attempt = async |connection: &CliConnection| {
         let client = contact.client(authority, connection.credentials())?;
         let grant = exchange(&client, connection, options.ttl).await?;
         Ok((client, grant))
@@ -203,7 +208,7 @@ async fn with_credentials(
     complete_credentials(connection, in_file.as_deref())?;
     match attempt(connection).await {
         // A stored password may have the blank lines of its file, if it was set before 0.7.0.
-        Err(Error::Api(ClientError::Problem { status: 401, .. }))
+        Err(CliError::Api(ClientError::Problem { status: 401, .. }))
             if in_file.is_some() && in_file != connection.password =>
         {
             connection.password = in_file;
@@ -214,7 +219,10 @@ async fn with_credentials(
 }
 
 /// Takes the password from the text of its file, or asks for it if there are no credentials.
-fn complete_credentials(connection: &mut Connection, in_file: Option<&str>) -> Result<(), Error> {
+fn complete_credentials(
+    connection: &mut CliConnection,
+    in_file: Option<&str>,
+) -> Result<(), CliError> {
     let password = match in_file {
         Some(text) => without_blank_lines(text).to_owned(),
         None if connection.credentials().is_some() => return Ok(()),
@@ -222,7 +230,7 @@ fn complete_credentials(connection: &mut Connection, in_file: Option<&str>) -> R
             let prompt = format!("Password for {}: ", connection.username);
             let typed = confirm::can_ask().then(|| rpassword::prompt_password(prompt));
             typed.and_then(Result::ok).ok_or_else(|| {
-                Error::Usage(
+                CliError::Usage(
                     "cannot ask for the password; give --password-file, or set MUSTER_PASSWORD or MUSTER_TOKEN".to_owned(),
                 )
             })?
@@ -234,7 +242,11 @@ fn complete_credentials(connection: &mut Connection, in_file: Option<&str>) -> R
 }
 
 /// Whether to sign on with a provider: the flags say so, or the last login did and no other user is named.
-fn wants_provider(connection: &Connection, options: &LoginOptions, last: Option<&Site>) -> bool {
+fn wants_provider(
+    connection: &CliConnection,
+    options: &LoginOptions,
+    last: Option<&StoredContext>,
+) -> bool {
     let names_user = connection.credentials().is_some()
         || connection.source("username").is_some()
         || options.password_file.is_some();
@@ -247,10 +259,10 @@ fn wants_provider(connection: &Connection, options: &LoginOptions, last: Option<
 async fn log_in(
     contact: &Contact,
     authority: Option<&Authority>,
-    connection: &mut Connection,
+    connection: &mut CliConnection,
     options: &LoginOptions,
-    last: Option<&Site>,
-) -> Result<Site, Error> {
+    last: Option<&StoredContext>,
+) -> Result<StoredContext, CliError> {
     let device = options.device || options.sso.is_none() && last.is_some_and(|it| it.device);
     let (client, grant, provider) = if wants_provider(connection, options, last) {
         let anonymous = contact.client(authority, None)?;
@@ -274,7 +286,7 @@ async fn log_in(
         let (client, grant) = with_credentials(contact, authority, connection, options).await?;
         (client, grant, None)
     };
-    Ok(Site {
+    Ok(StoredContext {
         endpoints: endpoints::learn(
             &client,
             &contact.endpoints,
@@ -292,7 +304,11 @@ async fn log_in(
 }
 
 /// The token that was given, or a new one for the password.
-async fn exchange(client: &Client, connection: &Connection, ttl: Duration) -> Result<Grant, Error> {
+async fn exchange(
+    client: &ApiClient,
+    connection: &CliConnection,
+    ttl: Duration,
+) -> Result<Grant, CliError> {
     if let Some(Credentials::Token(token)) = connection.credentials() {
         return Ok(Grant {
             token: token.trim().to_owned(),
@@ -303,7 +319,7 @@ async fn exchange(client: &Client, connection: &Connection, ttl: Duration) -> Re
         ttl_secs: ttl.as_secs(),
         ..NewToken::default()
     };
-    let call = Call::to(&CREATE_TOKEN, &[&connection.username]).body(&wanted);
+    let call = ApiCall::to(&CREATE_TOKEN, &[&connection.username]).body(&wanted);
     let made = client.ask(call).await.map_err(not_a_node)?;
     Ok(Grant {
         token: made.token,
@@ -313,9 +329,9 @@ async fn exchange(client: &Client, connection: &Connection, ttl: Duration) -> Re
 }
 
 /// At a login, an answer that cannot be read most likely comes from another server.
-fn not_a_node(error: ClientError) -> Error {
+fn not_a_node(error: ClientError) -> CliError {
     match error {
-        ClientError::Unreadable(_) => Error::Failed(
+        ClientError::Unreadable(_) => CliError::Failed(
             "the answer cannot be read; check that the URL is that of a Muster node".to_owned(),
         ),
         error => error.into(),
@@ -323,7 +339,7 @@ fn not_a_node(error: ClientError) -> Error {
 }
 
 /// Names a context after its host, with a number if another site has that name.
-fn name_for(contexts: &Contexts, site: &Site) -> String {
+fn name_for(contexts: &Contexts, site: &StoredContext) -> String {
     let first = site.endpoints.first();
     if let Some(name) = first.and_then(|url| contexts.with_endpoint(url)) {
         return name.clone();

@@ -32,7 +32,7 @@ mod storage;
 mod timeline;
 
 use clap::Subcommand;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::ObjectKind;
 use muster_types::machines::{
     GET_MACHINE_PARAMS, GET_MACHINE_SECRETS, LastReport, NewName, RENAME_MACHINE, SecretQuery,
@@ -42,7 +42,7 @@ use muster_types::objects::LIST_OBJECTS;
 use super::secret_params;
 use crate::resource::consent::Consent;
 use crate::resource::{Machines, Selection, Selector, Verb, each, list};
-use crate::{Context, Error, requests};
+use crate::{CliError, Context, requests};
 pub use boot::explain as explain_boot;
 use changes::Targets;
 
@@ -205,7 +205,7 @@ pub enum MachineVerb {
 const PARAMS: &[&str] = &["name", "value", "from", "problem"];
 
 /// A verb on machines.
-pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), CliError> {
     match verb {
         MachineVerb::Object(verb) => crate::resource::run(context, ObjectKind::Machine, verb).await,
         MachineVerb::Add(options) => add::run(context, options).await,
@@ -215,7 +215,7 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
             consent,
         } => {
             let done = format!("{machine} is renamed to {name}");
-            let call = Call::to(&RENAME_MACHINE, &[&machine]).body(&NewName { name });
+            let call = ApiCall::to(&RENAME_MACHINE, &[&machine]).body(&NewName { name });
             consent
                 .review_write(context, call.clone(), Vec::new())
                 .await?;
@@ -256,7 +256,7 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Unlock(targets) => changes::unlock(context, targets).await,
         MachineVerb::Label(options) => changes::set_labels(context, options).await,
         MachineVerb::Labelled { label } => {
-            let plain = Call::to(&LIST_OBJECTS, &["machines"])
+            let plain = ApiCall::to(&LIST_OBJECTS, &["machines"])
                 .query("label", &label)
                 .cast();
             let search = list::search("machines", None).query("label", label);
@@ -271,7 +271,7 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
                 Ok(requests::items(
                     context
                         .client
-                        .json(Call::to(&GET_MACHINE_PARAMS, &[machine]))
+                        .json(ApiCall::to(&GET_MACHINE_PARAMS, &[machine]))
                         .await?,
                 ))
             };
@@ -306,14 +306,14 @@ async fn print_secrets(
     context: &Context,
     selector: Selector,
     param: Option<String>,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let selection = Selection {
         keys: Vec::new(),
         selector,
     };
     let query = SecretQuery { param };
     let secrets = async |machine: &str| {
-        let call = Call::to(&GET_MACHINE_SECRETS, &[machine]).with(&query);
+        let call = ApiCall::to(&GET_MACHINE_SECRETS, &[machine]).with(&query);
         Ok(requests::items(context.client.json(call).await?))
     };
     each::list(
@@ -325,7 +325,7 @@ async fn print_secrets(
     .await
 }
 
-fn print_report(context: &Context, json: &serde_json::Value) -> Result<(), Error> {
+fn print_report(context: &Context, json: &serde_json::Value) -> Result<(), CliError> {
     if !context.printer.is_brief() {
         return context.printer.object(json);
     }

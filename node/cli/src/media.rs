@@ -21,13 +21,13 @@ mod sums;
 use std::path::Path;
 
 use clap::Subcommand;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_content::media::{recognise, rules, source, unpack, versions};
 use muster_types::endpoint::Endpoint;
 use muster_types::objects::GET_OBJECT;
 
 use super::resource::{ListOptions, Mode};
-use super::{Context, Error};
+use super::{CliError, Context};
 
 pub use agent_file::AgentFile;
 pub use check::before_install;
@@ -75,7 +75,7 @@ pub enum MediaVerb {
 }
 
 /// A verb on media.
-pub async fn run(context: &Context, verb: MediaVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: MediaVerb) -> Result<(), CliError> {
     match verb {
         MediaVerb::Add(options) => add::run(context, &options).await,
         MediaVerb::Import(options) => import::run(context, &options).await,
@@ -91,27 +91,27 @@ pub async fn run(context: &Context, verb: MediaVerb) -> Result<(), Error> {
 }
 
 /// A request about one medium.
-fn call<A, B>(endpoint: &Endpoint<A, B>, name: &str) -> Call<A, B> {
-    Call::to(endpoint, &["media", name])
+fn call<A, B>(endpoint: &Endpoint<A, B>, name: &str) -> ApiCall<A, B> {
+    ApiCall::to(endpoint, &["media", name])
 }
 
 /// The systems of the cluster, and those of this program.
-async fn systems(context: &Context) -> Result<rules::Systems, Error> {
+async fn systems(context: &Context) -> Result<rules::Systems, CliError> {
     let installed = crate::content::installed(context).await?;
     Ok(rules::Systems::with_built_in(installed)?)
 }
 
 /// The files of an ISO or a folder.
-fn open(path: &Path) -> Result<source::Source, Error> {
+fn open(path: &Path) -> Result<source::MediumSource, CliError> {
     if !path.metadata().map_err(unreadable(path))?.is_dir() {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let iso = source::Image::open(path.to_owned(), name.into_owned())?;
-        return Ok(source::Source::new(Some(iso), Default::default()));
+        return Ok(source::MediumSource::new(Some(iso), Default::default()));
     }
     let files = crate::resource::upload::files_in(path)?;
     match files.len() {
-        1..=FILES_MAX => Ok(source::Source::new(None, files)),
-        count => Err(Error::Usage(format!(
+        1..=FILES_MAX => Ok(source::MediumSource::new(None, files)),
+        count => Err(CliError::Usage(format!(
             "{} has {count} files, but a folder must have 1 to {FILES_MAX}; import an ISO instead",
             path.display()
         ))),
@@ -123,13 +123,13 @@ fn warn(what: impl std::fmt::Display) {
     eprintln!("muster: {what}");
 }
 
-fn unreadable(path: &Path) -> impl Fn(std::io::Error) -> Error {
+fn unreadable(path: &Path) -> impl Fn(std::io::Error) -> CliError {
     move |source| {
         let path = path.display().to_string();
         ClientError::File { path, source }.into()
     }
 }
 
-fn unwritable(path: &Path) -> impl Fn(std::io::Error) -> Error {
-    move |error| Error::Failed(format!("cannot write {}: {error}", path.display()))
+fn unwritable(path: &Path) -> impl Fn(std::io::Error) -> CliError {
+    move |error| CliError::Failed(format!("cannot write {}: {error}", path.display()))
 }

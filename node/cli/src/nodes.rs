@@ -1,10 +1,10 @@
 //! `muster nodes`.
 
 use crate::resource::{Look, look};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// A verb on nodes, which come and go but are not edited.
-pub async fn run(context: &Context, verb: Look) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: Look) -> Result<(), CliError> {
     let problem = match &verb {
         Look::Delete(it) if it.if_match.is_some() => {
             "--if-match does not work for nodes; leave it out"
@@ -17,5 +17,5 @@ pub async fn run(context: &Context, verb: Look) -> Result<(), Error> {
         }
         _ => return look(context, "nodes", verb).await,
     };
-    Err(Error::Usage(problem.to_owned()))
+    Err(CliError::Usage(problem.to_owned()))
 }

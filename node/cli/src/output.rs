@@ -18,7 +18,7 @@ use muster_types::values::to_json;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{Error, terminal};
+use super::{CliError, terminal};
 
 /// How answers are printed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -53,12 +53,12 @@ impl Printer {
     }
 
     /// A text, with all spelled out that a terminal would obey.
-    pub fn text(self, text: &str) -> Result<(), Error> {
+    pub fn text(self, text: &str) -> Result<(), CliError> {
         write(&terminal::harmless(text))
     }
 
     /// The contents of a file. A pipe gets them as they are.
-    pub fn file(self, text: &str) -> Result<(), Error> {
+    pub fn file(self, text: &str) -> Result<(), CliError> {
         match io::stdout().is_terminal() {
             true => self.text(text),
             false => write(text),
@@ -66,7 +66,7 @@ impl Printer {
     }
 
     /// One object.
-    pub fn object(self, value: &Value) -> Result<(), Error> {
+    pub fn object(self, value: &Value) -> Result<(), CliError> {
         match self.0 {
             Format::Json => self.text(&format!("{value:#}\n")),
             Format::Yaml => self.text(&yaml(value)),
@@ -79,7 +79,7 @@ impl Printer {
     }
 
     /// A list. A table has these columns, named by their fields.
-    pub fn list(self, items: Vec<Value>, columns: &[&str]) -> Result<(), Error> {
+    pub fn list(self, items: Vec<Value>, columns: &[&str]) -> Result<(), CliError> {
         let columns = &with_ipv6_columns(&items, columns);
         match self.0 {
             Format::Csv => self.file(&sheet::csv(&items, columns)),
@@ -94,7 +94,7 @@ impl Printer {
     }
 
     /// As [`Printer::list`], for fields that the user has asked for. They keep their names and their exact values.
-    pub fn fields(self, items: Vec<Value>, fields: &[&str]) -> Result<(), Error> {
+    pub fn fields(self, items: Vec<Value>, fields: &[&str]) -> Result<(), CliError> {
         if !self.is_table() {
             return self.list(items, fields);
         }
@@ -117,7 +117,7 @@ impl Printer {
         self,
         header: impl IntoIterator<Item = impl AsRef<str>>,
         rows: impl IntoIterator<Item = Vec<String>>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         let mut rows = rows.into_iter().peekable();
         if self.0 == Format::Name {
             let names = rows.filter_map(|row| Some(terminal::one_line(row.first()?) + "\n"));
@@ -144,7 +144,7 @@ impl Printer {
     }
 
     /// The answer to a write: `done` on a terminal. A pipe gets the whole object, because scripts read it.
-    pub fn written(self, answer: &Value, done: &str) -> Result<(), Error> {
+    pub fn written(self, answer: &Value, done: &str) -> Result<(), CliError> {
         if answer.is_null() || (self.is_brief() && !done.is_empty()) {
             self.done(done)
         } else {
@@ -168,7 +168,7 @@ impl Printer {
     }
 
     /// One line of a stream: compact JSON, a YAML document, or a line for people.
-    pub fn event(self, value: &Value) -> Result<(), Error> {
+    pub fn event(self, value: &Value) -> Result<(), CliError> {
         match self.0 {
             Format::Json => self.text(&format!("{value}\n")),
             Format::Yaml => self.text(&format!("---\n{}", yaml(value))),
@@ -189,7 +189,7 @@ impl Printer {
     }
 
     /// What was done, for people only.
-    pub fn done(self, text: &str) -> Result<(), Error> {
+    pub fn done(self, text: &str) -> Result<(), CliError> {
         match self.0 {
             Format::Table | Format::Wide | Format::Name | Format::Csv => {
                 self.text(&format!("{text}\n"))
@@ -214,7 +214,7 @@ fn with_ipv6_columns<'a>(items: &[Value], columns: &[&'a str]) -> Vec<&'a str> {
     shown
 }
 
-fn write(text: &str) -> Result<(), Error> {
+fn write(text: &str) -> Result<(), CliError> {
     crate::progress::before_output(text);
     let mut out = io::stdout().lock();
     out.write_all(text.as_bytes())?;

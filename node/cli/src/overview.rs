@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::Settings;
 use muster_model::state::MachineStatus;
 use muster_types::health::MachineHealth;
@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use crate::output::{Layout, plain};
 use crate::requests::{pages, read};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 const FIELDS: &str = "name,uuid,macs,labels,bootenv,available,address,addresses6,last_seen,install,locked,in_use,power,health,\
                       status,status_reason,status_flag,disk,diskless";
@@ -198,9 +198,9 @@ impl Overview {
 /// The machines that a search finds, with the fields of an [`Overview`] and with `further` ones. Empty fields are left out.
 pub async fn fields<A, B, Q>(
     context: &Context,
-    search: Call<A, B, Q>,
+    search: ApiCall<A, B, Q>,
     further: &[&str],
-) -> Result<Vec<Value>, Error> {
+) -> Result<Vec<Value>, CliError> {
     let wanted = [&[FIELDS], further].concat().join(",");
     let mut machines = pages(context, search.query("fields", wanted), None).await?;
     for machine in machines.iter_mut().filter_map(Value::as_object_mut) {
@@ -215,11 +215,11 @@ pub async fn fields_by(
     field: &str,
     keys: &[String],
     further: &[&str],
-) -> Result<Vec<Value>, Error> {
+) -> Result<Vec<Value>, CliError> {
     let mut machines = Vec::new();
     for some in keys.chunks(KEYS_PER_SEARCH) {
         let values: Vec<String> = some.iter().map(|key| quoted(key)).collect();
-        let search = Call::to(&SEARCH, &["machines"])
+        let search = ApiCall::to(&SEARCH, &["machines"])
             .query("where", format!("{field} in ({})", values.join(",")));
         machines.extend(fields(context, search, further).await?);
     }
@@ -227,7 +227,11 @@ pub async fn fields_by(
 }
 
 /// The machines whose `name` or `uuid` is one of these.
-pub async fn by(context: &Context, field: &str, keys: &[String]) -> Result<Vec<Overview>, Error> {
+pub async fn by(
+    context: &Context,
+    field: &str,
+    keys: &[String],
+) -> Result<Vec<Overview>, CliError> {
     fields_by(context, field, keys, &[])
         .await?
         .iter()
@@ -236,17 +240,20 @@ pub async fn by(context: &Context, field: &str, keys: &[String]) -> Result<Vec<O
 }
 
 /// The machine with this name, UUID, MAC or address.
-pub async fn of_key(context: &Context, key: &str) -> Result<Overview, Error> {
+pub async fn of_key(context: &Context, key: &str) -> Result<Overview, CliError> {
     let machine = context
         .client
-        .json(Call::to(&GET_OBJECT, &["machines", key]))
+        .json(ApiCall::to(&GET_OBJECT, &["machines", key]))
         .await?;
     let found = by(context, "name", &[plain(&machine["name"])]).await?.pop();
-    found.ok_or_else(|| Error::NotFound(format!("machine `{key}` does not exist")))
+    found.ok_or_else(|| CliError::NotFound(format!("machine `{key}` does not exist")))
 }
 
 /// The table of `muster machines list`.
-pub async fn print_list<A, B, Q>(context: &Context, search: Call<A, B, Q>) -> Result<(), Error> {
+pub async fn print_list<A, B, Q>(
+    context: &Context,
+    search: ApiCall<A, B, Q>,
+) -> Result<(), CliError> {
     let machines: Vec<Overview> = read(&fields(context, search, &[]).await?.into())?;
     let mut columns = vec![
         "name",

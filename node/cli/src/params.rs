@@ -5,7 +5,7 @@ pub(crate) mod given;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::state::GLOBAL;
 use muster_model::{BIOS_PARAM, HIDDEN, MachineClaim, ObjectKind, RAID_PARAM};
 use muster_types::headers::JSON_PATCH;
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use crate::requests::forced;
 use crate::resource::{Look, Mode, Verb, search, stored};
-use crate::{Context, Error, content, requests};
+use crate::{CliError, Context, content, requests};
 use given::Given;
 use muster_content::Catalog;
 
@@ -38,17 +38,17 @@ pub enum ParamVerb {
     #[command(override_usage = "muster params set [OPTIONS] <NAME> <VALUE|--file <FILE>|--ask>")]
     Set {
         #[command(flatten)]
-        place: Place,
+        place: ParamPlace,
         #[command(flatten)]
         given: Given,
     },
     /// Remove the value of a param.
-    Unset(Place),
+    Unset(ParamPlace),
 }
 
 /// A param in a machine or a profile.
 #[derive(Debug, Args)]
-pub struct Place {
+pub struct ParamPlace {
     /// Name of the param.
     name: String,
     /// For this machine: name, UUID, MAC or IP address.
@@ -65,7 +65,7 @@ pub struct Place {
 }
 
 /// A verb on params.
-pub async fn run(context: &Context, verb: ParamVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: ParamVerb) -> Result<(), CliError> {
     match verb {
         ParamVerb::Declaration(Verb::Look(Look::Get(selection))) if selection.only().is_some() => {
             get(context, selection.only().unwrap_or_default()).await
@@ -95,10 +95,10 @@ pub async fn read_for_order(
     context: &Context,
     name: &str,
     file: Option<PathBuf>,
-) -> Result<Value, Error> {
+) -> Result<Value, CliError> {
     let declaration = match stored::find(context, &["params", name]).await {
         // To give a value, nobody needs a right on its declaration. The node checks the value.
-        Err(Error::Api(ClientError::Problem { status: 403, .. })) => Value::Null,
+        Err(CliError::Api(ClientError::Problem { status: 403, .. })) => Value::Null,
         found => found?.unwrap_or_default(),
     };
     if file.is_none() {
@@ -114,10 +114,10 @@ pub async fn read_for_order(
 }
 
 /// What stands for the declaration of the param `user-data`. A site's own template that reads it gets a YAML value.
-async fn user_data_declaration(context: &Context) -> Result<Value, Error> {
+async fn user_data_declaration(context: &Context) -> Result<Value, CliError> {
     let call = search("templates", None).query("fields", "name,contents,owned_by");
     let templates = match requests::pages(context, call, None).await {
-        Err(Error::Api(ClientError::Problem { status: 403, .. })) => Vec::new(),
+        Err(CliError::Api(ClientError::Problem { status: 403, .. })) => Vec::new(),
         templates => templates?,
     };
     let reads_it = |template: &&Value| {
@@ -140,24 +140,24 @@ async fn user_data_declaration(context: &Context) -> Result<Value, Error> {
 }
 
 /// What is typed at a prompt must not be stored or shown as plain text.
-fn check_secure(name: &str, declaration: &Value) -> Result<(), Error> {
+fn check_secure(name: &str, declaration: &Value) -> Result<(), CliError> {
     match declaration["secure"] == true {
         true => Ok(()),
-        false => Err(Error::Usage(format!(
+        false => Err(CliError::Usage(format!(
             "param `{name}` is not declared as secure, or you may not read it; so it may not keep a secret"
         ))),
     }
 }
 
 /// Prints the declaration of a param. People often expect its value, so this says where to find that.
-async fn get(context: &Context, name: &str) -> Result<(), Error> {
+async fn get(context: &Context, name: &str) -> Result<(), CliError> {
     const VALUES: &str = "`muster machines params MACHINE` shows the values for a machine, and `muster profiles get global` those for all";
     let mut done = requests::get(context, "params", name).await;
     match &mut done {
         Ok(()) if !context.printer.for_programs() => {
             eprintln!("muster: this is the declaration of the param; {VALUES}");
         }
-        Err(Error::Api(ClientError::Problem {
+        Err(CliError::Api(ClientError::Problem {
             status: 404,
             detail,
             ..
@@ -169,7 +169,7 @@ async fn get(context: &Context, name: &str) -> Result<(), Error> {
     done
 }
 
-impl Place {
+impl ParamPlace {
     fn owner(&self) -> (ObjectKind, &str) {
         match &self.machine {
             Some(machine) => (ObjectKind::Machine, machine),
@@ -179,12 +179,12 @@ impl Place {
 
     /// The declaration of the param, or null. That of a secret in built-in content is installed first, so that the value
     /// is never stored unencrypted.
-    async fn declaration(&self, context: &Context) -> Result<Value, Error> {
+    async fn declaration(&self, context: &Context) -> Result<Value, CliError> {
         let may_read = match stored::find(context, &["params", &self.name]).await {
             Ok(Some(known)) => return Ok(known),
             Ok(None) => true,
             // To set a value, nobody needs a right on its declaration. The node checks the value.
-            Err(Error::Api(ClientError::Problem { status: 403, .. })) => false,
+            Err(CliError::Api(ClientError::Problem { status: 403, .. })) => false,
             Err(error) => return Err(error),
         };
         let catalog = Catalog::built_in()?;
@@ -220,7 +220,7 @@ impl Place {
             // If it is set already, its name is no typo.
             && self.own_value(context).await.is_none()
         {
-            return Err(Error::Usage(format!(
+            return Err(CliError::Usage(format!(
                 "param `{}` is not declared; did you mean `{meant}`? If not, add --force",
                 self.name
             )));
@@ -240,13 +240,13 @@ impl Place {
     }
 
     /// Under its old name, the value of a renamed secret would be stored in plain text, and no installer would get it.
-    async fn check_not_renamed(&self, context: &Context, content: &str) -> Result<(), Error> {
+    async fn check_not_renamed(&self, context: &Context, content: &str) -> Result<(), CliError> {
         let installed = match stored::find(context, &["content", content]).await {
-            Err(Error::Api(ClientError::Problem { status: 403, .. })) => None,
+            Err(CliError::Api(ClientError::Problem { status: 403, .. })) => None,
             found => found?,
         };
         match installed.unwrap_or_default()["renamed"][format!("param/{}", self.name)].as_str() {
-            Some(new) if !self.force => Err(Error::Usage(format!(
+            Some(new) if !self.force => Err(CliError::Usage(format!(
                 "on this site the secure param is called `{new}`; to store `{}` in plain text, add --force",
                 self.name
             ))),
@@ -255,13 +255,13 @@ impl Place {
     }
 
     /// Says if the machine still has a value, from one of its profiles.
-    async fn tell_of_inherited(&self, context: &Context) -> Result<(), Error> {
+    async fn tell_of_inherited(&self, context: &Context) -> Result<(), CliError> {
         let Some(machine) = self.machine.as_ref().filter(|_| !self.mode.dry_run) else {
             return Ok(());
         };
         let params = context
             .client
-            .ask(Call::to(&GET_MACHINE_PARAMS, &[machine]))
+            .ask(ApiCall::to(&GET_MACHINE_PARAMS, &[machine]))
             .await?;
         if let Some(param) = params.items.iter().find(|it| it.name == self.name) {
             eprintln!("muster: {machine} still has a value from: {}", param.from);
@@ -271,10 +271,10 @@ impl Place {
 
     fn patch(&self, patch: Value) -> Patch {
         let (kind, key) = self.owner();
-        Call::to(&PATCH_OBJECT, &[kind.plural(), key]).body(&PatchBody(patch))
+        ApiCall::to(&PATCH_OBJECT, &[kind.plural(), key]).body(&PatchBody(patch))
     }
 
-    async fn set(&self, context: &Context, value: Value) -> Result<(), Error> {
+    async fn set(&self, context: &Context, value: Value) -> Result<(), CliError> {
         let params = json!({&self.name: value});
         // A merge patch would mix a map with the stored one.
         let call = if value.is_object() {
@@ -298,7 +298,7 @@ impl Place {
         }
     }
 
-    async fn send(&self, context: &Context, call: Patch, result: &str) -> Result<(), Error> {
+    async fn send(&self, context: &Context, call: Patch, result: &str) -> Result<(), CliError> {
         let (kind, key) = self.owner();
         let done = format!("{} is {result} in {kind} {key}", self.name);
         self.mode
@@ -307,28 +307,28 @@ impl Place {
     }
 }
 
-type Patch = Call<Item, PatchBody>;
+type Patch = ApiCall<Item, PatchBody>;
 
 /// Patches the profile `global`. A new site does not have it yet, so the first write creates it with these params.
 pub async fn write_global<T>(
     patch: Patch,
     params: Value,
-    send: impl AsyncFn(Patch) -> Result<T, Error>,
-) -> Result<T, Error> {
+    send: impl AsyncFn(Patch) -> Result<T, CliError>,
+) -> Result<T, CliError> {
     match send(patch.clone()).await {
-        Err(Error::Api(ClientError::Problem { status: 404, .. })) => {}
+        Err(CliError::Api(ClientError::Problem { status: 404, .. })) => {}
         done => return done,
     }
     // A PUT would replace a profile that somebody has just created.
     let profile = ObjectBody(json!({"name": GLOBAL, "params": params}));
     match send(
-        Call::to(&CREATE_OBJECT, &["profiles"])
+        ApiCall::to(&CREATE_OBJECT, &["profiles"])
             .body(&profile)
             .cast(),
     )
     .await
     {
-        Err(Error::Api(ClientError::Problem { status: 409, .. })) => send(patch).await,
+        Err(CliError::Api(ClientError::Problem { status: 409, .. })) => send(patch).await,
         done => done,
     }
 }

@@ -6,7 +6,7 @@ use muster_types::machines::GET_PROFILE_SECRETS;
 
 use super::secret_params;
 use crate::resource::Verb;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What can be done with profiles.
 #[derive(Debug, Subcommand)]
@@ -26,7 +26,7 @@ pub enum ProfileVerb {
 }
 
 /// A verb on profiles.
-pub async fn run(context: &Context, verb: ProfileVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: ProfileVerb) -> Result<(), CliError> {
     match verb {
         ProfileVerb::Object(verb) => crate::resource::run(context, ObjectKind::Profile, verb).await,
         ProfileVerb::Secrets { key, param } => {

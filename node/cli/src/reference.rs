@@ -53,7 +53,7 @@ fn write_help(text: &mut String, found: &Command) {
     let name = shown.get_bin_name().unwrap_or(shown.get_name()).to_owned();
     let help = shown.render_long_help().to_string();
     // The flags that all commands take are shown only with the top command.
-    let ending = format!("{}: (see", crate::Connection::HEADING);
+    let ending = format!("{}: (see", crate::CliConnection::HEADING);
     let help = help.lines().take_while(|line| !line.starts_with(&ending));
     let help: Vec<&str> = help.map(str::trim_end).collect();
     let _ = write!(

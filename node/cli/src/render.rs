@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::machines::{DraftContents, RENDER_DRAFT, RENDER_TEMPLATE, RenderQuery};
 use similar::{Algorithm, TextDiff};
 
-use super::{Context, Error, files};
+use super::{CliError, Context, files};
 
 /// A text for a machine.
 pub struct Rendering {
@@ -22,7 +22,7 @@ pub struct Rendering {
 
 impl Rendering {
     /// Prints it.
-    pub async fn print(&self, context: &Context) -> Result<(), Error> {
+    pub async fn print(&self, context: &Context) -> Result<(), CliError> {
         let draft = self.draft()?;
         let text = self.fetch(context, &self.machine, draft.as_deref()).await?;
         context.printer.file(&text)
@@ -34,10 +34,10 @@ impl Rendering {
         &self,
         context: &Context,
         from: Option<String>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         let draft = self.draft()?;
         if draft.is_none() && from.is_none() {
-            return Err(Error::Usage(
+            return Err(CliError::Usage(
                 "--diff needs something to compare with: --file FILE or --from MACHINE".to_owned(),
             ));
         }
@@ -58,7 +58,7 @@ impl Rendering {
             .file(&unified.header(&before, &after).to_string())
     }
 
-    fn draft(&self) -> Result<Option<String>, Error> {
+    fn draft(&self) -> Result<Option<String>, CliError> {
         self.file.as_deref().map(files::text).transpose()
     }
 
@@ -67,10 +67,12 @@ impl Rendering {
         context: &Context,
         machine: &str,
         draft: Option<&str>,
-    ) -> Result<String, Error> {
+    ) -> Result<String, CliError> {
         let call = match draft.map(str::to_owned) {
-            None => Call::to(&RENDER_TEMPLATE, &[machine]).cast(),
-            Some(contents) => Call::to(&RENDER_DRAFT, &[machine]).body(&DraftContents { contents }),
+            None => ApiCall::to(&RENDER_TEMPLATE, &[machine]).cast(),
+            Some(contents) => {
+                ApiCall::to(&RENDER_DRAFT, &[machine]).body(&DraftContents { contents })
+            }
         };
         let query = RenderQuery {
             template: self.template.clone(),
@@ -78,6 +80,6 @@ impl Rendering {
         };
         let response = context.client.send(call.with(&query)).await?;
         let text = response.text().await;
-        text.map_err(|error| Error::Failed(error.to_string()))
+        text.map_err(|error| CliError::Failed(error.to_string()))
     }
 }

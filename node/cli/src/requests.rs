@@ -1,6 +1,6 @@
 //! What the commands for resources share: pages, warnings and columns.
 
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::ObjectKind;
 use muster_types::fields::DERIVED;
 use muster_types::objects::{GET_OBJECT, Item, LIST_OBJECTS, ListQuery};
@@ -9,10 +9,10 @@ use muster_types::writes::Told;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// A part of an answer as its type.
-pub fn read<T: DeserializeOwned>(json: &Value) -> Result<T, Error> {
+pub fn read<T: DeserializeOwned>(json: &Value) -> Result<T, CliError> {
     Ok(T::deserialize(json).map_err(ClientError::Unreadable)?)
 }
 
@@ -23,7 +23,7 @@ pub struct Sent<T> {
 }
 
 impl<T: DeserializeOwned> Sent<T> {
-    pub fn all(items: Vec<Value>) -> Result<Vec<Self>, Error> {
+    pub fn all(items: Vec<Value>) -> Result<Vec<Self>, CliError> {
         let both = |json| {
             Ok(Self {
                 typed: read(&json)?,
@@ -34,7 +34,7 @@ impl<T: DeserializeOwned> Sent<T> {
     }
 
     /// The same item with other values in some fields.
-    pub fn with(&self, fields: Value) -> Result<Self, Error> {
+    pub fn with(&self, fields: Value) -> Result<Self, CliError> {
         let mut json = self.json.clone();
         json_patch::merge(&mut json, &fields);
         Ok(Self {
@@ -57,7 +57,7 @@ impl<T> std::ops::Deref for Sent<T> {
 }
 
 /// The warnings of any answer to a write, which may be empty.
-pub fn told_in(answer: &Value) -> Result<Told, Error> {
+pub fn told_in(answer: &Value) -> Result<Told, CliError> {
     Ok(read::<Option<Told>>(answer)?.unwrap_or_default())
 }
 
@@ -96,7 +96,7 @@ pub fn tell_of_trial(told: &Told) {
 }
 
 /// With `force`, the write is made even if templates no longer render for some machines.
-pub fn forced<A, B, Q>(call: Call<A, B, Q>, force: bool) -> Call<A, B, Q> {
+pub fn forced<A, B, Q>(call: ApiCall<A, B, Q>, force: bool) -> ApiCall<A, B, Q> {
     match force {
         true => call.query("force", "true"),
         false => call,
@@ -106,25 +106,25 @@ pub fn forced<A, B, Q>(call: Call<A, B, Q>, force: bool) -> Call<A, B, Q> {
 /// All pages of a list.
 pub async fn pages<A, B, Q>(
     context: &Context,
-    call: Call<A, B, Q>,
+    call: ApiCall<A, B, Q>,
     after: Option<String>,
-) -> Result<Vec<Value>, Error> {
+) -> Result<Vec<Value>, CliError> {
     pages_up_to(context, call, after, usize::MAX).await
 }
 
 /// The request that lists all objects of a kind.
-pub fn list_of(kind: ObjectKind) -> Call<Page<Item>, (), ListQuery> {
-    Call::to(&LIST_OBJECTS, &[kind.plural()])
+pub fn list_of(kind: ObjectKind) -> ApiCall<Page<Item>, (), ListQuery> {
+    ApiCall::to(&LIST_OBJECTS, &[kind.plural()])
 }
 
 /// Pages of a list, until there are `enough` items or no more pages.
 pub async fn pages_up_to<A, B, Q>(
     context: &Context,
-    call: Call<A, B, Q>,
+    call: ApiCall<A, B, Q>,
     after: Option<String>,
     enough: usize,
-) -> Result<Vec<Value>, Error> {
-    let call: Call<Page<Value>> = call.cast();
+) -> Result<Vec<Value>, CliError> {
+    let call: ApiCall<Page<Value>> = call.cast();
     let mut all = Vec::new();
     let mut next = after;
     loop {
@@ -148,13 +148,13 @@ pub fn items(mut page: Value) -> Vec<Value> {
     }
 }
 
-pub async fn get(context: &Context, resource: &str, key: &str) -> Result<(), Error> {
-    let call = Call::to(&GET_OBJECT, &[resource, key]);
+pub async fn get(context: &Context, resource: &str, key: &str) -> Result<(), CliError> {
+    let call = ApiCall::to(&GET_OBJECT, &[resource, key]);
     context.printer.object(&context.client.json(call).await?)
 }
 
 /// One object as one object, several as a list.
-pub fn show(context: &Context, resource: &str, mut objects: Vec<Value>) -> Result<(), Error> {
+pub fn show(context: &Context, resource: &str, mut objects: Vec<Value>) -> Result<(), CliError> {
     match (objects.pop(), objects.is_empty()) {
         (Some(object), true) => context.printer.object(&object),
         (last, _) => {
@@ -164,7 +164,7 @@ pub fn show(context: &Context, resource: &str, mut objects: Vec<Value>) -> Resul
     }
 }
 
-pub fn matching<A, B, Q>(call: Call<A, B, Q>, revision: Option<u64>) -> Call<A, B, Q> {
+pub fn matching<A, B, Q>(call: ApiCall<A, B, Q>, revision: Option<u64>) -> ApiCall<A, B, Q> {
     match revision {
         Some(revision) => call.header("if-match", format!("\"{revision}\"")),
         None => call,
@@ -221,9 +221,9 @@ pub fn columns(resource: &str) -> &'static [&'static str] {
 }
 
 /// None if the user lacks the permission.
-pub fn if_allowed<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
+pub fn if_allowed<T>(answer: Result<T, CliError>) -> Result<Option<T>, CliError> {
     match answer {
-        Err(Error::Api(ClientError::Problem { status: 403, .. })) => Ok(None),
+        Err(CliError::Api(ClientError::Problem { status: 403, .. })) => Ok(None),
         answer => answer.map(Some),
     }
 }

@@ -2,13 +2,13 @@
 
 use std::io::{IsTerminal as _, stdout};
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::endpoint::Endpoint;
 use muster_types::machines::{Secret, SecretQuery};
 use muster_types::values::Page;
 use serde_json::Value;
 
-use crate::{Context, Error, requests};
+use crate::{CliError, Context, requests};
 
 pub const COLUMNS: &[&str] = &["name", "value", "from"];
 
@@ -18,8 +18,8 @@ pub async fn print(
     endpoint: &Endpoint<Page<Secret>, (), SecretQuery>,
     key: &str,
     param: Option<String>,
-) -> Result<(), Error> {
-    let call = Call::to(endpoint, &[key]);
+) -> Result<(), CliError> {
+    let call = ApiCall::to(endpoint, &[key]);
     let printer = context.printer;
     if param.is_none() {
         let page = context.client.json(call).await?;

@@ -1,13 +1,13 @@
 //! `muster sets`: which objects each apply is responsible for.
 
 use clap::Subcommand;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::SetName;
 use muster_types::apply::{FORGET_SET, GET_SET, LIST_SETS};
 
 use crate::requests::items;
 use crate::resource::write::Mode;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What can be done with sets.
 #[derive(Debug, Subcommand)]
@@ -31,19 +31,19 @@ pub enum SetVerb {
 }
 
 /// A verb on sets.
-pub async fn run(context: &Context, verb: SetVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: SetVerb) -> Result<(), CliError> {
     let (client, printer) = (&context.client, context.printer);
     match verb {
         SetVerb::List => {
-            let sets = client.json(Call::to(&LIST_SETS, &[])).await?;
+            let sets = client.json(ApiCall::to(&LIST_SETS, &[])).await?;
             printer.list(items(sets), &["name", "objects"])
         }
         SetVerb::Get { set } => {
-            let call = Call::to(&GET_SET, &[&set.to_string()]);
+            let call = ApiCall::to(&GET_SET, &[&set.to_string()]);
             printer.list(items(client.json(call).await?), &["kind", "key"])
         }
         SetVerb::Forget { set, mode } => {
-            let call = Call::to(&FORGET_SET, &[&set.to_string()]);
+            let call = ApiCall::to(&FORGET_SET, &[&set.to_string()]);
             mode.write(context, call, &format!("set {set} is forgotten"))
                 .await
         }

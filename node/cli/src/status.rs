@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_input::params::ssh_keys;
 use muster_model::state::GLOBAL;
 use muster_model::{Bootenv, Medium, ObjectKind, Subnet, Subnet6};
-use muster_types::cluster::{Cluster, DIAGNOSE, GET_CLUSTER, Probe, Severity};
+use muster_types::cluster::{ClusterAnswer, DIAGNOSE, GET_CLUSTER, Probe, Severity};
 use muster_types::fields::STATUS;
 use serde::Serialize;
 
 use crate::output::{aligned, shown};
 use crate::requests::{if_allowed, list_of, pages};
 use crate::resource::{search, stored};
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 /// What the command shows. A part is `None` if the user may not read it.
 #[derive(Serialize)]
@@ -81,7 +81,7 @@ struct FindingCounts {
     warnings: usize,
 }
 
-pub async fn run(context: &Context) -> Result<(), Error> {
+pub async fn run(context: &Context) -> Result<(), CliError> {
     let findings = if_allowed(findings(context).await)?;
     let next = match &findings {
         Some(FindingCounts { errors: 1.., .. }) => Some("muster doctor".to_owned()),
@@ -104,18 +104,18 @@ pub async fn run(context: &Context) -> Result<(), Error> {
         context.printer.text(&status.for_people())?;
     }
     match status.cluster {
-        Some(ClusterStatus { quorum: false, .. }) => Err(Error::NoQuorum),
+        Some(ClusterStatus { quorum: false, .. }) => Err(CliError::NoQuorum),
         _ => Ok(()),
     }
 }
 
-async fn cluster(context: &Context) -> Result<ClusterStatus, Error> {
-    let Cluster {
+async fn cluster(context: &Context) -> Result<ClusterStatus, CliError> {
+    let ClusterAnswer {
         quorum,
         nodes,
         console_url,
         ..
-    } = context.client.ask(Call::to(&GET_CLUSTER, &[])).await?;
+    } = context.client.ask(ApiCall::to(&GET_CLUSTER, &[])).await?;
     let healthy = nodes
         .iter()
         .filter(|node| node.status.live && node.status.health_reason.is_none());
@@ -127,7 +127,7 @@ async fn cluster(context: &Context) -> Result<ClusterStatus, Error> {
     })
 }
 
-async fn subnets(context: &Context) -> Result<Vec<SubnetStatus>, Error> {
+async fn subnets(context: &Context) -> Result<Vec<SubnetStatus>, CliError> {
     let subnets: Vec<Subnet> = stored::all(context, list_of(ObjectKind::Subnet)).await?;
     let status = |subnet: Subnet| SubnetStatus {
         cidr: subnet.cidr.to_string(),
@@ -144,23 +144,27 @@ async fn subnets(context: &Context) -> Result<Vec<SubnetStatus>, Error> {
 }
 
 /// The IPv6 subnets that the user may read.
-pub async fn subnets6(context: &Context) -> Result<Vec<Subnet6>, Error> {
+pub async fn subnets6(context: &Context) -> Result<Vec<Subnet6>, CliError> {
     let subnets = stored::all(context, list_of(ObjectKind::Subnet6)).await;
     Ok(if_allowed(subnets)?.unwrap_or_default())
 }
 
-async fn media(context: &Context) -> Result<Vec<Medium>, Error> {
+async fn media(context: &Context) -> Result<Vec<Medium>, CliError> {
     stored::all(context, list_of(ObjectKind::Medium)).await
 }
 
-async fn count(context: &Context, resource: &str, condition: Option<&str>) -> Result<u64, Error> {
+async fn count(
+    context: &Context,
+    resource: &str,
+    condition: Option<&str>,
+) -> Result<u64, CliError> {
     let call = search(resource, condition)
         .query("count", "true")
         .query("limit", "1");
     Ok(context.client.ask(call).await?.count.unwrap_or_default() as u64)
 }
 
-async fn machines(context: &Context) -> Result<MachineCounts, Error> {
+async fn machines(context: &Context) -> Result<MachineCounts, CliError> {
     let call = search("machines", None).query("fields", STATUS);
     let machines = pages(context, call, None).await?;
     let mut by_status = BTreeMap::new();
@@ -179,8 +183,8 @@ async fn machines(context: &Context) -> Result<MachineCounts, Error> {
     })
 }
 
-async fn findings(context: &Context) -> Result<FindingCounts, Error> {
-    let call = Call::to(&DIAGNOSE, &[]).with(&Probe {
+async fn findings(context: &Context) -> Result<FindingCounts, CliError> {
+    let call = ApiCall::to(&DIAGNOSE, &[]).with(&Probe {
         probe: false,
         quick: true,
     });
@@ -198,11 +202,11 @@ async fn findings(context: &Context) -> Result<FindingCounts, Error> {
 }
 
 /// The next command on the way to a site's first install. None once an install was requested.
-pub async fn next_command(context: &Context) -> Result<Option<String>, Error> {
+pub async fn next_command(context: &Context) -> Result<Option<String>, CliError> {
     Ok(if_allowed(first_missing_step(context).await)?.flatten())
 }
 
-async fn first_missing_step(context: &Context) -> Result<Option<String>, Error> {
+async fn first_missing_step(context: &Context) -> Result<Option<String>, CliError> {
     if count(context, "machines", Some("phase")).await? > 0 {
         return Ok(None);
     }
@@ -230,7 +234,7 @@ async fn first_missing_step(context: &Context) -> Result<Option<String>, Error> 
 }
 
 /// The SSH keys that the site gives to all machines.
-pub async fn site_keys(context: &Context) -> Result<Vec<String>, Error> {
+pub async fn site_keys(context: &Context) -> Result<Vec<String>, CliError> {
     let global = stored::find(context, &["profiles", GLOBAL])
         .await?
         .unwrap_or_default();

@@ -5,11 +5,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::{Command, Subcommand};
-use muster_client::Client;
+use muster_client::ApiClient;
 use muster_terraform::{Login, PATIENCE};
 
-use crate::connection::{Connection, choice};
-use crate::error::Error;
+use crate::connection::{CliConnection, choice};
+use crate::error::CliError;
 use crate::output::Printer;
 
 /// The hosts that OpenTofu and Terraform put before `muster/muster`. They only name directories here.
@@ -31,7 +31,7 @@ pub enum TerraformVerb {
 }
 
 /// Runs `muster terraform`.
-pub fn run(printer: Printer, verb: TerraformVerb) -> Result<(), Error> {
+pub fn run(printer: Printer, verb: TerraformVerb) -> Result<(), CliError> {
     let TerraformVerb::Install { dir } = verb;
     let next = match &dir {
         Some(dir) => format!("tofu init -plugin-dir={}", dir.display()),
@@ -40,7 +40,7 @@ pub fn run(printer: Printer, verb: TerraformVerb) -> Result<(), Error> {
     let dir = dir.map_or_else(default_dir, Ok)?;
     let installed = std::env::current_exe().and_then(|program| install(&program, &dir));
     installed.map_err(|error| {
-        Error::Failed(format!(
+        CliError::Failed(format!(
             "cannot copy the provider into {}: {error}; choose another directory with --dir",
             dir.display()
         ))
@@ -52,9 +52,9 @@ pub fn run(printer: Printer, verb: TerraformVerb) -> Result<(), Error> {
     ))
 }
 
-fn default_dir() -> Result<PathBuf, Error> {
+fn default_dir() -> Result<PathBuf, CliError> {
     let home = std::env::var_os("HOME").filter(|home| !home.is_empty());
-    let home = home.ok_or_else(|| Error::Usage("HOME is not set; give --dir".to_owned()))?;
+    let home = home.ok_or_else(|| CliError::Usage("HOME is not set; give --dir".to_owned()))?;
     Ok(Path::new(&home).join(".terraform.d/plugins"))
 }
 
@@ -86,9 +86,9 @@ pub fn platform() -> String {
 }
 
 /// The client of the provider. Its attributes count as flags, so variables and contexts work as for any command.
-pub fn connect(root: Command, login: &Login) -> Result<Client, String> {
+pub fn connect(root: Command, login: &Login) -> Result<ApiClient, String> {
     let matches = root.try_get_matches_from(arguments(login));
-    let given = matches.and_then(|matches| Connection::read(&matches));
+    let given = matches.and_then(|matches| CliConnection::read(&matches));
     let given = given.map_err(|error| error.to_string())?;
     let mut connection = choice::resolve(&given).map_err(|error| error.to_string())?;
     if given.source("timeout").is_none() {

@@ -5,10 +5,10 @@ pub mod ansible {
     pub use crate::ansible::{InventoryOptions, inventory, tenant_warning, variables_of};
 }
 pub mod completion_line {
-    pub use crate::completion::line::Line;
+    pub use crate::completion::line::CompletionLine;
 }
 pub mod connection {
-    pub use crate::connection::Connection;
+    pub use crate::connection::CliConnection;
 }
 pub mod context_store {
     pub use crate::context_store::parse;
@@ -38,7 +38,7 @@ pub mod jobs {
     pub use crate::jobs::JobVerb;
 }
 pub mod jobs_exec {
-    pub use crate::jobs::exec::{Outcome, exit_code, grouped, verdict};
+    pub use crate::jobs::exec::{ExecOutcome, exit_code, grouped, verdict};
 }
 pub mod jobs_steps {
     pub use crate::jobs::steps::table;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::access::{
     CREATE_TOKEN, LIST_TOKENS, NewToken, REVOKE_TOKEN, TokenInfo, TokenQuery, WHOAMI,
 };
@@ -14,7 +14,7 @@ use super::confirm::some_of;
 use super::duration::duration;
 use super::output::shown;
 use super::resource::Mode;
-use super::{Context, Error};
+use super::{CliError, Context};
 use crate::requests::{Sent, pages};
 
 const COLUMNS: [&str; 7] = [
@@ -68,7 +68,7 @@ pub struct CreateOptions {
 }
 
 /// A verb on tokens.
-pub async fn run(context: &Context, verb: TokenVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: TokenVerb) -> Result<(), CliError> {
     match verb {
         TokenVerb::List { user } => context
             .printer
@@ -88,12 +88,12 @@ pub async fn run(context: &Context, verb: TokenVerb) -> Result<(), Error> {
 }
 
 /// The request that revokes the token with this id.
-pub fn revocation(id: &str) -> Call<Done, ()> {
-    Call::to(&REVOKE_TOKEN, &[id])
+pub fn revocation(id: &str) -> ApiCall<Done, ()> {
+    ApiCall::to(&REVOKE_TOKEN, &[id])
 }
 
-async fn list(context: &Context, user: Option<String>) -> Result<Vec<Sent<TokenInfo>>, Error> {
-    let call = Call::to(&LIST_TOKENS, &[]).with(&TokenQuery {
+async fn list(context: &Context, user: Option<String>) -> Result<Vec<Sent<TokenInfo>>, CliError> {
+    let call = ApiCall::to(&LIST_TOKENS, &[]).with(&TokenQuery {
         user,
         ..TokenQuery::default()
     });
@@ -102,15 +102,15 @@ async fn list(context: &Context, user: Option<String>) -> Result<Vec<Sent<TokenI
     Ok(tokens)
 }
 
-async fn create(context: &Context, options: CreateOptions) -> Result<(), Error> {
+async fn create(context: &Context, options: CreateOptions) -> Result<(), CliError> {
     // This also finds a node that is new enough.
-    let own = context.client.ask(Call::to(&WHOAMI, &[])).await?;
+    let own = context.client.ask(ApiCall::to(&WHOAMI, &[])).await?;
     let wanted = NewToken {
         name: Some(options.name),
         roles: options.roles,
         ttl_secs: options.ttl.as_secs(),
     };
-    let call = Call::to(&CREATE_TOKEN, &[&options.user.unwrap_or(own.user)]).body(&wanted);
+    let call = ApiCall::to(&CREATE_TOKEN, &[&options.user.unwrap_or(own.user)]).body(&wanted);
     let (made, json) = context.client.ask_with_json(call).await?;
     if context.printer.for_programs() {
         return context.printer.object(&json);
@@ -125,7 +125,7 @@ async fn create(context: &Context, options: CreateOptions) -> Result<(), Error> 
 }
 
 /// The one token that is meant. An id comes first, because anybody can name a token after the id of another.
-fn choose(mut tokens: Vec<Sent<TokenInfo>>, which: &str) -> Result<Sent<TokenInfo>, Error> {
+fn choose(mut tokens: Vec<Sent<TokenInfo>>, which: &str) -> Result<Sent<TokenInfo>, CliError> {
     let id = if which.starts_with(TOKEN_PREFIX) {
         token_id(which)
     } else {
@@ -137,12 +137,12 @@ fn choose(mut tokens: Vec<Sent<TokenInfo>>, which: &str) -> Result<Sent<TokenInf
     }
     if tokens.len() > 1 {
         let all = some_of(&Vec::from_iter(tokens.iter().map(described)));
-        return Err(Error::Conflict(format!(
+        return Err(CliError::Conflict(format!(
             "several tokens are named `{which}`; give the id of one: {all}"
         )));
     }
     tokens.pop().ok_or_else(|| {
-        Error::NotFound(format!(
+        CliError::NotFound(format!(
             "there is no valid token `{id}`; see `muster tokens list`"
         ))
     })

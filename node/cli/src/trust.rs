@@ -7,12 +7,12 @@ mod probe;
 
 use std::time::Duration;
 
-use muster_client::{Call, Client, Credentials, Error as ClientError, Target};
+use muster_client::{ApiCall, ApiClient, ClientError, ClientTarget, Credentials};
 use muster_types::service::GET_AUTHORITY;
 use muster_types::values::Raw;
 
-use crate::context_store::{Site, Store};
-use crate::{Error, confirm};
+use crate::context_store::{Store, StoredContext};
+use crate::{CliError, confirm};
 pub use authority::Authority;
 use authority::Fingerprint;
 
@@ -34,12 +34,12 @@ impl Contact {
         &self,
         authority: Option<&Authority>,
         credentials: Option<Credentials>,
-    ) -> Result<Client, ClientError> {
-        let target = Target::Https {
+    ) -> Result<ApiClient, ClientError> {
+        let target = ClientTarget::Https {
             endpoints: self.endpoints.clone(),
             ca_pem: authority.map(|it| it.pem.clone().into_bytes()),
         };
-        Client::new(target, credentials, self.timeout)
+        ApiClient::new(target, credentials, self.timeout)
     }
 
     /// Whether the site shows a certificate from an authority that the host trusts.
@@ -54,7 +54,7 @@ impl Contact {
     }
 
     /// The authority of a cluster that no context knows. Without `ask`, the caller has to check it.
-    pub async fn first(&self, ask: bool) -> Result<Authority, Error> {
+    pub async fn first(&self, ask: bool) -> Result<Authority, CliError> {
         let authority = self.verified(self.presented().await?).await?;
         if !ask {
             return Ok(authority);
@@ -65,14 +65,14 @@ impl Contact {
             authority.fingerprint
         );
         if !confirm::can_ask() {
-            return Err(Error::Usage(
+            return Err(CliError::Usage(
                 "there is no terminal to confirm the CA; give --ca-file or --fingerprint"
                     .to_owned(),
             ));
         }
         match confirm::ask("Trust this CA?")? {
             true => Ok(authority),
-            false => Err(Error::Failed(
+            false => Err(CliError::Failed(
                 "cancelled; no credentials were sent".to_owned(),
             )),
         }
@@ -84,7 +84,7 @@ impl Contact {
         name: &str,
         known: Option<Authority>,
         given: Option<Authority>,
-    ) -> Result<Option<Authority>, Error> {
+    ) -> Result<Option<Authority>, CliError> {
         let Some(known) = known else {
             self.verify(given.as_ref()).await?;
             return Ok(given);
@@ -98,14 +98,14 @@ impl Contact {
                 if let Ok(presented) = self.presented().await {
                     check_same(name, &known, &presented)?;
                 }
-                Err(Error::Failed(changed(name, "")))
+                Err(CliError::Failed(changed(name, "")))
             }
             Err(error) => Err(error.into()),
         }
     }
 
     /// The same authority, once a node has proved that it has a certificate from it.
-    pub async fn verified(&self, authority: Authority) -> Result<Authority, Error> {
+    pub async fn verified(&self, authority: Authority) -> Result<Authority, CliError> {
         self.verify(Some(&authority)).await?;
         Ok(authority)
     }
@@ -127,8 +127,8 @@ impl Contact {
         }
     }
 
-    async fn presented(&self) -> Result<Authority, Error> {
-        let mut last = Err(Error::Usage("give the URL of a node".to_owned()));
+    async fn presented(&self) -> Result<Authority, CliError> {
+        let mut last = Err(CliError::Usage("give the URL of a node".to_owned()));
         for endpoint in &self.endpoints {
             last = probe::presented(endpoint, self.timeout).await;
             if last.is_ok() {
@@ -140,15 +140,19 @@ impl Contact {
 }
 
 /// The request for the authority of the cluster. It needs no credentials.
-pub fn ask_for_authority() -> Call<Raw, ()> {
-    Call::to(&GET_AUTHORITY, &[])
+pub fn ask_for_authority() -> ApiCall<Raw, ()> {
+    ApiCall::to(&GET_AUTHORITY, &[])
 }
 
 /// The authority that a context trusts.
-pub fn stored(store: &Store, name: &str, site: &Site) -> Result<Option<Authority>, Error> {
+pub fn stored(
+    store: &Store,
+    name: &str,
+    site: &StoredContext,
+) -> Result<Option<Authority>, CliError> {
     let read = (!site.trusts_host).then(|| Authority::read(&store.ca_file(name)));
     read.transpose().map_err(|error| {
-        Error::Usage(format!(
+        CliError::Usage(format!(
             "{error}; to start over, run `muster context remove {name}` and log in again"
         ))
     })
@@ -158,12 +162,12 @@ pub fn stored(store: &Store, name: &str, site: &Site) -> Result<Option<Authority
 pub fn check_fingerprint(
     authority: Option<&Authority>,
     expected: Option<Fingerprint>,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     match (expected, authority.map(|it| it.fingerprint)) {
-        (Some(_), None) => Err(Error::Usage(
+        (Some(_), None) => Err(CliError::Usage(
             "the context trusts the CAs of this host; leave out --fingerprint, or give --ca-file too".to_owned(),
         )),
-        (Some(expected), Some(found)) if expected != found => Err(Error::Failed(format!(
+        (Some(expected), Some(found)) if expected != found => Err(CliError::Failed(format!(
             "the CA does not match --fingerprint; no credentials were sent\n{}{HOW_TO_CHECK}",
             compared(expected, found)
         ))),
@@ -172,10 +176,10 @@ pub fn check_fingerprint(
 }
 
 /// Refuses another authority than the one that a context trusts.
-pub fn check_same(name: &str, known: &Authority, found: &Authority) -> Result<(), Error> {
+pub fn check_same(name: &str, known: &Authority, found: &Authority) -> Result<(), CliError> {
     match known.includes(found) {
         true => Ok(()),
-        false => Err(Error::Failed(changed(
+        false => Err(CliError::Failed(changed(
             name,
             &compared(known.fingerprint, found.fingerprint),
         ))),

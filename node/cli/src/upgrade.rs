@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_types::cluster::{
     DRAIN_NODE, FINALIZE_UPGRADE, GET_CLUSTER, GET_NODE, GET_UPGRADE, NodeChoice, Nothing, Upgrade,
     UpgradeQuery,
@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::duration::duration;
 use super::output::{aligned, table};
 use super::requests::warn;
-use super::{Context, Error};
+use super::{CliError, Context};
 
 /// Pause between two checks of the transfers that still run on a draining node.
 const LOOK: Duration = Duration::from_millis(250);
@@ -23,11 +23,11 @@ const LOOK: Duration = Duration::from_millis(250);
 #[derive(Debug, Subcommand)]
 pub enum UpgradeCommand {
     /// Show how far the upgrade is, and the command for each step that remains.
-    Status(Wanted),
+    Status(WantedVersion),
     /// Check whether a node may be taken down now, and print which one.
     ///
     /// If none may, the command says why and exits with 1.
-    Check(Wanted),
+    Check(WantedVersion),
     /// Drain the next node and print its name.
     ///
     /// The leader comes last. The command prints nothing when all nodes have the version. You can
@@ -35,7 +35,7 @@ pub enum UpgradeCommand {
     Next {
         /// The target version.
         #[command(flatten)]
-        wanted: Wanted,
+        wanted: WantedVersion,
         /// Wait for the node's running transfers to finish, but not longer than this.
         #[arg(long, value_name = "TIME", default_value = "60s", value_parser = duration)]
         wait: Duration,
@@ -44,13 +44,13 @@ pub enum UpgradeCommand {
 
 /// The target version.
 #[derive(Debug, Args)]
-pub struct Wanted {
+pub struct WantedVersion {
     /// Set the target version for all nodes [default: the newest version that a node has].
     #[arg(long, value_name = "VERSION")]
     pub to: Option<String>,
 }
 
-pub async fn run(context: &Context, command: UpgradeCommand) -> Result<(), Error> {
+pub async fn run(context: &Context, command: UpgradeCommand) -> Result<(), CliError> {
     match command {
         UpgradeCommand::Status(wanted) => status(context, wanted).await,
         UpgradeCommand::Check(wanted) => {
@@ -74,8 +74,8 @@ pub async fn run(context: &Context, command: UpgradeCommand) -> Result<(), Error
 }
 
 /// Raises the cluster to the newest schema that all nodes support.
-pub async fn finalize(context: &Context) -> Result<(), Error> {
-    let call = Call::to(&FINALIZE_UPGRADE, &[]).body(&Nothing {});
+pub async fn finalize(context: &Context) -> Result<(), CliError> {
+    let call = ApiCall::to(&FINALIZE_UPGRADE, &[]).body(&Nothing {});
     let answer = context.client.ask(call).await?;
     context
         .printer
@@ -83,17 +83,17 @@ pub async fn finalize(context: &Context) -> Result<(), Error> {
 }
 
 /// Drains a node, and waits for its running transfers, but not longer than `wait`.
-pub async fn drain(context: &Context, node: &str, wait: Duration) -> Result<(), Error> {
-    let call = Call::to(&DRAIN_NODE, &[]).body(&NodeChoice {
+pub async fn drain(context: &Context, node: &str, wait: Duration) -> Result<(), CliError> {
+    let call = ApiCall::to(&DRAIN_NODE, &[]).body(&NodeChoice {
         node: Some(node.to_owned()),
     });
     context.client.send(call).await?;
     let end = Instant::now() + wait;
     while Instant::now() < end {
-        let call = Call::to(&GET_NODE, &[node]);
+        let call = ApiCall::to(&GET_NODE, &[node]);
         let running = match context.client.ask(call).await {
             Err(ClientError::Problem { status: 401, .. }) => {
-                return Err(Error::Failed(format!(
+                return Err(CliError::Failed(format!(
                     "node {node} is drained, but your login expired while transfers were still running: \
                      log in again, and check `transfers` in `muster nodes get {node}`"
                 )));
@@ -109,8 +109,11 @@ pub async fn drain(context: &Context, node: &str, wait: Duration) -> Result<(), 
     Ok(())
 }
 
-async fn look(context: &Context, Wanted { to }: Wanted) -> Result<(Upgrade, Value), Error> {
-    let call = Call::to(&GET_UPGRADE, &[]).with(&UpgradeQuery { to });
+async fn look(
+    context: &Context,
+    WantedVersion { to }: WantedVersion,
+) -> Result<(Upgrade, Value), CliError> {
+    let call = ApiCall::to(&GET_UPGRADE, &[]).with(&UpgradeQuery { to });
     let (upgrade, json) = context.client.ask_with_json(call).await?;
     let mut warnings = upgrade.warnings.clone();
     warnings.retain(|warning| !upgrade.not_now.contains(warning));
@@ -119,12 +122,12 @@ async fn look(context: &Context, Wanted { to }: Wanted) -> Result<(Upgrade, Valu
     Ok((upgrade, json))
 }
 
-async fn status(context: &Context, wanted: Wanted) -> Result<(), Error> {
+async fn status(context: &Context, wanted: WantedVersion) -> Result<(), CliError> {
     let (upgrade, json) = look(context, wanted).await?;
     if context.printer.for_programs() {
         return context.printer.object(&json);
     }
-    let cluster = context.client.ask(Call::to(&GET_CLUSTER, &[])).await?;
+    let cluster = context.client.ask(ApiCall::to(&GET_CLUSTER, &[])).await?;
     let columns = [
         "name",
         "version",
@@ -185,10 +188,10 @@ fn for_people(upgrade: &Upgrade) -> String {
 }
 
 /// Fails with every reason why no node may be taken down now.
-fn may_go_on(upgrade: &Upgrade) -> Result<(), Error> {
+fn may_go_on(upgrade: &Upgrade) -> Result<(), CliError> {
     match upgrade.not_now.as_slice() {
         [] => Ok(()),
-        reasons => Err(Error::Failed(format!(
+        reasons => Err(CliError::Failed(format!(
             "no node may be taken down now: {}",
             reasons.join("; ")
         ))),

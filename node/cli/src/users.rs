@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::ObjectKind;
 use muster_types::access::{
     CHECK_RIGHT, CREATE_TOKEN, Decision, LIST_TOKENS, NewPassword, NewToken, REVOKE_TOKENS,
@@ -16,7 +16,7 @@ use serde_json::json;
 use crate::duration::duration;
 use crate::output::plain;
 use crate::resource::Verb;
-use crate::{Context, Error, files};
+use crate::{CliError, Context, files};
 
 /// What can be done with users.
 #[derive(Debug, Subcommand)]
@@ -89,7 +89,7 @@ pub struct CanOptions {
 }
 
 /// A verb on users.
-pub async fn run(context: &Context, verb: UserVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: UserVerb) -> Result<(), CliError> {
     match verb {
         UserVerb::Verb(verb) => crate::resource::run(context, ObjectKind::User, verb).await,
         UserVerb::Add(options) => add(context, options).await,
@@ -97,7 +97,7 @@ pub async fn run(context: &Context, verb: UserVerb) -> Result<(), Error> {
         UserVerb::Token {
             name, revoke: true, ..
         } => {
-            let call = Call::to(&REVOKE_TOKENS, &[&name]);
+            let call = ApiCall::to(&REVOKE_TOKENS, &[&name]);
             context.client.send(call).await?;
             context
                 .printer
@@ -112,7 +112,7 @@ pub async fn run(context: &Context, verb: UserVerb) -> Result<(), Error> {
                 ttl_secs: ttl.as_secs(),
                 ..NewToken::default()
             };
-            let call = Call::to(&CREATE_TOKEN, &[&name]).body(&wanted);
+            let call = ApiCall::to(&CREATE_TOKEN, &[&name]).body(&wanted);
             let token = context.client.ask(call).await?.token;
             context.printer.text(&format!("{token}\n"))
         }
@@ -130,7 +130,7 @@ pub async fn run(context: &Context, verb: UserVerb) -> Result<(), Error> {
             };
             context
                 .client
-                .send(Call::to(&SET_PASSWORD, &[&name]).body(&body))
+                .send(ApiCall::to(&SET_PASSWORD, &[&name]).body(&body))
                 .await?;
             tell_of_tokens(context, &name).await;
             match password_file {
@@ -143,8 +143,8 @@ pub async fn run(context: &Context, verb: UserVerb) -> Result<(), Error> {
     }
 }
 
-async fn own_name(context: &Context) -> Result<String, Error> {
-    Ok(context.client.ask(Call::to(&WHOAMI, &[])).await?.user)
+async fn own_name(context: &Context) -> Result<String, CliError> {
+    Ok(context.client.ask(ApiCall::to(&WHOAMI, &[])).await?.user)
 }
 
 /// A new password ends only sessions. This says nothing if the tokens cannot be listed.
@@ -153,7 +153,7 @@ async fn tell_of_tokens(context: &Context, user: &str) {
     if context.client.has_password() {
         return;
     }
-    let call = Call::to(&LIST_TOKENS, &[]).query("user", user).once();
+    let call = ApiCall::to(&LIST_TOKENS, &[]).query("user", user).once();
     let listed = context.client.ask(call).await.unwrap_or_default();
     if listed.items.iter().any(|it| it.session.is_none()) {
         eprintln!(
@@ -163,16 +163,15 @@ async fn tell_of_tokens(context: &Context, user: &str) {
 }
 
 /// The password in a file, or else a random one.
-fn new_password(file: Option<&Path>) -> Result<String, Error> {
+fn new_password(file: Option<&Path>) -> Result<String, CliError> {
     match file {
         Some(path) => files::secret(path),
-        None => {
-            muster_types::random::random_secret().map_err(|problem| Error::Failed(problem.detail))
-        }
+        None => muster_types::random::random_secret()
+            .map_err(|problem| CliError::Failed(problem.detail)),
     }
 }
 
-async fn add(context: &Context, options: AddOptions) -> Result<(), Error> {
+async fn add(context: &Context, options: AddOptions) -> Result<(), CliError> {
     let AddOptions {
         name,
         roles,
@@ -186,7 +185,7 @@ async fn add(context: &Context, options: AddOptions) -> Result<(), Error> {
     if let Some(password) = &password {
         body["password"] = password.as_str().into();
     }
-    let call = Call::to(&CREATE_OBJECT, &["users"]).body(&ObjectBody(body));
+    let call = ApiCall::to(&CREATE_OBJECT, &["users"]).body(&ObjectBody(body));
     let mut user = context.client.json(call).await?;
     let (printer, random) = (
         context.printer,
@@ -208,7 +207,7 @@ async fn add(context: &Context, options: AddOptions) -> Result<(), Error> {
     }
 }
 
-async fn can(context: &Context, options: CanOptions) -> Result<(), Error> {
+async fn can(context: &Context, options: CanOptions) -> Result<(), CliError> {
     let CanOptions {
         user,
         verb,
@@ -218,7 +217,7 @@ async fn can(context: &Context, options: CanOptions) -> Result<(), Error> {
     let thing = thing.trim_end_matches('/');
     let (kind, key) = thing.split_once('/').unzip();
     let (kind, key) = (kind.unwrap_or(thing).to_owned(), key.map(str::to_owned));
-    let call = Call::to(&CHECK_RIGHT, &[&user]).with(&RightQuery {
+    let call = ApiCall::to(&CHECK_RIGHT, &[&user]).with(&RightQuery {
         verb,
         kind,
         key,
@@ -231,5 +230,5 @@ async fn can(context: &Context, options: CanOptions) -> Result<(), Error> {
             .printer
             .done(&format!("{}: {reason}", plain(&allowed.into())))?,
     }
-    allowed.then_some(()).ok_or(Error::Differs)
+    allowed.then_some(()).ok_or(CliError::Differs)
 }

@@ -3,13 +3,13 @@
 mod handover;
 
 use clap::Subcommand;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::ObjectKind;
 use muster_types::zones::LIST_ZONE_NAMES;
 
 use crate::requests::pages;
 use crate::resource::Verb;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 const COLUMNS: [&str; 6] = ["name", "type", "values", "source", "key", "note"];
 
@@ -44,13 +44,13 @@ pub enum ZoneVerb {
 }
 
 /// A verb on zones.
-pub async fn run(context: &Context, verb: ZoneVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: ZoneVerb) -> Result<(), CliError> {
     match verb {
         ZoneVerb::Object(verb) => crate::resource::run(context, ObjectKind::Zone, verb).await,
         ZoneVerb::Adopt(args) => handover::adopt(context, &args).await,
         ZoneVerb::HandBack { args, to } => handover::hand_back(context, &args, to).await,
         ZoneVerb::Names { key } => {
-            let call = Call::to(&LIST_ZONE_NAMES, &[key.as_str()]);
+            let call = ApiCall::to(&LIST_ZONE_NAMES, &[key.as_str()]);
             let names = pages(context, call, None).await?;
             context.printer.list(names, &COLUMNS)
         }

@@ -23,14 +23,14 @@ use muster_model::{Object, ObjectKind, Profile};
 use serde_json::Value;
 
 use super::machines::{self, PASSWORD};
-use super::record::{Idle, Record};
-use super::report::{Kind, Place, Report};
+use super::record::{Idle, SourceObject};
+use super::report::{FindingKind, MigrationReport, SourcePlace};
 use super::site::HASH;
 use super::{Import, isc};
-use crate::Error;
+use crate::ImportError;
 use blend::{Blend, INHERIT, KERNEL_ARGS, Variables, field_text};
 use cards::Card;
-use source::Source;
+use source::CobblerSource;
 use texts::Texts;
 
 /// How deeply profiles may be nested.
@@ -53,7 +53,7 @@ const SETTINGS: usize = 0;
 /// The settings, a distro or a profile.
 struct Level<'a> {
     name: String,
-    record: Option<&'a Record>,
+    record: Option<&'a SourceObject>,
     parent: Option<usize>,
     blend: Blend,
     variables: Variables,
@@ -84,8 +84,8 @@ struct Installer {
     answers: String,
 }
 
-struct Reader<'a, 'b> {
-    source: &'a Source,
+struct CobblerReader<'a, 'b> {
+    source: &'a CobblerSource,
     texts: Texts<'a, 'b>,
     /// The fields that the import or a template may read.
     wanted: BTreeSet<String>,
@@ -100,8 +100,8 @@ struct Reader<'a, 'b> {
     idle: BTreeSet<String>,
 }
 
-pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
-    let source = Source::read(import)?;
+pub fn read(import: &mut Import<'_>) -> Result<(), ImportError> {
+    let source = CobblerSource::read(import)?;
     if source.settings.is_none() {
         let text = "The settings are missing, so `$server`, `$default_password_crypted` and the like stay as text. Name \
                     /etc/cobbler too, or give --root.";
@@ -114,7 +114,7 @@ pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
         isc::read(import, &source.dhcpd)?;
         machines::take_over_booting(import);
     }
-    let mut reader = Reader {
+    let mut reader = CobblerReader {
         source: &source,
         texts: Texts::new(import, &source),
         wanted: wanted_fields(&source),
@@ -141,16 +141,20 @@ pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
         let text = format!(
             "These fields keep Cobbler's books, or are unused and have their defaults: `{idle}`."
         );
-        import
-            .report
-            .note(Kind::NoEffect, &[], &source.place, "all objects", text);
+        import.report.note(
+            FindingKind::NoEffect,
+            &[],
+            &source.place,
+            "all objects",
+            text,
+        );
     }
     explain_repos(&source, &mut import.report);
     Ok(())
 }
 
 /// Each word that could name a field, also as the default that the settings have for it.
-fn wanted_fields(source: &Source) -> BTreeSet<String> {
+fn wanted_fields(source: &CobblerSource) -> BTreeSet<String> {
     let kinds = [&source.distros, &source.profiles, &source.systems];
     let objects = kinds
         .into_iter()
@@ -171,7 +175,7 @@ fn wanted_fields(source: &Source) -> BTreeSet<String> {
     words.into_iter().flat_map(names).collect()
 }
 
-fn explain_repos(source: &Source, report: &mut Report) {
+fn explain_repos(source: &CobblerSource, report: &mut MigrationReport) {
     for profile in source.profiles.values() {
         for name in blend::field_texts(profile, "repos") {
             if name != INHERIT && !source.repos.contains_key(&name) {
@@ -192,7 +196,7 @@ fn explain_repos(source: &Source, report: &mut Report) {
 
 /// The profile that a profile inherits from. Some versions name the distro here, and a profile can have the name of its
 /// distro, so the depth must tell.
-fn parent_of(profile: &Record) -> Option<String> {
+fn parent_of(profile: &SourceObject) -> Option<String> {
     let parent = field_text(profile, "parent");
     let is_deep = field_text(profile, "depth")
         .parse::<u32>()
@@ -202,7 +206,7 @@ fn parent_of(profile: &Record) -> Option<String> {
 }
 
 /// How many profiles are above one, up to [`DEPTH_MAX`].
-fn depth_of(profile: &Record, source: &Source) -> usize {
+fn depth_of(profile: &SourceObject, source: &CobblerSource) -> usize {
     let above = |name: &String| parent_of(source.profiles.get(name)?);
     std::iter::successors(parent_of(profile), above)
         .take(DEPTH_MAX)
@@ -210,7 +214,7 @@ fn depth_of(profile: &Record, source: &Source) -> usize {
 }
 
 /// The value of a param for a variable. The report says what will not work in it.
-fn checked(name: &str, value: &Value, place: &Place, report: &mut Report) -> Value {
+fn checked(name: &str, value: &Value, place: &SourcePlace, report: &mut MigrationReport) -> Value {
     let text = value.as_str().unwrap_or_default();
     if text.contains("@@") || name == KERNEL_ARGS && text.contains('$') {
         let said =
@@ -230,7 +234,7 @@ fn checked(name: &str, value: &Value, place: &Place, report: &mut Report) -> Val
         .into()
 }
 
-impl<'a> Reader<'a, '_> {
+impl<'a> CobblerReader<'a, '_> {
     fn blend_levels(&mut self) {
         let source = self.source;
         self.add_level("cobbler", "", source.settings.as_ref(), None);
@@ -266,7 +270,7 @@ impl<'a> Reader<'a, '_> {
         &mut self,
         name: &str,
         kind: &str,
-        record: Option<&'a Record>,
+        record: Option<&'a SourceObject>,
         parent: Option<usize>,
     ) -> usize {
         let above = parent.and_then(|it| self.levels.get(it));
@@ -363,7 +367,7 @@ impl<'a> Reader<'a, '_> {
         variables: &Variables,
         parent: Option<usize>,
         is_machine: bool,
-        place: &Place,
+        place: &SourcePlace,
     ) -> Variables {
         let above = parent.and_then(|it| self.levels.get(it));
         let mut params = Variables::new();
@@ -435,7 +439,7 @@ impl<'a> Reader<'a, '_> {
 
     /// Reports the fields that say something, and that are neither `translated` nor read by a template. Only now is it known
     /// which those are, so the ledger has Cobbler's objects, but not their fields.
-    fn finish(&mut self, mut record: Record, subject: &str, translated: &[&str]) {
+    fn finish(&mut self, mut record: SourceObject, subject: &str, translated: &[&str]) {
         let is_read = |name: &str| {
             name == "comment" || translated.contains(&name) || self.texts.used.contains(name)
         };

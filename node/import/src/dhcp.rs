@@ -14,10 +14,10 @@ use std::net::Ipv4Addr;
 use ipnet::Ipv4Net;
 use muster_model::{Match, Pool, Reservation};
 
-use crate::report::Place;
+use crate::report::SourcePlace;
 use crate::site::plain_name;
 use clients::Clients;
-pub use scope::{Key, Rule, Scope, Values};
+pub use scope::{Scope, ScopeKey, ScopeRule, Values};
 
 pub const ROUTERS: u8 = 3;
 pub const DNS_SERVERS: u8 = 6;
@@ -35,18 +35,18 @@ pub struct Subnet {
     pub cidr: Ipv4Net,
     pub shared_network: Option<String>,
     /// Each with the clients that may use it.
-    pub pools: Vec<(Pool, Clients, Place)>,
+    pub pools: Vec<(Pool, Clients, SourcePlace)>,
     pub scope: Scope,
     pub matching: Match,
-    pub service: Service,
+    pub service: OldDhcpService,
     pub rapid_commit: bool,
     pub checks_conflicts: bool,
-    pub place: Place,
+    pub place: SourcePlace,
 }
 
 /// What the old server does in a subnet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Service {
+pub enum OldDhcpService {
     /// It gives addresses and the boot data that its scopes have, to any client. Muster then sends none of its own.
     Addresses,
     /// It gives addresses, and boots machines by itself. Muster takes over both.
@@ -57,7 +57,7 @@ pub enum Service {
 }
 
 impl Subnet {
-    pub fn new(cidr: Ipv4Net, service: Service, place: Place) -> Self {
+    pub fn new(cidr: Ipv4Net, service: OldDhcpService, place: SourcePlace) -> Self {
         Self {
             name: None,
             description: None,
@@ -76,7 +76,7 @@ impl Subnet {
 
 /// A client that the source names.
 #[derive(Clone, Debug, Default)]
-pub struct Host {
+pub struct ImportedHost {
     /// Who it is (with `other_macs`), its description, its name and its groups. The other fields are not used.
     pub owner: Reservation,
     /// Its name in DNS, if the source has one beside the host name that the client is sent.
@@ -84,10 +84,10 @@ pub struct Host {
     /// Without any, its scope becomes a class.
     pub addresses: Vec<Ipv4Addr>,
     pub scope: Scope,
-    pub place: Place,
+    pub place: SourcePlace,
 }
 
-impl Host {
+impl ImportedHost {
     /// Puts it among the clients of [`Clients::group`].
     pub fn join(&mut self, group: &str) {
         let group = plain_name(group);
@@ -111,8 +111,8 @@ impl Host {
 #[derive(Debug, Default)]
 pub struct Dhcp {
     /// Hosts with one address and different MACs share it. A later one with the same owner adds only its name.
-    pub hosts: Vec<Host>,
-    pub classes: Vec<Rule>,
+    pub hosts: Vec<ImportedHost>,
+    pub classes: Vec<ScopeRule>,
     pub subnets: Vec<Subnet>,
     pub global: Scope,
     pub forced: Vec<ForcedOption>,
@@ -123,7 +123,7 @@ pub struct Dhcp {
 pub struct ForcedOption {
     pub code: u8,
     /// The statement, which is also a source of the option's value.
-    pub place: Place,
+    pub place: SourcePlace,
     /// What the report calls it.
     pub subject: String,
 }

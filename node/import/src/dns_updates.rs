@@ -12,9 +12,9 @@ use muster_client::guard;
 use muster_model::state::parents;
 use muster_model::{Object, PublishMode, Subnet, TsigAlgorithm, Zone};
 
-use crate::dhcp::{DOMAIN_NAME, Dhcp, Host, Key};
-use crate::report::{Place, Report};
-use crate::site::Site;
+use crate::dhcp::{DOMAIN_NAME, Dhcp, ImportedHost, ScopeKey};
+use crate::report::{MigrationReport, SourcePlace};
+use crate::site::ImportedSite;
 
 pub const DNS_PORT: u16 = 53;
 
@@ -22,7 +22,7 @@ pub const DNS_PORT: u16 = 53;
 #[derive(Default)]
 pub struct DnsUpdates {
     pub senders: Vec<Sender>,
-    pub targets: Vec<Target>,
+    pub targets: Vec<UpdatedZone>,
     /// The `ddns-hostname` of dhcpd's hosts.
     pub host_names: BTreeMap<HostDeclaration, String>,
 }
@@ -39,16 +39,16 @@ pub struct Sender {
     /// Whether it sends no PTR records.
     pub is_forward_only: bool,
     /// Its line, and not its statement: a finding about DNS changes nothing that DHCP clients get.
-    pub place: Place,
+    pub place: SourcePlace,
 }
 
 /// A forward or a reverse zone on a DNS server.
-pub struct Target {
+pub struct UpdatedZone {
     /// As [`domain`] returns it.
     pub domain: String,
     pub servers: Vec<SocketAddr>,
     pub key: Option<TsigKey>,
-    pub place: Place,
+    pub place: SourcePlace,
 }
 
 #[derive(Clone, PartialEq, Eq)]
@@ -81,13 +81,13 @@ impl DnsUpdates {
                 .copied()
                 .into_iter()
                 .chain([&dhcp.global]);
-            let told = scopes.find_map(|scope| scope.values.get(&Key::Option(DOMAIN_NAME)));
+            let told = scopes.find_map(|scope| scope.values.get(&ScopeKey::Option(DOMAIN_NAME)));
             sender.domain = told.map(|name| String::from_utf8_lossy(name).into_owned());
         }
     }
 
     /// Reports a host that has a name in DNS and no address. Muster would take the name that its client sends.
-    pub fn report_lost_name(&self, host: &Host, report: &mut Report) {
+    pub fn report_lost_name(&self, host: &ImportedHost, report: &mut MigrationReport) {
         let is_lost = host.addresses.is_empty() && !self.senders.is_empty();
         let name = host.dns_name.as_ref().or(host.owner.name.as_ref());
         if let Some(name) = name.filter(|_| is_lost) {
@@ -98,7 +98,12 @@ impl DnsUpdates {
     }
 
     /// Adds a zone for each domain, after the subnets. `own_address` is that of the old server, if it is known.
-    pub fn write(self, own_address: Option<IpAddr>, site: &mut Site, report: &mut Report) {
+    pub fn write(
+        self,
+        own_address: Option<IpAddr>,
+        site: &mut ImportedSite,
+        report: &mut MigrationReport,
+    ) {
         let mut zones = Vec::new();
         for (name, (subnets, senders)) in self.subnets_by_domain(site, report) {
             let Some(Sender { place, .. }) = senders.first() else {
@@ -130,14 +135,14 @@ impl DnsUpdates {
         self.report_other_targets(&zones, report);
     }
 
-    fn target(&self, domain: &str) -> Option<&Target> {
+    fn target(&self, domain: &str) -> Option<&UpdatedZone> {
         self.targets.iter().find(|target| target.domain == domain)
     }
 
     fn subnets_by_domain(
         &self,
-        site: &Site,
-        report: &mut Report,
+        site: &ImportedSite,
+        report: &mut MigrationReport,
     ) -> BTreeMap<String, (Vec<String>, Vec<&Sender>)> {
         let subnets = site.state().all::<Subnet>();
         let subnets: BTreeMap<_, _> = subnets.map(|subnet| (subnet.cidr, subnet)).collect();
@@ -166,9 +171,9 @@ impl DnsUpdates {
     fn tell_next_steps(
         zone: &Zone,
         is_forward_only: bool,
-        target: &Target,
+        target: &UpdatedZone,
         lacks: &[String],
-        report: &mut Report,
+        report: &mut MigrationReport,
     ) {
         let subject = format!("DNS updates for {}", zone.name);
         if !lacks.is_empty() {
@@ -188,11 +193,11 @@ impl DnsUpdates {
     }
 
     /// Muster finds the reverse zones by itself, but only on the servers of the forward zone.
-    fn report_other_targets(&self, used: &[&Target], report: &mut Report) {
+    fn report_other_targets(&self, used: &[&UpdatedZone], report: &mut MigrationReport) {
         for target in &self.targets {
             let subject = format!("zone {}", target.domain);
             let has_same_server =
-                |used: &&Target| used.servers == target.servers && used.key == target.key;
+                |used: &&UpdatedZone| used.servers == target.servers && used.key == target.key;
             report.used(&target.place);
             if !target.domain.ends_with(".arpa") {
                 if used.iter().all(|used| used.domain != target.domain) {
@@ -210,7 +215,7 @@ impl DnsUpdates {
 
 impl Sender {
     /// A zone has one TTL and one mode for all its subnets.
-    fn report_differences(&self, zone: &Zone, is_forward_only: bool, report: &mut Report) {
+    fn report_differences(&self, zone: &Zone, is_forward_only: bool, report: &mut MigrationReport) {
         let subject = format!("DNS updates for {}", self.cidr);
         if let Some(secs) = zone.ttl_secs.filter(|secs| self.ttl_secs != Some(*secs)) {
             let text = format!(
@@ -229,7 +234,7 @@ impl Sender {
     }
 }
 
-impl Target {
+impl UpdatedZone {
     /// Gives a zone the servers and the key, or says why Muster cannot use them.
     fn fill(&self, zone: &mut Zone, own_address: Option<IpAddr>) -> Vec<String> {
         match (self.usable_servers(own_address), self.usable_key()) {

@@ -25,18 +25,18 @@ use std::net::Ipv4Addr;
 
 use muster_model::Match;
 
-use crate::report::{Place, Report};
-use crate::{Error, Import};
+use crate::report::{MigrationReport, SourcePlace};
+use crate::{Import, ImportError};
 use domains::Domain;
 use lines::Lines;
-use names::Names;
+use names::DnsmasqNames;
 use options::Setting;
 use ranges::Networks;
 pub use ranges::OUTSIDE_SERVERS;
 use tags::Tags;
 
 /// The lines that are about the server as a whole.
-struct Server {
+struct DnsmasqGlobals {
     serves_dns: bool,
     /// It names itself as DNS server only if it listens on port 53.
     offers_dns: bool,
@@ -55,26 +55,26 @@ struct Server {
 
 /// All that subnets are made of, but for their ranges.
 struct Configuration<'a> {
-    server: &'a Server,
+    server: &'a DnsmasqGlobals,
     settings: Vec<Setting>,
     tags: Tags,
     /// The addresses of hosts.
     reserved: BTreeSet<Ipv4Addr>,
 }
 
-pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
+pub fn read(import: &mut Import<'_>) -> Result<(), ImportError> {
     let mut lines = Lines::read(import)?;
     let Some(start) = lines.start() else {
         return Ok(());
     };
-    let server = Server::read(&mut lines, &mut import.report);
+    let server = DnsmasqGlobals::read(&mut lines, &mut import.report);
     if server.serves_dns {
         let entries = system::hosts(import, &mut lines, &start)?;
         let addresses = records::addresses_by_name(&entries, &lines);
         read_dhcp(import, &mut lines, &server, &addresses)?;
         hosts::report_unsent_names(import, &records::names_by_address(&entries, &lines));
         let upstream = system::name_servers(import, &mut lines, &start)?;
-        let mut names = Names::new(upstream);
+        let mut names = DnsmasqNames::new(upstream);
         names.read(import, &mut lines, &server.domains, &entries);
         names.write(import, &server.domains, &start);
     } else {
@@ -91,9 +91,9 @@ pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
 fn read_dhcp(
     import: &mut Import<'_>,
     lines: &mut Lines,
-    server: &Server,
+    server: &DnsmasqGlobals,
     addresses: &BTreeMap<String, Ipv4Addr>,
-) -> Result<(), Error> {
+) -> Result<(), ImportError> {
     let networks = ranges::read(import, lines)?;
     let settings = options::read(import, lines, server.keeps_fields);
     let mut tags = Tags::default();
@@ -123,8 +123,8 @@ fn read_dhcp(
     Ok(())
 }
 
-impl Server {
-    fn read(lines: &mut Lines, report: &mut Report) -> Self {
+impl DnsmasqGlobals {
+    fn read(lines: &mut Lines, report: &mut MigrationReport) -> Self {
         let port = lines.last_used("port", report);
         let serves_dns = port.as_ref().is_none_or(|line| line.value() != "0");
         let other_port = port.filter(|line| serves_dns && line.value() != "53");
@@ -165,7 +165,7 @@ impl Server {
 
 impl Configuration<'_> {
     /// Reports the lines that need a tag which nothing sets.
-    fn check_tags(&mut self, networks: &Networks, report: &mut Report) {
+    fn check_tags(&mut self, networks: &Networks, report: &mut MigrationReport) {
         for ranges in networks.values() {
             let mut known = self.interfaces_of(ranges);
             known.extend(ranges.iter().flat_map(|range| range.tags.iter().cloned()));
@@ -187,7 +187,7 @@ impl Configuration<'_> {
 }
 
 /// The refusal for something that only the old server's interfaces can tell.
-fn lacks_server(place: &Place, what: &str) -> Error {
+fn lacks_server(place: &SourcePlace, what: &str) -> ImportError {
     place.refusal(&format!(
         "dnsmasq takes {what} from its interface; add --server ADDRESS/PREFIX for each of its networks, as `ip address` shows it there"
     ))

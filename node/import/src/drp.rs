@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ipnet::Ipv4Net;
 use muster_input::options;
-use muster_input::read::{Content, Node};
+use muster_input::read::{Content, InputNode};
 use muster_model::{self as model, LOCAL, Object, ObjectKind, Pool, SubnetMode};
 
 use super::dhcp::clients::Clients;
 use super::dhcp::values::Item;
-use super::dhcp::{BOOT_FILE, Key, Scope, Service, Subnet, VENDOR_OPTIONS};
-use super::machines::{self, Draft, Login, Network, Params};
-use super::record::{self, Idle, Record};
-use super::report::{Field, Place, Report};
+use super::dhcp::{BOOT_FILE, OldDhcpService, Scope, ScopeKey, Subnet, VENDOR_OPTIONS};
+use super::machines::{self, Draft, ExportedNetwork, Login, Params};
+use super::record::{self, Idle, SourceObject};
+use super::report::{Field, MigrationReport, SourcePlace};
 use super::{Import, site};
-use crate::Error;
+use crate::ImportError;
 
 const MASK: u8 = 1;
 const BROADCAST: u8 = 28;
@@ -38,7 +38,7 @@ const IDLE: Idle = Idle {
 
 /// In the order in which they are read.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Kind {
+enum DrpKind {
     Subnet,
     Reservation,
     Param,
@@ -52,65 +52,65 @@ enum Kind {
 }
 
 /// An export does not say what an object is, so its fields must tell.
-fn kind_of(record: &Record) -> Kind {
+fn kind_of(record: &SourceObject) -> DrpKind {
     if record.has("Addr") && record.has("ExpireTime") {
-        Kind::Lease
+        DrpKind::Lease
     } else if record.has("Addr") {
-        Kind::Reservation
+        DrpKind::Reservation
     } else if record.has("Subnet") {
-        Kind::Subnet
+        DrpKind::Subnet
     } else if record.has("HardwareAddrs") || record.has("Uuid") && record.has("Name") {
-        Kind::Machine
+        DrpKind::Machine
     } else if record.has_any("Schema Secure") {
-        Kind::Param
+        DrpKind::Param
     } else if record.has_any("Kernel BootParams OnlyUnknown OS") {
-        Kind::Bootenv
+        DrpKind::Bootenv
     } else if record.has("Contents") {
-        Kind::Template
+        DrpKind::Template
     } else if record.has_any("Stages Tasks Templates BootEnv") {
-        Kind::Automation
+        DrpKind::Automation
     } else if record.has_any("Params Profiles") && !record.has("Provider") {
-        Kind::Profile
+        DrpKind::Profile
     } else {
-        Kind::Unknown
+        DrpKind::Unknown
     }
 }
 
 /// An object of a list or of a bundle.
 struct Exported {
-    kind: Kind,
+    kind: DrpKind,
     /// A list has it, but it belongs to a bundle.
     is_read_only: bool,
-    record: Record,
+    record: SourceObject,
 }
 
 /// The values of [`OF_CONTROLLER`]. An empty one hides that of a profile.
-type Controller = BTreeMap<String, String>;
+type DrpBmc = BTreeMap<String, String>;
 
 /// A profile, with what machines take from it themselves.
 #[derive(Default)]
-struct Shared {
+struct DrpProfile {
     name: Option<String>,
     profiles: Vec<String>,
-    controller: Controller,
+    controller: DrpBmc,
 }
 
 #[derive(Default)]
-struct Reader {
+struct DrpReader {
     secure: BTreeSet<String>,
     defaults: Params,
     /// The first param, until the defaults have become a profile.
-    defaults_at: Option<Place>,
+    defaults_at: Option<SourcePlace>,
     /// By their old names. That of the defaults is empty.
-    profiles: BTreeMap<String, Shared>,
+    profiles: BTreeMap<String, DrpProfile>,
     /// The lease time of reservations, by the network.
     reserved_secs: Vec<(Ipv4Net, u32)>,
 }
 
-pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
+pub fn read(import: &mut Import<'_>) -> Result<(), ImportError> {
     let mut objects = Vec::from_iter(machines::read(import)?.into_iter().flat_map(unpacked));
     objects.sort_by_key(|it| it.kind);
-    let mut reader = Reader::default();
+    let mut reader = DrpReader::default();
     for object in objects {
         reader.object(import, object);
     }
@@ -119,7 +119,7 @@ pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
 }
 
 /// The objects of a bundle, or else the object itself.
-fn unpacked(mut record: Record) -> Vec<Exported> {
+fn unpacked(mut record: SourceObject) -> Vec<Exported> {
     let Some(field) = ["sections", "Sections"]
         .into_iter()
         .find(|it| record.has(it))
@@ -134,7 +134,7 @@ fn unpacked(mut record: Record) -> Vec<Exported> {
     for (_, section) in record
         .records(field)
         .into_iter()
-        .flat_map(Record::into_members)
+        .flat_map(SourceObject::into_members)
     {
         for (_, member) in section.into_members() {
             objects.push(Exported {
@@ -147,12 +147,12 @@ fn unpacked(mut record: Record) -> Vec<Exported> {
     objects
 }
 
-fn take_name(record: &mut Record) -> String {
+fn take_name(record: &mut SourceObject) -> String {
     let name = record.text("Name").or_else(|| record.text("ID"));
     name.unwrap_or_default()
 }
 
-impl Reader {
+impl DrpReader {
     fn object(&mut self, import: &mut Import<'_>, object: Exported) {
         let Exported {
             kind,
@@ -160,7 +160,7 @@ impl Reader {
             mut record,
         } = object;
         // Also the param of a bundle makes the site's values secret.
-        if kind == Kind::Param && record.flag("Secure") == Some(true) {
+        if kind == DrpKind::Param && record.flag("Secure") == Some(true) {
             self.secure.insert(record.peek("Name").unwrap_or_default());
         }
         // The first line stands for all objects of a file, so that the report has them once.
@@ -170,24 +170,24 @@ impl Reader {
             return import.report.left_out(&file, "objects with ReadOnly", text);
         }
         let text = match kind {
-            Kind::Subnet => return self.subnet(import, record),
-            Kind::Reservation => return self.reservation(import, record),
-            Kind::Param => return self.param(import, record),
-            Kind::Profile => return self.profile(import, record),
-            Kind::Machine => {
+            DrpKind::Subnet => return self.subnet(import, record),
+            DrpKind::Reservation => return self.reservation(import, record),
+            DrpKind::Param => return self.param(import, record),
+            DrpKind::Profile => return self.profile(import, record),
+            DrpKind::Machine => {
                 self.add_defaults(import);
                 return self.machine(import, record);
             }
-            Kind::Unknown => return machines::unknown(&record, &mut import.report),
-            Kind::Lease => {
+            DrpKind::Unknown => return machines::unknown(&record, &mut import.report),
+            DrpKind::Lease => {
                 let text = "Leases are not imported. A client keeps its address if it is free when the client renews it.";
                 return import.report.left_out(&file, "leases", text);
             }
-            Kind::Bootenv => {
+            DrpKind::Bootenv => {
                 "Bootenvs are not translated. Use Muster's own (`muster media add`), or write one. Import subnets and machines."
             }
-            Kind::Template => "Go templates are not translated.",
-            Kind::Automation => {
+            DrpKind::Template => "Go templates are not translated.",
+            DrpKind::Automation => {
                 "Stages, tasks and workflows need the agent of Digital Rebar, and are not translated."
             }
         };
@@ -195,16 +195,16 @@ impl Reader {
         import.report.left_out(&record.place, &name, text);
     }
 
-    fn subnet(&mut self, import: &mut Import<'_>, mut record: Record) {
+    fn subnet(&mut self, import: &mut Import<'_>, mut record: SourceObject) {
         let cidr = record.text("Subnet").unwrap_or_default();
         record.enter_export(&format!("subnet {cidr}"), &IDLE, &mut import.report);
         let service = match ["Enabled", "Proxy", "Unmanaged"].map(|it| record.flag(it)) {
-            [Some(false), ..] => Service::None,
-            [_, Some(true), _] => Service::Proxy,
-            [.., Some(true)] => Service::Addresses,
-            _ => Service::Provisioning,
+            [Some(false), ..] => OldDhcpService::None,
+            [_, Some(true), _] => OldDhcpService::Proxy,
+            [.., Some(true)] => OldDhcpService::Addresses,
+            _ => OldDhcpService::Provisioning,
         };
-        let network = Network {
+        let network = ExportedNetwork {
             cidr: cidr.clone(),
             name: record.text("Name"),
             description: record.text("Description"),
@@ -213,7 +213,7 @@ impl Reader {
         let Some(mut subnet) = machines::subnet(import, network, &record.place) else {
             return record.discard(&mut import.report);
         };
-        if service != Service::Proxy
+        if service != OldDhcpService::Proxy
             && record.flag("OnlyReservations") != Some(true)
             && let Some(first) = record.parsed("ActiveStart")
             && let Some(last) = record.parsed("ActiveEnd")
@@ -229,14 +229,19 @@ impl Reader {
         }
         record.skip("Pickers", &mut import.report);
         record.close(&mut import.report);
-        if service == Service::Proxy && !subnet.scope.values.contains_key(&Key::Option(BOOT_FILE)) {
+        if service == OldDhcpService::Proxy
+            && !subnet
+                .scope
+                .values
+                .contains_key(&ScopeKey::Option(BOOT_FILE))
+        {
             add_plain_proxy(import, subnet, &cidr);
         } else {
             import.dhcp.subnets.push(subnet);
         }
     }
 
-    fn reservation(&self, import: &mut Import<'_>, mut record: Record) {
+    fn reservation(&self, import: &mut Import<'_>, mut record: SourceObject) {
         let report = &mut import.report;
         let address = record.text("Addr").unwrap_or_default();
         record.enter_export(&format!("reservation {address}"), &IDLE, report);
@@ -252,7 +257,7 @@ impl Reader {
         let has_host = |cidr: &Ipv4Net| host.addresses.iter().any(|it| cidr.contains(it));
         let of_subnet = self.reserved_secs.iter().find(|(cidr, _)| has_host(cidr));
         if let Some((_, secs)) = of_subnet
-            && !host.scope.values.contains_key(&Key::LeaseSecs)
+            && !host.scope.values.contains_key(&ScopeKey::LeaseSecs)
         {
             host.scope.set_secs(*secs);
         }
@@ -260,7 +265,7 @@ impl Reader {
         machines::reserve(import, host);
     }
 
-    fn param(&mut self, import: &mut Import<'_>, mut record: Record) {
+    fn param(&mut self, import: &mut Import<'_>, mut record: SourceObject) {
         let name = take_name(&mut record);
         for mut schema in record.records("Schema") {
             if let Some((place, value)) = schema.take("default") {
@@ -280,9 +285,9 @@ impl Reader {
         if let Some(place) = self.defaults_at.take()
             && !params.is_empty()
         {
-            let shared = Shared {
+            let shared = DrpProfile {
                 name: machines::add_profile(import, "drp-defaults", None, params, &place),
-                ..Shared::default()
+                ..DrpProfile::default()
             };
             self.profiles.insert(String::new(), shared);
         }
@@ -293,8 +298,8 @@ impl Reader {
         import: &mut Import<'_>,
         params: &mut Params,
         old: &str,
-        value: Node,
-        place: &Place,
+        value: InputNode,
+        place: &SourcePlace,
     ) {
         if let Some(name) = machines::add_param(import, params, old, value, place)
             && self.secure.contains(old)
@@ -307,8 +312,8 @@ impl Reader {
     fn params(
         &self,
         import: &mut Import<'_>,
-        record: &mut Record,
-        controller: &mut Controller,
+        record: &mut SourceObject,
+        controller: &mut DrpBmc,
     ) -> Params {
         let mut params = Params::new();
         for field in record
@@ -337,13 +342,13 @@ impl Reader {
         params
     }
 
-    fn profile(&mut self, import: &mut Import<'_>, mut record: Record) {
+    fn profile(&mut self, import: &mut Import<'_>, mut record: SourceObject) {
         let old = take_name(&mut record);
         record.enter_export(&format!("profile {old}"), &IDLE, &mut import.report);
         let place = record.place.clone();
-        let mut shared = Shared {
+        let mut shared = DrpProfile {
             profiles: record.texts("Profiles"),
-            ..Shared::default()
+            ..DrpProfile::default()
         };
         let params = self.params(import, &mut record, &mut shared.controller);
         let description = record.text("Description");
@@ -361,11 +366,11 @@ impl Reader {
         self.profiles.entry(old).or_insert(shared);
     }
 
-    fn machine(&self, import: &mut Import<'_>, mut record: Record) {
+    fn machine(&self, import: &mut Import<'_>, mut record: SourceObject) {
         let name = take_name(&mut record);
         record.enter_export(&format!("machine {name}"), &IDLE, &mut import.report);
         let mut draft = Draft::new(&name, record.text("Description"), &record.place);
-        let mut controller = Controller::new();
+        let mut controller = DrpBmc::new();
         draft.machine.params = self.params(import, &mut record, &mut controller).into();
         let report = &mut import.report;
         for text in record.texts("HardwareAddrs") {
@@ -402,8 +407,8 @@ impl Reader {
         &self,
         draft: &mut Draft,
         own: Vec<String>,
-        controller: &mut Controller,
-        report: &mut Report,
+        controller: &mut DrpBmc,
+        report: &mut MigrationReport,
     ) {
         // The last of `next` counts most.
         let mut next = vec![String::new(), "global".to_owned()];
@@ -431,7 +436,7 @@ impl Reader {
     }
 }
 
-fn is_encrypted(value: &Node) -> bool {
+fn is_encrypted(value: &InputNode) -> bool {
     let Content::Map(fields) = &value.content else {
         return false;
     };
@@ -440,7 +445,7 @@ fn is_encrypted(value: &Node) -> bool {
 }
 
 /// Notes the system that a machine is about to get, or else the one that it has.
-fn system(draft: &mut Draft, machine: &mut Record, report: &mut Report) {
+fn system(draft: &mut Draft, machine: &mut SourceObject, report: &mut MigrationReport) {
     let mut ordered = machine.text("BootEnv").filter(|it| it != "local");
     if let Some(bootenv) = ordered.take_if(|it| !it.ends_with("-install")) {
         let subject = format!("{}, {bootenv}", draft.machine.name);
@@ -478,7 +483,7 @@ fn add_plain_proxy(import: &mut Import<'_>, subnet: Subnet, cidr: &str) {
 /// What a subnet or a reservation gives, without the boot files of Digital Rebar. Only a subnet has a `cidr`.
 fn scope(
     import: &mut Import<'_>,
-    record: &mut Record,
+    record: &mut SourceObject,
     lease_field: &str,
     cidr: Option<Ipv4Net>,
 ) -> Scope {
@@ -486,7 +491,7 @@ fn scope(
     if let Some(secs @ 1..) = record.parsed::<u32>(lease_field) {
         scope.set_secs(secs);
     }
-    scope.set_addresses(Key::NextServer, record.parsed("NextServer").as_slice());
+    scope.set_addresses(ScopeKey::NextServer, record.parsed("NextServer").as_slice());
     for option in record.records("Options") {
         add_option(import, &mut scope, option, cidr);
     }
@@ -497,7 +502,7 @@ fn scope(
 fn add_option(
     import: &mut Import<'_>,
     scope: &mut Scope,
-    mut option: Record,
+    mut option: SourceObject,
     cidr: Option<Ipv4Net>,
 ) {
     let report = &mut import.report;
@@ -534,7 +539,7 @@ fn add_option(
     } else if import.may_set(code, place, subject)
         && let Some(bytes) = import.option_value(code, &[], &items(code, &value), place, subject)
     {
-        scope.values.set(Key::Option(code), bytes, place);
+        scope.values.set(ScopeKey::Option(code), bytes, place);
     }
 }
 

@@ -6,8 +6,8 @@ use std::rc::Rc;
 
 use muster_input::{file, read};
 
-use super::report::{Field, Kind, Place, Report};
-use crate::Error;
+use super::report::{Field, FindingKind, MigrationReport, SourcePlace};
+use crate::ImportError;
 
 /// The largest file, and all files together, in bytes. 50,000 hosts of ISC dhcpd take 7 MB.
 pub const FILE_MAX: usize = 128 << 20;
@@ -28,8 +28,8 @@ pub struct Text {
 
 impl Text {
     /// One of its lines, counted from 1.
-    pub fn at(&self, line: usize) -> Place {
-        Place::new(Rc::clone(&self.name), line)
+    pub fn at(&self, line: usize) -> SourcePlace {
+        SourcePlace::new(Rc::clone(&self.name), line)
     }
 }
 
@@ -46,9 +46,9 @@ pub struct Files {
 }
 
 impl Files {
-    pub fn new(root: Option<PathBuf>) -> Result<Self, Error> {
+    pub fn new(root: Option<PathBuf>) -> Result<Self, ImportError> {
         if let Some(root) = root.as_ref().filter(|it| !it.is_dir()) {
-            return Err(Error::Usage(format!(
+            return Err(ImportError::Usage(format!(
                 "--root: {} is not a directory",
                 root.display()
             )));
@@ -71,7 +71,7 @@ impl Files {
         )
     }
 
-    pub fn read(&mut self, path: &Path) -> Result<Text, Error> {
+    pub fn read(&mut self, path: &Path) -> Result<Text, ImportError> {
         let text = file::text_within(path, FILE_MAX)?;
         self.bytes += text.len();
         if self.bytes > ALL_MAX {
@@ -79,7 +79,7 @@ impl Files {
                 "the files have more than {} MiB together; import the site in parts",
                 ALL_MAX >> 20
             );
-            return Err(Error::Usage(format!("{}: {problem}", path.display())));
+            return Err(ImportError::Usage(format!("{}: {problem}", path.display())));
         }
         let name: Rc<str> = file::name(path).into();
         self.names.insert(Rc::clone(&name));
@@ -103,7 +103,7 @@ impl Files {
     }
 
     /// Reads a file whose includes follow, until [`Files::close`].
-    pub fn open(&mut self, path: &Path, from: Option<&Place>) -> Result<Text, Error> {
+    pub fn open(&mut self, path: &Path, from: Option<&SourcePlace>) -> Result<Text, ImportError> {
         self.includes += 1;
         let real = real(path);
         let problem = if self.open.contains(&real) {
@@ -118,7 +118,7 @@ impl Files {
         };
         Err(match from {
             Some(place) => place.refusal(&problem),
-            None => Error::Usage(problem),
+            None => ImportError::Usage(problem),
         })
     }
 
@@ -131,8 +131,8 @@ impl Files {
         &self,
         named: &str,
         from: &Path,
-        place: &Place,
-        report: &mut Report,
+        place: &SourcePlace,
+        report: &mut MigrationReport,
     ) -> Option<PathBuf> {
         let folder = from.parent().unwrap_or(from);
         let meant = if named.starts_with('/') {
@@ -147,7 +147,13 @@ impl Files {
             // This is no error of the source: a server that runs has the file, and only the copy lacks it.
             let text =
                 "The file is missing, and nothing of it is imported. Copy it, and give --root.";
-            report.note(Kind::LeftOut, &[Field::Everything], place, named, text);
+            report.note(
+                FindingKind::LeftOut,
+                &[Field::Everything],
+                place,
+                named,
+                text,
+            );
             return None;
         };
         let text = format!("It is not at its path, so {} was read.", path.display());
@@ -180,7 +186,7 @@ fn real(path: &Path) -> PathBuf {
 }
 
 /// The path itself, or the files below it in the order of their names. Hidden ones and links to directories are left out.
-pub fn below(path: &Path) -> Result<Vec<PathBuf>, Error> {
+pub fn below(path: &Path) -> Result<Vec<PathBuf>, ImportError> {
     if !path.is_dir() {
         return Ok(vec![path.to_owned()]);
     }
@@ -193,9 +199,9 @@ pub fn below(path: &Path) -> Result<Vec<PathBuf>, Error> {
         .take(BELOW_MAX + 1);
     let entries: Vec<_> = entries
         .collect::<Result<_, _>>()
-        .map_err(|error| Error::Usage(error.to_string()))?;
+        .map_err(|error| ImportError::Usage(error.to_string()))?;
     if entries.len() > BELOW_MAX {
-        return Err(Error::Usage(format!(
+        return Err(ImportError::Usage(format!(
             "{} has more than {BELOW_MAX} files; name the right directory",
             path.display()
         )));

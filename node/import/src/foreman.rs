@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::dhcp::{DNS_SERVERS, Key, ROUTERS, Service};
-use super::machines::{self, Draft, Login, Network, Params};
-use super::record::{self, Idle, Record};
-use super::report::{Place, Report};
+use super::dhcp::{DNS_SERVERS, OldDhcpService, ROUTERS, ScopeKey};
+use super::machines::{self, Draft, ExportedNetwork, Login, Params};
+use super::record::{self, Idle, SourceObject};
+use super::report::{MigrationReport, SourcePlace};
 use super::{Import, site};
-use crate::Error;
+use crate::ImportError;
 
 /// What the API has in place of a hidden value.
 const HIDDEN: &str = "*****";
@@ -22,7 +22,7 @@ const IDLE: Idle = Idle {
 
 /// In the order in which they are read.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Kind {
+enum ForemanKind {
     Subnet,
     Parameter,
     Group,
@@ -31,18 +31,18 @@ enum Kind {
 }
 
 /// An export does not say what an object is, so its fields must tell.
-fn kind_of(record: &Record) -> Kind {
+fn kind_of(record: &SourceObject) -> ForemanKind {
     let is_nested = record.has("title") && record.has_any("ancestry parent_id");
     if record.has_any("network_address mask") {
-        Kind::Subnet
+        ForemanKind::Subnet
     } else if record.has_any("certname build interfaces") {
-        Kind::Host
+        ForemanKind::Host
     } else if is_nested && record.has_any("operatingsystem_id subnet_id domain_id") {
-        Kind::Group
+        ForemanKind::Group
     } else if record.has("name") && record.has("value") {
-        Kind::Parameter
+        ForemanKind::Parameter
     } else {
-        Kind::Unknown
+        ForemanKind::Unknown
     }
 }
 
@@ -53,7 +53,7 @@ enum Identity {
     Position(usize),
 }
 
-fn identity_of(record: &Record, position: usize) -> Identity {
+fn identity_of(record: &SourceObject, position: usize) -> Identity {
     let key = ["id", "title", "name"]
         .into_iter()
         .find_map(|it| record.peek(it));
@@ -69,12 +69,12 @@ struct Group {
 /// By their titles. That of the global parameters is empty.
 type Groups = BTreeMap<String, Group>;
 
-pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
+pub fn read(import: &mut Import<'_>) -> Result<(), ImportError> {
     let records = machines::read(import)?;
     let records = distinct(unpaged(records, &mut import.report)?);
     let (global, others): (Vec<_>, Vec<_>) = records
         .into_iter()
-        .partition(|it| kind_of(it) == Kind::Parameter);
+        .partition(|it| kind_of(it) == ForemanKind::Parameter);
     let mut groups = Groups::new();
     if let Some(place) = global.first().map(|it| it.place.clone()) {
         let params = params(import, global);
@@ -85,27 +85,29 @@ pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
     }
     for record in others {
         match kind_of(&record) {
-            Kind::Subnet => subnet(import, record),
-            Kind::Group => group(import, record, &mut groups),
-            Kind::Host => host(import, record, &groups),
+            ForemanKind::Subnet => subnet(import, record),
+            ForemanKind::Group => group(import, record, &mut groups),
+            ForemanKind::Host => host(import, record, &groups),
             _ if record.has_any("template_kind_id snippet layout") => {
                 let name = record.peek("name").unwrap_or_default();
                 let text = "Templates in Ruby are not translated.";
                 import.report.left_out(&record.place, &name, text);
             }
-            Kind::Parameter | Kind::Unknown => machines::unknown(&record, &mut import.report),
+            ForemanKind::Parameter | ForemanKind::Unknown => {
+                machines::unknown(&record, &mut import.report)
+            }
         }
     }
     Ok(())
 }
 
 /// Each object once, in the order of the kinds.
-fn distinct(records: Vec<Record>) -> Vec<Record> {
-    let mut objects = BTreeMap::<_, Record>::new();
+fn distinct(records: Vec<SourceObject>) -> Vec<SourceObject> {
+    let mut objects = BTreeMap::<_, SourceObject>::new();
     for (position, record) in records.into_iter().enumerate() {
         let key = match kind_of(&record) {
             // These are of many kinds, whose ids overlap.
-            Kind::Unknown => (Kind::Unknown, Identity::Position(position)),
+            ForemanKind::Unknown => (ForemanKind::Unknown, Identity::Position(position)),
             kind => (kind, identity_of(&record, position)),
         };
         // The answer for one object has more than its entry in a list.
@@ -119,22 +121,25 @@ fn distinct(records: Vec<Record>) -> Vec<Record> {
 /// What the pages of one list have in common.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct List {
-    kind: Option<Kind>,
+    kind: Option<ForemanKind>,
     search: Option<String>,
     count: usize,
 }
 
 /// The objects that the files have of a list.
-struct Found {
-    first_page: Place,
+struct ForemanObjects {
+    first_page: SourcePlace,
     objects: BTreeSet<Identity>,
 }
 
 /// The objects of all pages, and those that are on none. A list that lacks some is refused.
-fn unpaged(records: Vec<Record>, report: &mut Report) -> Result<Vec<Record>, Error> {
+fn unpaged(
+    records: Vec<SourceObject>,
+    report: &mut MigrationReport,
+) -> Result<Vec<SourceObject>, ImportError> {
     let (pages, mut objects): (Vec<_>, Vec<_>) =
         records.into_iter().partition(|it| it.has("results"));
-    let mut lists = BTreeMap::<List, Found>::new();
+    let mut lists = BTreeMap::<List, ForemanObjects>::new();
     for mut page in pages {
         let count = count_of(&mut page, report);
         let results = page.records("results");
@@ -147,7 +152,7 @@ fn unpaged(records: Vec<Record>, report: &mut Report) -> Result<Vec<Record>, Err
             search: page.text("search"),
             count,
         };
-        let found = lists.entry(list).or_insert(Found {
+        let found = lists.entry(list).or_insert(ForemanObjects {
             first_page: page.place,
             objects: BTreeSet::new(),
         });
@@ -169,7 +174,7 @@ fn unpaged(records: Vec<Record>, report: &mut Report) -> Result<Vec<Record>, Err
 }
 
 /// How many objects all pages of a list have.
-fn count_of(page: &mut Record, report: &mut Report) -> usize {
+fn count_of(page: &mut SourceObject, report: &mut MigrationReport) -> usize {
     let total = page.parsed::<usize>("total");
     let count = page
         .parsed::<usize>("subtotal")
@@ -182,27 +187,27 @@ fn count_of(page: &mut Record, report: &mut Report) -> usize {
     count
 }
 
-fn cidr_of(subnet: &mut Record) -> Option<String> {
+fn cidr_of(subnet: &mut SourceObject) -> Option<String> {
     // `cidr` is only the length of the prefix.
     let [whole, network, prefix] = ["network_address", "network", "cidr"].map(|it| subnet.text(it));
     whole.or_else(|| Some(format!("{}/{}", network?, prefix?)))
 }
 
-fn subnet(import: &mut Import<'_>, mut record: Record) {
+fn subnet(import: &mut Import<'_>, mut record: SourceObject) {
     let cidr = cidr_of(&mut record).unwrap_or_default();
     record.enter_export(&format!("subnet {cidr}"), &IDLE, &mut import.report);
     let place = record.place.clone();
     let is_served = ["dhcp", "dhcp_id"]
         .map(|it| record.is_set(it))
         .contains(&true);
-    let network = Network {
+    let network = ExportedNetwork {
         cidr: cidr.clone(),
         name: record.text("name"),
         description: record.text("description"),
         service: if is_served {
-            Service::Provisioning
+            OldDhcpService::Provisioning
         } else {
-            Service::None
+            OldDhcpService::None
         },
     };
     let Some(mut subnet) = machines::subnet(import, network, &place) else {
@@ -214,8 +219,10 @@ fn subnet(import: &mut Import<'_>, mut record: Record) {
     let routers = machines::addresses(record.text("gateway"), &place, report);
     subnet
         .scope
-        .set_addresses(Key::Option(DNS_SERVERS), &servers);
-    subnet.scope.set_addresses(Key::Option(ROUTERS), &routers);
+        .set_addresses(ScopeKey::Option(DNS_SERVERS), &servers);
+    subnet
+        .scope
+        .set_addresses(ScopeKey::Option(ROUTERS), &routers);
     if is_served {
         let text = "`from` and `to` are no pool. Pools, lease times and other options are only in the dhcpd.conf of the proxy: name it too.";
         report.check(&place, &cidr, text);
@@ -227,7 +234,7 @@ fn subnet(import: &mut Import<'_>, mut record: Record) {
     import.dhcp.subnets.push(subnet);
 }
 
-fn params(import: &mut Import<'_>, parameters: Vec<Record>) -> Params {
+fn params(import: &mut Import<'_>, parameters: Vec<SourceObject>) -> Params {
     let mut params = Params::new();
     for parameter in parameters {
         param(import, &mut params, parameter);
@@ -235,7 +242,7 @@ fn params(import: &mut Import<'_>, parameters: Vec<Record>) -> Params {
     params
 }
 
-fn param(import: &mut Import<'_>, params: &mut Params, mut parameter: Record) {
+fn param(import: &mut Import<'_>, params: &mut Params, mut parameter: SourceObject) {
     let old = parameter.text("name").unwrap_or_default();
     let is_hidden = ["hidden_value?", "hidden_value"]
         .map(|it| parameter.flag(it))
@@ -262,14 +269,14 @@ fn param(import: &mut Import<'_>, params: &mut Params, mut parameter: Record) {
     }
 }
 
-fn note_entry(record: &Record, name: &str, report: &mut Report) {
+fn note_entry(record: &SourceObject, name: &str, report: &mut MigrationReport) {
     if !record.has("parameters") {
         let text = "This entry of a list has no parameters, and a host has only its first NIC. Add the answer for this one object.";
         report.check(&record.place, name, text);
     }
 }
 
-fn group(import: &mut Import<'_>, mut record: Record, groups: &mut Groups) {
+fn group(import: &mut Import<'_>, mut record: SourceObject, groups: &mut Groups) {
     let title = record.text("title").unwrap_or_default();
     record.enter_export(&format!("host group {title}"), &IDLE, &mut import.report);
     note_entry(&record, &title, &mut import.report);
@@ -282,7 +289,7 @@ fn group(import: &mut Import<'_>, mut record: Record, groups: &mut Groups) {
     }
 }
 
-fn host(import: &mut Import<'_>, mut record: Record, groups: &Groups) {
+fn host(import: &mut Import<'_>, mut record: SourceObject, groups: &Groups) {
     let name = record.text("name").unwrap_or_default();
     let cards = cards_of(&mut record);
     record.enter_export(&format!("host {name}"), &IDLE, &mut import.report);
@@ -315,7 +322,7 @@ fn host(import: &mut Import<'_>, mut record: Record, groups: &Groups) {
 }
 
 /// The interfaces of a host, with the one for its install first.
-fn cards_of(host: &mut Record) -> Vec<Record> {
+fn cards_of(host: &mut SourceObject) -> Vec<SourceObject> {
     let mut cards = host.records("interfaces");
     // The host repeats these of its first card, and an entry of a list has nothing else.
     let first = Vec::from_iter(
@@ -323,7 +330,7 @@ fn cards_of(host: &mut Record) -> Vec<Record> {
             .extract_if(.., |it| it.name == "mac" || it.name == "ip"),
     );
     if cards.is_empty() {
-        cards.push(Record::new(host.place.clone(), first));
+        cards.push(SourceObject::new(host.place.clone(), first));
     }
     let mut sorted = Vec::new();
     let mut others = Vec::new();
@@ -343,7 +350,7 @@ fn join_groups(
     draft: &mut Draft,
     title: Option<&str>,
     groups: &Groups,
-    report: &mut Report,
+    report: &mut MigrationReport,
 ) -> Params {
     let nested = std::iter::successors(title, |it| Some(it.rsplit_once('/')?.0));
     let mut inherited = Params::new();
@@ -363,7 +370,7 @@ fn join_groups(
 fn card(
     import: &mut Import<'_>,
     draft: &mut Draft,
-    mut card: Record,
+    mut card: SourceObject,
     host_name: Option<String>,
     is_managed: bool,
 ) {
@@ -402,7 +409,12 @@ fn card(
     machines::reserve(import, host);
 }
 
-fn controller(draft: &mut Draft, card: &mut Record, address: Option<String>, report: &mut Report) {
+fn controller(
+    draft: &mut Draft,
+    card: &mut SourceObject,
+    address: Option<String>,
+    report: &mut MigrationReport,
+) {
     let login = Login {
         address,
         user: card.text("username"),

@@ -25,9 +25,9 @@ use std::path::{Path, PathBuf};
 
 use ipnet::Ipv4Net;
 
-use crate::dhcp::Key;
-use crate::report::{Field, Kind, Place, Report};
-use crate::{Error, Import, files};
+use crate::dhcp::ScopeKey;
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
+use crate::{Import, ImportError, files};
 use definitions::Definitions;
 use syntax::Statement;
 
@@ -41,7 +41,7 @@ pub fn is_its_file(path: &Path) -> bool {
             || name.starts_with("dhcp") && name.ends_with(".conf"))
 }
 
-pub fn read(import: &mut Import<'_>, paths: &[PathBuf]) -> Result<(), Error> {
+pub fn read(import: &mut Import<'_>, paths: &[PathBuf]) -> Result<(), ImportError> {
     let mut statements = Vec::new();
     for path in files_in(paths)? {
         // A file that another one includes counts only there.
@@ -56,8 +56,8 @@ pub fn read(import: &mut Import<'_>, paths: &[PathBuf]) -> Result<(), Error> {
 
     import.dhcp.global.set_secs(formulas::DEFAULT_LEASE_SECS);
     // dhcpd never fills this field from option 67.
-    import.dhcp.global.values.insert(Key::File, Vec::new());
-    let mut reader = Reader {
+    import.dhcp.global.values.insert(ScopeKey::File, Vec::new());
+    let mut reader = IscTranslator {
         import,
         definitions: Definitions::of(&statements),
         is_snippet: false,
@@ -71,13 +71,13 @@ pub fn read(import: &mut Import<'_>, paths: &[PathBuf]) -> Result<(), Error> {
 pub fn read_snippet(
     import: &mut Import<'_>,
     text: &str,
-    place: &Place,
+    place: &SourcePlace,
     subnet: Option<Ipv4Net>,
-) -> Result<(), Error> {
+) -> Result<(), ImportError> {
     let path = Path::new(&*place.file);
     let mut statements = syntax::read(import, text, path, &|_| place.clone(), 0)?;
     syntax::enter(&mut statements, &mut import.report);
-    let mut reader = Reader {
+    let mut reader = IscTranslator {
         import,
         definitions: Definitions::of(&statements),
         is_snippet: true,
@@ -88,7 +88,7 @@ pub fn read_snippet(
 }
 
 /// The files to read. Those that may include others come first.
-fn files_in(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Error> {
+fn files_in(paths: &[PathBuf]) -> Result<Vec<PathBuf>, ImportError> {
     let is_main = |path: &PathBuf| path.ends_with("dhcpd.conf") || path.ends_with("dhcpd.leases");
     let mut found = Vec::new();
     for path in paths {
@@ -108,7 +108,7 @@ fn has_include(path: &Path) -> bool {
         .any(|line| line.trim_start().starts_with("include"))
 }
 
-fn drop_leases(statements: &mut Vec<Statement>, report: &mut Report) {
+fn drop_leases(statements: &mut Vec<Statement>, report: &mut MigrationReport) {
     let is_lease = |statement: &Statement| statement.first() == "lease";
     if let Some(lease) = statements.iter().find(|statement| is_lease(statement)) {
         let text = "Leases are not in site files. `muster leases import` takes them.";
@@ -118,7 +118,7 @@ fn drop_leases(statements: &mut Vec<Statement>, report: &mut Report) {
 }
 
 /// A lease file is a log: the last record of a host counts, also against dhcpd.conf.
-fn drop_replaced_hosts(statements: &mut Vec<Statement>, report: &mut Report) {
+fn drop_replaced_hosts(statements: &mut Vec<Statement>, report: &mut MigrationReport) {
     let mut last_records = BTreeMap::new();
     for (at, host) in statements.iter().enumerate() {
         if host.first() == "host" && (host.has("dynamic") || host.has("deleted")) {
@@ -130,7 +130,7 @@ fn drop_replaced_hosts(statements: &mut Vec<Statement>, report: &mut Report) {
         let is_outdated = last.is_some_and(|last| *last != at || statement.has("deleted"));
         if statement.first() == "host" && is_outdated {
             let text = "This host was deleted, or a later record replaces it.";
-            statement.note(Kind::NoEffect, &[], text, report);
+            statement.note(FindingKind::NoEffect, &[], text, report);
         } else {
             statements.push(statement);
         }
@@ -138,25 +138,25 @@ fn drop_replaced_hosts(statements: &mut Vec<Statement>, report: &mut Report) {
 }
 
 /// What all steps of the translation need.
-struct Reader<'a, 'b> {
+struct IscTranslator<'a, 'b> {
     import: &'a mut Import<'b>,
     definitions: Definitions,
     /// Whether the statements are a part of a configuration whose rest is not known.
     is_snippet: bool,
 }
 
-impl Reader<'_, '_> {
+impl IscTranslator<'_, '_> {
     fn used(&mut self, statement: &Statement) {
         self.import.report.used(&statement.place);
     }
 
     fn differs(&mut self, statement: &Statement, fields: &[Field], text: &str) {
-        statement.note(Kind::Differs, fields, text, &mut self.import.report);
+        statement.note(FindingKind::Differs, fields, text, &mut self.import.report);
     }
 
     /// Reports a statement, together with its block.
     fn leave_out(&mut self, statement: &Statement, fields: &[Field], text: &str) {
-        statement.settle(Kind::LeftOut, fields, text, &mut self.import.report);
+        statement.settle(FindingKind::LeftOut, fields, text, &mut self.import.report);
     }
 
     /// Reports a statement with which dhcpd does not start.
@@ -165,7 +165,7 @@ impl Reader<'_, '_> {
             // What it lacks may stand in the rest of the configuration.
             self.leave_out(statement, &[Field::Everything], text);
         } else {
-            statement.settle(Kind::SourceError, &[], text, &mut self.import.report);
+            statement.settle(FindingKind::SourceError, &[], text, &mut self.import.report);
         }
     }
 }

@@ -21,12 +21,12 @@ mod subnets;
 #[cfg(test)]
 mod tests;
 
-use crate::dhcp::{DNS_SERVERS, DOMAIN_NAME, Dhcp, Key, ROUTERS, Values};
-use crate::record::Record;
-use crate::report::{Field, Kind, Place, Report};
-use crate::{Error, Import};
+use crate::dhcp::{DNS_SERVERS, DOMAIN_NAME, Dhcp, ROUTERS, ScopeKey, Values};
+use crate::record::SourceObject;
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
+use crate::{Import, ImportError};
 use classes::Classes;
-use networks::{Reader, Settings};
+use networks::{KeaNetworkReader, Settings};
 
 /// Kea's lease time if nothing sets one.
 const DEFAULT_LEASE_SECS: u32 = 7200;
@@ -34,12 +34,12 @@ const DEFAULT_LEASE_SECS: u32 = 7200;
 /// The options that Kea sends to each client, whatever it asks for.
 const SENT_UNASKED: [u8; 3] = [ROUTERS, DNS_SERVERS, DOMAIN_NAME];
 
-pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
+pub fn read(import: &mut Import<'_>) -> Result<(), ImportError> {
     let (daemons, paths): (Vec<_>, Vec<_>) = source::main_files(&import.options.paths)?
         .into_iter()
         .partition(|path| source::is_of_ddns(path));
     if let (Some(daemon), []) = (daemons.first(), paths.as_slice()) {
-        return Err(Error::Usage(format!(
+        return Err(ImportError::Usage(format!(
             "{} configures only kea-dhcp-ddns; also name the configuration of kea-dhcp4",
             daemon.display()
         )));
@@ -51,7 +51,7 @@ pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
                 first. Import each server by itself, with --per-subnet.";
             let report = &mut import.report;
             report.note(
-                Kind::Differs,
+                FindingKind::Differs,
                 &[Field::Everything],
                 &server.place,
                 "Dhcp4",
@@ -66,19 +66,22 @@ pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
     Ok(())
 }
 
-fn translate(mut server: Record, has_ddns: bool, import: &mut Import<'_>) {
+fn translate(mut server: SourceObject, has_ddns: bool, import: &mut Import<'_>) {
     let defined = options::definitions(&mut server, &mut import.report);
     let mut values = Values::from([
-        (Key::LeaseSecs, DEFAULT_LEASE_SECS.to_be_bytes().to_vec()),
+        (
+            ScopeKey::LeaseSecs,
+            DEFAULT_LEASE_SECS.to_be_bytes().to_vec(),
+        ),
         // Kea never fills the field `file` from option 67.
-        (Key::File, Vec::new()),
+        (ScopeKey::File, Vec::new()),
     ]);
     values.add(options::read(&mut server, &defined, import));
     values.add(fields::values(&mut server, false, &mut import.report));
     let settings = Settings::of_server(&mut server, &values);
     import.dhcp.global.values.add(values);
 
-    let mut reader = Reader {
+    let mut reader = KeaNetworkReader {
         import: &mut *import,
         defined: &defined,
         identifiers: server.texts("host-reservation-identifiers"),
@@ -114,10 +117,10 @@ fn all_values(dhcp: &Dhcp) -> Vec<&Values> {
 }
 
 /// No statement asks for this, and clients ask for what they use. So it is said once, and is no warning.
-fn report_unasked_options(dhcp: &Dhcp, server: &Place, report: &mut Report) {
+fn report_unasked_options(dhcp: &Dhcp, server: &SourcePlace, report: &mut MigrationReport) {
     let all = all_values(dhcp);
     let mut fields = Vec::new();
-    for key in SENT_UNASKED.map(Key::Option) {
+    for key in SENT_UNASKED.map(ScopeKey::Option) {
         if all.iter().any(|values| values.contains_key(&key)) {
             fields.push(key.field());
         }
@@ -125,6 +128,6 @@ fn report_unasked_options(dhcp: &Dhcp, server: &Place, report: &mut Report) {
     if !fields.is_empty() {
         let text = "Kea sends routers, DNS servers and the domain name also to clients that do not ask for them. \
             Muster does not. `muster dhcp compare` shows whether you have such clients.";
-        report.note(Kind::Check, &fields, server, "Dhcp4", text);
+        report.note(FindingKind::Check, &fields, server, "Dhcp4", text);
     }
 }

@@ -15,7 +15,7 @@ use muster_input::file;
 use muster_model::command::OldLease;
 use muster_model::{Mac, Octets};
 
-use crate::Error;
+use crate::ImportError;
 
 /// The largest file. ISC dhcpd takes about 350 MB for a million leases, and appends to that for an hour.
 const FILE_MAX: usize = 1 << 30;
@@ -62,7 +62,7 @@ impl Format {
 
 /// What a record of a file says.
 #[derive(Debug, PartialEq)]
-enum Record {
+enum LeaseFileRecord {
     /// A client has the address.
     Lease(OldLease),
     /// Nobody has it any more.
@@ -76,7 +76,7 @@ const DECLINED: &str =
 const IPV6: &str = "leases of IPv6 are not imported";
 
 /// The records of a file with their lines, or what is wrong there.
-type Records = Vec<(usize, Result<Record, String>)>;
+type Records = Vec<(usize, Result<LeaseFileRecord, String>)>;
 
 /// What some files say together.
 #[derive(Debug, Default)]
@@ -93,7 +93,7 @@ pub struct Contents {
 
 impl Contents {
     /// Reads the files of one server or of several. `now` is in seconds since 1970.
-    pub fn read(paths: &[PathBuf], now: u32) -> Result<Self, Error> {
+    pub fn read(paths: &[PathBuf], now: u32) -> Result<Self, ImportError> {
         let mut contents = Self::default();
         for path in paths
             .iter()
@@ -132,14 +132,14 @@ impl Contents {
         text: &str,
         now: u32,
         log: &mut BTreeMap<Ipv4Addr, OldLease>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), ImportError> {
         let records = match Format::of(text) {
             Some(Format::Isc) => isc::read(text),
             Some(Format::Kea) => kea::read(text),
             Some(Format::Dnsmasq) => dnsmasq::read(text, now),
             None if text.lines().all(is_blank) => Vec::new(),
             None => {
-                return Err(Error::Usage(format!(
+                return Err(ImportError::Usage(format!(
                     "{file}: this is not a lease file; give dhcpd.leases of ISC dhcpd, kea-leases4.csv of Kea with its \
                      header, or dnsmasq.leases"
                 )));
@@ -148,9 +148,9 @@ impl Contents {
         self.files.push(file.to_owned());
         for (line, record) in records {
             match record {
-                Ok(Record::Lease(lease)) => drop(log.insert(lease.address, lease)),
-                Ok(Record::Ended(address)) => drop(log.remove(&address)),
-                Ok(Record::Remark(remark)) => drop(
+                Ok(LeaseFileRecord::Lease(lease)) => drop(log.insert(lease.address, lease)),
+                Ok(LeaseFileRecord::Ended(address)) => drop(log.remove(&address)),
+                Ok(LeaseFileRecord::Remark(remark)) => drop(
                     self.remarks
                         .entry(remark)
                         .or_insert_with(|| format!("{file}:{line}")),

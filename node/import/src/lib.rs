@@ -38,20 +38,20 @@ use muster_model::{Object, SubnetMode};
 use dhcp::Dhcp;
 use files::Files;
 use lookup::Lookup;
-pub use output::Written;
-pub use report::{Field, Finding, Kind};
-use report::{Place, Report};
-use site::Site;
+pub use output::ImportOutput;
+pub use report::{Field, Finding, FindingKind};
+use report::{MigrationReport, SourcePlace};
+use site::ImportedSite;
 
 /// Why nothing is imported.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum ImportError {
     /// The options or the files are wrong.
     #[error("{0}")]
     Usage(String),
     /// A file cannot be read.
     #[error(transparent)]
-    File(#[from] muster_input::file::Error),
+    File(#[from] muster_input::file::InputFileError),
     /// The result cannot be written.
     #[error("{0}")]
     Failed(String),
@@ -59,7 +59,7 @@ pub enum Error {
 
 /// The server that a site moves away from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Source {
+pub enum ImportSource {
     /// ISC dhcpd: dhcpd.conf, and dhcpd.leases if it has hosts.
     Isc,
     /// Kea: kea-dhcp4.conf.
@@ -78,7 +78,7 @@ pub enum Source {
     Netbox,
 }
 
-impl Source {
+impl ImportSource {
     /// As on the command line.
     fn name(self) -> String {
         format!("{self:?}").to_lowercase()
@@ -87,9 +87,9 @@ impl Source {
 
 /// What to import, and how.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct MigrationOptions {
     /// The kind of server.
-    pub source: Source,
+    pub source: ImportSource,
     /// Its files or directories.
     pub paths: Vec<PathBuf>,
     /// A copy of the old server's `/`, below which absolute paths are looked for.
@@ -104,9 +104,9 @@ pub struct Options {
     pub offline: bool,
 }
 
-impl Options {
+impl MigrationOptions {
     /// For these files, and otherwise as the command without flags.
-    pub fn new(source: Source, paths: Vec<PathBuf>) -> Self {
+    pub fn new(source: ImportSource, paths: Vec<PathBuf>) -> Self {
         Self {
             source,
             paths,
@@ -134,7 +134,7 @@ pub struct Imported {
     pub modes: BTreeMap<String, SubnetMode>,
     /// All that people must know, in the order of the report.
     pub findings: Vec<Finding>,
-    source: Source,
+    source: ImportSource,
     /// The names of the files that were read.
     read: Vec<String>,
     /// The params whose values are secrets.
@@ -163,19 +163,19 @@ impl Imported {
 
 /// An import that is under way.
 struct Import<'a> {
-    options: &'a Options,
+    options: &'a MigrationOptions,
     files: Files,
     lookup: Lookup,
     dhcp: Dhcp,
     dns_updates: dns_updates::DnsUpdates,
-    site: Site,
-    report: Report,
+    site: ImportedSite,
+    report: MigrationReport,
 }
 
 /// Reads the files of another server. It writes nothing.
-pub fn import(options: &Options) -> Result<Imported, Error> {
+pub fn import(options: &MigrationOptions) -> Result<Imported, ImportError> {
     let find = |path: &PathBuf| options.below_root(path).unwrap_or_else(|| path.clone());
-    let options = &Options {
+    let options = &MigrationOptions {
         paths: options.paths.iter().map(find).collect(),
         ..options.clone()
     };
@@ -186,18 +186,18 @@ pub fn import(options: &Options) -> Result<Imported, Error> {
         files,
         dhcp: Dhcp::default(),
         dns_updates: dns_updates::DnsUpdates::default(),
-        site: Site::new(options.source.name()),
-        report: Report::default(),
+        site: ImportedSite::new(options.source.name()),
+        report: MigrationReport::default(),
     };
     match options.source {
-        Source::Isc => isc::read(&mut import, &options.paths),
-        Source::Kea => kea::read(&mut import),
-        Source::Dnsmasq => dnsmasq::read(&mut import),
-        Source::Cobbler => cobbler::read(&mut import),
-        Source::Drp => drp::read(&mut import),
-        Source::Maas => maas::read(&mut import),
-        Source::Foreman => foreman::read(&mut import),
-        Source::Netbox => Err(Error::Usage(
+        ImportSource::Isc => isc::read(&mut import, &options.paths),
+        ImportSource::Kea => kea::read(&mut import),
+        ImportSource::Dnsmasq => dnsmasq::read(&mut import),
+        ImportSource::Cobbler => cobbler::read(&mut import),
+        ImportSource::Drp => drp::read(&mut import),
+        ImportSource::Maas => maas::read(&mut import),
+        ImportSource::Foreman => foreman::read(&mut import),
+        ImportSource::Netbox => Err(ImportError::Usage(
             "NetBox has no files to import; give its URL".to_owned(),
         )),
     }?;
@@ -220,7 +220,7 @@ impl Import<'_> {
         let secure = self.site.secure_params().clone();
         let modes = std::mem::take(&mut self.site.modes);
         let objects = self.site.finish();
-        let whole = Place::new(read.first().map_or("", String::as_str), 1);
+        let whole = SourcePlace::new(read.first().map_or("", String::as_str), 1);
         sizes::report_too_large(&objects, &whole, &mut self.report);
         if self.options.per_subnet {
             sizes::report_repeated_macs(&objects, &whole, &mut self.report);

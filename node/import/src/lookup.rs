@@ -9,7 +9,7 @@ use std::time::Duration;
 use muster_input::file;
 
 use super::files::FILE_MAX;
-use super::report::{Place, Report};
+use super::report::{MigrationReport, SourcePlace};
 
 /// How long DNS may take for a name. After so many time-outs it is not asked again.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -22,10 +22,10 @@ pub struct Lookup {
 }
 
 impl Lookup {
-    pub fn new(hosts: PathBuf, is_offline: bool) -> Result<Self, file::Error> {
+    pub fn new(hosts: PathBuf, is_offline: bool) -> Result<Self, file::InputFileError> {
         let text = match file::text_within(&hosts, FILE_MAX) {
             // A copy of a server often lacks it.
-            Err(file::Error::Unreadable { .. }) => String::new(),
+            Err(file::InputFileError::Unreadable { .. }) => String::new(),
             other => other?,
         };
         let mut known = BTreeMap::<_, Vec<_>>::new();
@@ -47,7 +47,12 @@ impl Lookup {
     }
 
     /// The addresses that a word stands for. If there are none, the report says so.
-    pub fn addresses(&mut self, word: &str, place: &Place, report: &mut Report) -> Vec<Ipv4Addr> {
+    pub fn addresses(
+        &mut self,
+        word: &str,
+        place: &SourcePlace,
+        report: &mut MigrationReport,
+    ) -> Vec<Ipv4Addr> {
         if let Some(address) = address(word) {
             return vec![address];
         }

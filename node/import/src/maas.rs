@@ -9,12 +9,12 @@ use muster_input::read::Content;
 use muster_model::{Mac, Pool};
 
 use super::dhcp::clients::Clients;
-use super::dhcp::{DNS_SERVERS, Key, ROUTERS, Service, Subnet};
-use super::machines::{self, Draft, Login, Network};
-use super::record::{self, Idle, Record};
-use super::report::{Place, Report};
+use super::dhcp::{DNS_SERVERS, OldDhcpService, ROUTERS, ScopeKey, Subnet};
+use super::machines::{self, Draft, ExportedNetwork, Login};
+use super::record::{self, Idle, SourceObject};
+use super::report::{MigrationReport, SourcePlace};
 use super::{Import, isc, site};
-use crate::Error;
+use crate::ImportError;
 
 /// MAAS has no setting for this.
 const LEASE_SECS: u32 = 600;
@@ -34,19 +34,19 @@ const IDLE: Idle = Idle {
 /// The objects that must wait until all subnets are known.
 #[derive(Default)]
 struct Waiting {
-    ranges: Vec<Record>,
-    nodes: Vec<Record>,
-    snippets: Vec<Record>,
+    ranges: Vec<SourceObject>,
+    nodes: Vec<SourceObject>,
+    snippets: Vec<SourceObject>,
     logins: Logins,
 }
 
 /// The power parameters, by system id.
-type Logins = BTreeMap<String, Record>;
+type Logins = BTreeMap<String, SourceObject>;
 
 /// The MACs of the nodes, by system id.
 type Macs = BTreeMap<String, Vec<Mac>>;
 
-pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
+pub fn read(import: &mut Import<'_>) -> Result<(), ImportError> {
     let records = machines::read(import)?;
     // dhcpd.conf has the ranges and the snippets of its subnets.
     let written = Vec::from_iter(import.dhcp.subnets.iter().map(|it| it.cidr));
@@ -70,7 +70,7 @@ pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
 }
 
 /// Reads the objects that need no others. An export does not say what an object is, so its fields must tell.
-fn sort(import: &mut Import<'_>, records: Vec<Record>) -> Waiting {
+fn sort(import: &mut Import<'_>, records: Vec<SourceObject>) -> Waiting {
     let mut waiting = Waiting::default();
     for record in records {
         if record.has("cidr") {
@@ -93,7 +93,7 @@ fn sort(import: &mut Import<'_>, records: Vec<Record>) -> Waiting {
     waiting
 }
 
-fn has_only_objects(record: &Record) -> bool {
+fn has_only_objects(record: &SourceObject) -> bool {
     let mut fields = record.fields.iter();
     fields.all(|it| matches!(it.value.content, Content::Map(_)))
 }
@@ -112,7 +112,7 @@ fn unshare_lone_subnets(subnets: &mut [Subnet]) {
 }
 
 /// A field of the object in a field, or the text that stands for the object.
-fn inner(record: &mut Record, field: &str, name: &str) -> Option<String> {
+fn inner(record: &mut SourceObject, field: &str, name: &str) -> Option<String> {
     record
         .text(field)
         .or_else(|| record.records(field).first_mut()?.text(name))
@@ -125,7 +125,7 @@ struct Vlan {
     link: Option<String>,
 }
 
-fn vlan_of(subnet: &mut Record, report: &mut Report) -> Vlan {
+fn vlan_of(subnet: &mut SourceObject, report: &mut MigrationReport) -> Vlan {
     let Some(mut record) = subnet.records("vlan").pop() else {
         return Vlan::default();
     };
@@ -139,19 +139,19 @@ fn vlan_of(subnet: &mut Record, report: &mut Report) -> Vlan {
     vlan
 }
 
-fn subnet(import: &mut Import<'_>, mut record: Record) {
+fn subnet(import: &mut Import<'_>, mut record: SourceObject) {
     let cidr = record.text("cidr").unwrap_or_default();
     record.enter_export(&format!("subnet {cidr}"), &IDLE, &mut import.report);
     let place = record.place.clone();
     let vlan = vlan_of(&mut record, &mut import.report);
-    let network = Network {
+    let network = ExportedNetwork {
         cidr: cidr.clone(),
         name: record.text("name"),
         description: record.text("description"),
         service: if vlan.is_served {
-            Service::Provisioning
+            OldDhcpService::Provisioning
         } else {
-            Service::None
+            OldDhcpService::None
         },
     };
     let Some(mut subnet) = machines::subnet(import, network, &place) else {
@@ -162,10 +162,12 @@ fn subnet(import: &mut Import<'_>, mut record: Record) {
     let servers = machines::addresses(record.texts("dns_servers"), &place, report);
     subnet.shared_network = vlan.link;
     subnet.scope.set_secs(LEASE_SECS);
-    subnet.scope.set_addresses(Key::Option(ROUTERS), &routers);
     subnet
         .scope
-        .set_addresses(Key::Option(DNS_SERVERS), &servers);
+        .set_addresses(ScopeKey::Option(ROUTERS), &routers);
+    subnet
+        .scope
+        .set_addresses(ScopeKey::Option(DNS_SERVERS), &servers);
     if vlan.is_served {
         let text = "MAAS can also send its domain, and itself as server for DNS and time. Only its dhcpd.conf has these: name it too, or add them.";
         report.check(&place, &cidr, text);
@@ -175,7 +177,7 @@ fn subnet(import: &mut Import<'_>, mut record: Record) {
 }
 
 /// An entry of `reserved-ips read`.
-fn reserved(import: &mut Import<'_>, mut record: Record) {
+fn reserved(import: &mut Import<'_>, mut record: SourceObject) {
     let report = &mut import.report;
     record.enter_export("reserved IP", &IDLE, report);
     let place = record.place.clone();
@@ -187,7 +189,7 @@ fn reserved(import: &mut Import<'_>, mut record: Record) {
     }
 }
 
-fn range(import: &mut Import<'_>, mut record: Record, written: &[Ipv4Net]) {
+fn range(import: &mut Import<'_>, mut record: SourceObject, written: &[Ipv4Net]) {
     let report = &mut import.report;
     let ends = ["start_ip", "end_ip"].map(|it| record.text(it).unwrap_or_default());
     let subject = ends.join("-");
@@ -216,7 +218,7 @@ fn range(import: &mut Import<'_>, mut record: Record, written: &[Ipv4Net]) {
 }
 
 /// Reads a machine, a device or a controller of MAAS, and notes its MACs for the snippets.
-fn node(import: &mut Import<'_>, mut record: Record, logins: &mut Logins, macs: &mut Macs) {
+fn node(import: &mut Import<'_>, mut record: SourceObject, logins: &mut Logins, macs: &mut Macs) {
     let id = record.text("system_id");
     let name = record.text("hostname").unwrap_or_default();
     record.enter_export(&format!("machine {name}"), &IDLE, &mut import.report);
@@ -242,7 +244,7 @@ fn node(import: &mut Import<'_>, mut record: Record, logins: &mut Logins, macs: 
 }
 
 /// The interfaces of a node, with the one that it boots from first.
-fn cards_of(node: &mut Record) -> Vec<Record> {
+fn cards_of(node: &mut SourceObject) -> Vec<SourceObject> {
     let boot = inner(node, "boot_interface", "name");
     let mut cards = node.records("interface_set");
     cards.sort_by_cached_key(|card| card.peek("name") != boot);
@@ -253,7 +255,7 @@ fn cards_of(node: &mut Record) -> Vec<Record> {
 fn card(
     import: &mut Import<'_>,
     draft: &mut Draft,
-    mut card: Record,
+    mut card: SourceObject,
     host_name: &mut Option<String>,
 ) {
     let report = &mut import.report;
@@ -284,7 +286,7 @@ fn card(
     machines::reserve(import, host);
 }
 
-fn params(import: &mut Import<'_>, draft: &mut Draft, node: &mut Record) {
+fn params(import: &mut Import<'_>, draft: &mut Draft, node: &mut SourceObject) {
     // Newer versions have the same map under both names.
     let old = node.records("owner_data").pop();
     let new = node.records("workload_annotations").pop();
@@ -295,7 +297,7 @@ fn params(import: &mut Import<'_>, draft: &mut Draft, node: &mut Record) {
     }
 }
 
-fn labels(draft: &mut Draft, node: &mut Record, report: &mut Report) {
+fn labels(draft: &mut Draft, node: &mut SourceObject, report: &mut MigrationReport) {
     let status = node.text("status_name").unwrap_or_default();
     if status == "Deployed" {
         let text = "A deployed machine may use MAAS as its package proxy, and for DNS and time. Change that before MAAS stops.";
@@ -316,15 +318,15 @@ fn labels(draft: &mut Draft, node: &mut Record, report: &mut Report) {
 fn controller(
     import: &mut Import<'_>,
     draft: &mut Draft,
-    node: &mut Record,
+    node: &mut SourceObject,
     id: &str,
-    exported: Option<Record>,
+    exported: Option<SourceObject>,
 ) {
     let own = node.records("power_parameters").pop();
     let Some(kind) = node.text("power_type").filter(|it| it != "manual") else {
         return;
     };
-    let none = || Record::new(node.place.at(1), Vec::new());
+    let none = || SourceObject::new(node.place.at(1), Vec::new());
     let mut parameters = exported.or(own).unwrap_or_else(none);
     if drivers::POWER_TYPES.contains(&kind.as_str()) {
         drivers::carry_over(import, draft, &kind, id, &mut parameters);
@@ -346,7 +348,7 @@ fn controller(
 }
 
 /// Whom a snippet is for.
-enum Target<'a> {
+enum SnippetTarget<'a> {
     All,
     Subnet(Ipv4Net),
     Cards(&'a [Mac]),
@@ -354,29 +356,33 @@ enum Target<'a> {
     Missing,
 }
 
-fn target_of<'a>(import: &Import<'_>, snippet: &mut Record, macs: &'a Macs) -> Target<'a> {
+fn target_of<'a>(
+    import: &Import<'_>,
+    snippet: &mut SourceObject,
+    macs: &'a Macs,
+) -> SnippetTarget<'a> {
     let node = inner(snippet, "node", "system_id");
     let subnet = inner(snippet, "subnet", "cidr");
     if let Some(id) = node {
         return macs
             .get(&id)
-            .map_or(Target::Missing, |it| Target::Cards(it));
+            .map_or(SnippetTarget::Missing, |it| SnippetTarget::Cards(it));
     }
     let Some(subnet) = subnet else {
-        return Target::All;
+        return SnippetTarget::All;
     };
     let is_known = |cidr: &Ipv4Net| import.dhcp.subnets.iter().any(|it| it.cidr == *cidr);
     let cidr = subnet.parse::<Ipv4Net>().ok().filter(is_known);
-    cidr.map_or(Target::Missing, Target::Subnet)
+    cidr.map_or(SnippetTarget::Missing, SnippetTarget::Subnet)
 }
 
 /// A snippet is a part of dhcpd.conf. The reader of that enters its statements into the ledger.
 fn snippet(
     import: &mut Import<'_>,
-    mut record: Record,
+    mut record: SourceObject,
     written: &[Ipv4Net],
     macs: &Macs,
-) -> Result<(), Error> {
+) -> Result<(), ImportError> {
     let subject = format!("snippet {}", record.text("name").unwrap_or_default());
     let Some((place, value)) = record.take("value") else {
         return Ok(());
@@ -389,7 +395,7 @@ fn snippet(
     };
     let target = target_of(import, &mut record, macs);
     let is_written = match target {
-        Target::Subnet(cidr) => written.contains(&cidr),
+        SnippetTarget::Subnet(cidr) => written.contains(&cidr),
         _ => !written.is_empty(),
     };
     if is_written || record.flag("enabled") != Some(true) {
@@ -402,10 +408,10 @@ fn snippet(
         return Ok(());
     }
     match target {
-        Target::All => isc::read_snippet(import, &text, &place, None),
-        Target::Subnet(cidr) => isc::read_snippet(import, &text, &place, Some(cidr)),
-        Target::Cards(macs) => snippet_for_cards(import, &text, &place, macs),
-        Target::Missing => {
+        SnippetTarget::All => isc::read_snippet(import, &text, &place, None),
+        SnippetTarget::Subnet(cidr) => isc::read_snippet(import, &text, &place, Some(cidr)),
+        SnippetTarget::Cards(macs) => snippet_for_cards(import, &text, &place, macs),
+        SnippetTarget::Missing => {
             let text = "The files lack its IPv4 subnet or its machine, so it is left out.";
             import.report.left_out(&place, &subject, text);
             Ok(())
@@ -417,9 +423,9 @@ fn snippet(
 fn snippet_for_cards(
     import: &mut Import<'_>,
     text: &str,
-    place: &Place,
+    place: &SourcePlace,
     macs: &[Mac],
-) -> Result<(), Error> {
+) -> Result<(), ImportError> {
     if macs.is_empty() {
         let text = "Its machine has no NIC with a MAC, so it is left out.";
         import.report.left_out(place, "snippet", text);

@@ -7,19 +7,21 @@ use std::sync::LazyLock;
 
 use ipnet::{IpNet, Ipv4Net};
 use muster_content::Catalog;
-use muster_input::read::{Content, Node};
+use muster_input::read::{Content, InputNode};
 use muster_model::{
     Bmc, BmcProtocol, Mac, Machine, Object, ObjectKind, Profile, Reservation, parse_uuid,
 };
 use regex::Regex;
 use serde_json::Value;
 
-use super::dhcp::{BOOT_FILE, Host, Key, Rule, SERVER_NAME, Service, Subnet, Values};
-use super::record::{self, Record};
-use super::report::{Field, Kind, Place, Report};
-use super::site::Site;
+use super::dhcp::{
+    BOOT_FILE, ImportedHost, OldDhcpService, SERVER_NAME, ScopeKey, ScopeRule, Subnet, Values,
+};
+use super::record::{self, SourceObject};
+use super::report::{Field, FindingKind, MigrationReport, SourcePlace};
+use super::site::ImportedSite;
 use super::{Import, files, isc};
-use crate::Error;
+use crate::ImportError;
 
 pub type Params = BTreeMap<String, Value>;
 
@@ -65,7 +67,7 @@ pub static PASSWORD: LazyLock<Option<Regex>> = LazyLock::new(|| {
 static CATALOG: LazyLock<Option<Catalog>> = LazyLock::new(|| Catalog::built_in().ok());
 
 /// Reads the files of ISC dhcpd among the paths, and returns the objects of all others.
-pub fn read(import: &mut Import<'_>) -> Result<Vec<Record>, Error> {
+pub fn read(import: &mut Import<'_>) -> Result<Vec<SourceObject>, ImportError> {
     let mut dhcpd = Vec::new();
     let mut exports = Vec::new();
     let mut others = Vec::new();
@@ -92,7 +94,7 @@ pub fn read(import: &mut Import<'_>) -> Result<Vec<Record>, Error> {
         }
     }
     for path in others.iter().filter(|it| !import.files.has_read(it)) {
-        let place = Place::new(muster_input::file::name(path), 1);
+        let place = SourcePlace::new(muster_input::file::name(path), 1);
         let text = "It is not read, because it is no JSON or YAML. Templates are not translated.";
         import.report.left_out(&place, "the file", text);
     }
@@ -101,7 +103,7 @@ pub fn read(import: &mut Import<'_>) -> Result<Vec<Record>, Error> {
         let place = first.place.at(1);
         import
             .report
-            .note(Kind::NoEffect, &[], &place, "all objects", text);
+            .note(FindingKind::NoEffect, &[], &place, "all objects", text);
     }
     Ok(records)
 }
@@ -111,7 +113,7 @@ fn is_data(path: &Path) -> bool {
     matches!(extension, Some("json" | "yaml" | "yml"))
 }
 
-fn objects_in(import: &mut Import<'_>, path: &Path) -> Result<Vec<Record>, Error> {
+fn objects_in(import: &mut Import<'_>, path: &Path) -> Result<Vec<SourceObject>, ImportError> {
     let file = import.files.read(path)?;
     let mut records = Vec::new();
     for node in record::documents(&file)?
@@ -119,7 +121,7 @@ fn objects_in(import: &mut Import<'_>, path: &Path) -> Result<Vec<Record>, Error
         .flat_map(record::items_of)
     {
         let place = file.at(node.line);
-        let Some(record) = Record::of(node, &place) else {
+        let Some(record) = SourceObject::of(node, &place) else {
             return Err(place.refusal("this is not an object; export the lists as JSON"));
         };
         records.push(record);
@@ -131,12 +133,12 @@ fn objects_in(import: &mut Import<'_>, path: &Path) -> Result<Vec<Record>, Error
 pub fn take_over_booting(import: &mut Import<'_>) {
     let Import { dhcp, report, .. } = import;
     for subnet in &mut dhcp.subnets {
-        if subnet.service == Service::Addresses {
-            subnet.service = Service::Provisioning;
+        if subnet.service == OldDhcpService::Addresses {
+            subnet.service = OldDhcpService::Provisioning;
             let text = "Machines load Muster's boot files, not those of the old server that `filename` and `next-server` name.";
             let fields = [Field::NextServer, Field::File, Field::Option(BOOT_FILE)];
             let subject = subnet.cidr.to_string();
-            report.note(Kind::Differs, &fields, &subnet.place, &subject, text);
+            report.note(FindingKind::Differs, &fields, &subnet.place, &subject, text);
         }
     }
     let of_subnets = dhcp.subnets.iter_mut().map(|it| &mut it.scope);
@@ -149,7 +151,7 @@ pub fn take_over_booting(import: &mut Import<'_>) {
 }
 
 /// Takes the boot data out of rules, and the rules away that have nothing else.
-fn drop_loaders(rules: &mut Vec<Rule>, report: &mut Report) {
+fn drop_loaders(rules: &mut Vec<ScopeRule>, report: &mut MigrationReport) {
     for rule in rules.iter_mut() {
         drop_loader(&mut rule.values, report);
     }
@@ -165,15 +167,15 @@ pub fn is_loader(file: &str) -> bool {
 
 /// Takes the boot data away, unless it names a file of the site's own. Its statements count as translated, because
 /// Muster's own boot data takes their place.
-pub fn drop_loader(values: &mut Values, report: &mut Report) {
+pub fn drop_loader(values: &mut Values, report: &mut MigrationReport) {
     // That dhcpd sends no file by default must not keep Muster from sending its own.
-    let is_stated = values.sources().any(|(key, _)| key == Key::File);
-    if !is_stated && values.get(&Key::File).is_some_and(Vec::is_empty) {
-        values.remove(&Key::File);
+    let is_stated = values.sources().any(|(key, _)| key == ScopeKey::File);
+    if !is_stated && values.get(&ScopeKey::File).is_some_and(Vec::is_empty) {
+        values.remove(&ScopeKey::File);
     }
     let mut dropped = Vec::new();
     let mut has_own_file = false;
-    for key in [Key::File, Key::Option(BOOT_FILE)] {
+    for key in [ScopeKey::File, ScopeKey::Option(BOOT_FILE)] {
         match values.get(&key) {
             Some(file) if is_loader(&String::from_utf8_lossy(file)) => dropped.push(key),
             Some(_) => has_own_file = true,
@@ -182,9 +184,9 @@ pub fn drop_loader(values: &mut Values, report: &mut Report) {
     }
     if !has_own_file {
         if !dropped.is_empty() {
-            dropped.extend(OF_LOADERS.map(Key::Option));
+            dropped.extend(OF_LOADERS.map(ScopeKey::Option));
         }
-        dropped.push(Key::NextServer);
+        dropped.push(ScopeKey::NextServer);
     }
     for key in dropped {
         let taken = values.take(key);
@@ -195,15 +197,19 @@ pub fn drop_loader(values: &mut Values, report: &mut Report) {
 }
 
 /// What each export says about a network.
-pub struct Network {
+pub struct ExportedNetwork {
     pub cidr: String,
     pub name: Option<String>,
     pub description: Option<String>,
-    pub service: Service,
+    pub service: OldDhcpService,
 }
 
 /// The subnet for a network, unless it is no IPv4 or is there already. The report says which.
-pub fn subnet(import: &mut Import<'_>, network: Network, place: &Place) -> Option<Subnet> {
+pub fn subnet(
+    import: &mut Import<'_>,
+    network: ExportedNetwork,
+    place: &SourcePlace,
+) -> Option<Subnet> {
     let report = &mut import.report;
     let cidr = match network.cidr.trim().parse::<IpNet>() {
         Ok(IpNet::V4(cidr)) => cidr.trunc(),
@@ -234,8 +240,8 @@ pub fn subnet(import: &mut Import<'_>, network: Network, place: &Place) -> Optio
 /// The IPv4 addresses among some texts. The report names the others.
 pub fn addresses(
     texts: impl IntoIterator<Item = String>,
-    place: &Place,
-    report: &mut Report,
+    place: &SourcePlace,
+    report: &mut MigrationReport,
 ) -> Vec<Ipv4Addr> {
     // One address that is left out does not explain what becomes of its object.
     let line = place.at(place.line);
@@ -257,20 +263,20 @@ pub fn addresses(
 }
 
 /// The host for a card, for [`reserve`].
-pub fn host(mac: Mac, addresses: Vec<Ipv4Addr>, place: &Place) -> Host {
-    Host {
+pub fn host(mac: Mac, addresses: Vec<Ipv4Addr>, place: &SourcePlace) -> ImportedHost {
+    ImportedHost {
         owner: Reservation {
             mac: Some(mac),
             ..Reservation::default()
         },
         addresses,
         place: place.clone(),
-        ..Host::default()
+        ..ImportedHost::default()
     }
 }
 
 /// Reserves the addresses of a host. A card without any needs no reservation.
-pub fn reserve(import: &mut Import<'_>, host: Host) {
+pub fn reserve(import: &mut Import<'_>, host: ImportedHost) {
     if host.addresses.is_empty() {
         import.report.used(&host.place);
     } else {
@@ -286,7 +292,7 @@ pub fn subnet_with<'a>(
 }
 
 /// None if it is nested too deeply.
-fn value_of(node: Node, depth: usize) -> Option<Value> {
+fn value_of(node: InputNode, depth: usize) -> Option<Value> {
     let depth = depth.checked_sub(1)?;
     match node.content {
         Content::Text(text) => Some(text.into()),
@@ -300,7 +306,7 @@ fn value_of(node: Node, depth: usize) -> Option<Value> {
 }
 
 /// Makes a param secure if its value has a password somewhere in it.
-pub fn protect(site: &mut Site, name: &str, value: &Value) {
+pub fn protect(site: &mut ImportedSite, name: &str, value: &Value) {
     match value {
         Value::String(text) if PASSWORD.iter().any(|it| it.is_match(text)) => {
             site.make_secure(name)
@@ -316,8 +322,8 @@ pub fn add_param(
     import: &mut Import<'_>,
     params: &mut Params,
     old: &str,
-    value: Node,
-    place: &Place,
+    value: InputNode,
+    place: &SourcePlace,
 ) -> Option<String> {
     let name = import.site.param_name(old);
     let place = &place.at(value.line);
@@ -346,7 +352,7 @@ pub fn add_profile(
     old: &str,
     description: Option<String>,
     params: Params,
-    place: &Place,
+    place: &SourcePlace,
 ) -> Option<String> {
     let name = import.site.free_name(ObjectKind::Profile, old);
     let profile = Profile {
@@ -371,11 +377,11 @@ pub struct Login {
 /// A machine that is being read.
 pub struct Draft {
     pub machine: Machine,
-    pub place: Place,
+    pub place: SourcePlace,
 }
 
 impl Draft {
-    pub fn new(name: &str, description: Option<String>, place: &Place) -> Self {
+    pub fn new(name: &str, description: Option<String>, place: &SourcePlace) -> Self {
         Self {
             machine: Machine {
                 name: name.to_owned(),
@@ -392,7 +398,7 @@ impl Draft {
         }
     }
 
-    pub fn label(&mut self, name: &str, value: Option<String>, report: &mut Report) {
+    pub fn label(&mut self, name: &str, value: Option<String>, report: &mut MigrationReport) {
         let Some(value) = value else { return };
         let name = name.replace(
             |c: char| !c.is_ascii_alphanumeric() && !"-_./".contains(c),
@@ -415,7 +421,12 @@ impl Draft {
     }
 
     /// Notes the system that the machine has, or that the old server was ordered to install.
-    pub fn system(&mut self, system: Option<String>, is_ordered: bool, report: &mut Report) {
+    pub fn system(
+        &mut self,
+        system: Option<String>,
+        is_ordered: bool,
+        report: &mut MigrationReport,
+    ) {
         if is_ordered {
             let text = "The old server had pending installs for these machines. Muster boots their disks until you request the installs again.";
             report.check(&self.place, &self.machine.name, text);
@@ -439,7 +450,13 @@ impl Draft {
     }
 
     /// `kind` is the old server's name for the protocol. `how` says how to get a login that is incomplete.
-    pub fn controller(&mut self, kind: &str, login: Login, how: &str, report: &mut Report) {
+    pub fn controller(
+        &mut self,
+        kind: &str,
+        login: Login,
+        how: &str,
+        report: &mut MigrationReport,
+    ) {
         let place = &self.place.at(self.place.line);
         let name = &self.machine.name;
         let Ok(protocol) = kind.parse::<BmcProtocol>() else {
@@ -526,7 +543,7 @@ fn stock_name(system: &str) -> Option<String> {
 }
 
 /// Names an object that is of no kind that the import knows.
-pub fn unknown(record: &Record, report: &mut Report) {
+pub fn unknown(record: &SourceObject, report: &mut MigrationReport) {
     let name = ["name", "Name", "title", "ID", "id"]
         .into_iter()
         .find_map(|it| record.peek(it));
@@ -539,7 +556,7 @@ pub fn unknown(record: &Record, report: &mut Report) {
 mod tests {
     use serde_json::json;
 
-    use crate::{Kind, Options, Source};
+    use crate::{FindingKind, ImportSource, MigrationOptions};
 
     #[test]
     fn the_report_names_the_fields_that_say_something_and_no_others() {
@@ -561,18 +578,18 @@ mod tests {
             {"id": 1, "name": "m1", "build": false, "created_at": "then", "mac": "52:54:00:00:00:01", "ip": "10.0.0.9", "New": 1},
         ]);
         for (source, export) in [
-            (Source::Drp, drp),
-            (Source::Maas, maas),
-            (Source::Foreman, foreman),
+            (ImportSource::Drp, drp),
+            (ImportSource::Maas, maas),
+            (ImportSource::Foreman, foreman),
         ] {
             let dir = tempfile::tempdir().unwrap();
             let path = dir.path().join("all.json");
             std::fs::write(&path, format!("{export:#}")).unwrap();
-            let imported = crate::import(&Options::new(source, vec![path])).unwrap();
+            let imported = crate::import(&MigrationOptions::new(source, vec![path])).unwrap();
             let lost = imported
                 .findings
                 .iter()
-                .filter(|it| it.kind == Kind::LeftOut);
+                .filter(|it| it.kind == FindingKind::LeftOut);
             let lost = Vec::from_iter(lost.map(|it| it.statement.as_str()));
             assert_eq!(lost, ["New"], "{source:?}: {}", imported.report());
         }

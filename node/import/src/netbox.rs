@@ -18,9 +18,9 @@ use std::path::Path;
 
 use muster_model::{Object, SubnetMode};
 
-use crate::report::{Kind, Place, Report};
-use crate::site::Site;
-use crate::{Error, Imported, Source};
+use crate::report::{FindingKind, MigrationReport, SourcePlace};
+use crate::site::ImportedSite;
+use crate::{ImportError, ImportSource, Imported};
 pub use inventory::{Address, Device, Interface, Inventory, Listed, Prefix, Range, Vlan};
 use last_import::LastImport;
 pub(crate) use last_import::mark_of;
@@ -42,7 +42,11 @@ pub struct Translation {
 }
 
 /// Translates an inventory. `dir` has the files of the last import, if there was one.
-pub fn import(inventory: &Inventory, dir: &Path, how: Translation) -> Result<Imported, Error> {
+pub fn import(
+    inventory: &Inventory,
+    dir: &Path,
+    how: Translation,
+) -> Result<Imported, ImportError> {
     let mut last = LastImport::read(dir)?;
     inventory.check_complete()?;
     if !how.allow_empty {
@@ -62,8 +66,8 @@ pub fn import(inventory: &Inventory, dir: &Path, how: Translation) -> Result<Imp
 }
 
 fn translate(inventory: &Inventory, last: &LastImport, how: Translation) -> Imported {
-    let mut site = Site::new(Source::Netbox.name());
-    let mut report = Report::default();
+    let mut site = ImportedSite::new(ImportSource::Netbox.name());
+    let mut report = MigrationReport::default();
     let networks = Networks::choose(inventory, last, &mut report);
     let hosts = devices::write(inventory, last, &mut site, &mut report);
     let reservations = reservations::of(&hosts, &networks, last, &mut report);
@@ -77,10 +81,10 @@ fn translate(inventory: &Inventory, last: &LastImport, how: Translation) -> Impo
 
     let text =
         "The import does not read virtual machines, DNS names, custom fields and config contexts.";
-    let whole = Place::new(Device::PATH, 1);
-    report.note(Kind::NoEffect, &[], &whole, "all objects", text);
+    let whole = SourcePlace::new(Device::PATH, 1);
+    report.note(FindingKind::NoEffect, &[], &whole, "all objects", text);
     Imported {
-        source: Source::Netbox,
+        source: ImportSource::Netbox,
         read: vec![inventory.url.clone()],
         secure: site.secure_params().clone(),
         objects: site.finish(),
@@ -90,6 +94,6 @@ fn translate(inventory: &Inventory, last: &LastImport, how: Translation) -> Impo
 }
 
 /// The report names an object by its list and its id, as in `dcim/devices:12`.
-fn place_of<T: Listed>(object: &T) -> Place {
-    Place::new(T::PATH, object.id())
+fn place_of<T: Listed>(object: &T) -> SourcePlace {
+    SourcePlace::new(T::PATH, object.id())
 }

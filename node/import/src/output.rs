@@ -11,7 +11,7 @@ use muster_input::yaml::{document, yaml};
 use muster_model::{Listed as _, ObjectKind, Subnet, SubnetMode};
 use serde_json::{Value, json};
 
-use crate::{Error, Imported, Kind, Source};
+use crate::{FindingKind, ImportError, ImportSource, Imported};
 pub use directory::file_of;
 use directory::{Directory, File};
 use documents::{Document, Documents};
@@ -27,7 +27,7 @@ const NAMED_FILES_MAX: usize = 20;
 
 /// What an import has written.
 #[derive(Debug)]
-pub struct Written {
+pub struct ImportOutput {
     /// How many objects there are of each kind.
     pub counts: BTreeMap<&'static str, usize>,
     /// The same in words.
@@ -42,7 +42,7 @@ pub struct Written {
 
 impl Imported {
     /// Writes a file for each kind and the report into `dir`. Secrets go to `secrets`, or else beside the directory.
-    pub fn write(&self, dir: &Path, secrets: Option<&Path>) -> Result<Written, Error> {
+    pub fn write(&self, dir: &Path, secrets: Option<&Path>) -> Result<ImportOutput, ImportError> {
         if self.objects.is_empty() {
             return Err(self.nothing_to_import());
         }
@@ -73,18 +73,18 @@ impl Imported {
             text: self.head_of_report(&written) + &self.report(),
         });
         directory.replace(&files).map_err(|error| {
-            Error::Failed(format!("cannot write to {}: {error}", dir.display()))
+            ImportError::Failed(format!("cannot write to {}: {error}", dir.display()))
         })?;
         Ok(written)
     }
 
-    fn nothing_to_import(&self) -> Error {
+    fn nothing_to_import(&self) -> ImportError {
         // All other findings follow from this one.
         let mut all = self.findings.iter();
         if let Some(cause) = all.find(|it| it.text == crate::dnsmasq::OUTSIDE_SERVERS) {
-            return Error::Usage(cause.to_string());
+            return ImportError::Usage(cause.to_string());
         }
-        let mut problem = if self.source == Source::Netbox {
+        let mut problem = if self.source == ImportSource::Netbox {
             "there is nothing to import; give the interfaces of the devices their MACs in NetBox"
                 .to_owned()
         } else {
@@ -93,14 +93,17 @@ impl Imported {
                 self.source.name()
             )
         };
-        let findings = self.findings.iter().filter(|it| it.kind != Kind::NoEffect);
+        let findings = self
+            .findings
+            .iter()
+            .filter(|it| it.kind != FindingKind::NoEffect);
         for finding in findings.take(SHOWN_MAX) {
             let _ = write!(problem, "\n  {finding}");
         }
-        Error::Usage(problem)
+        ImportError::Usage(problem)
     }
 
-    fn written(&self, directory: &Directory, documents: &Documents) -> Written {
+    fn written(&self, directory: &Directory, documents: &Documents) -> ImportOutput {
         let mut counts = BTreeMap::<&'static str, usize>::new();
         for object in &documents.objects {
             *counts.entry(object.kind.plural()).or_default() += 1;
@@ -111,7 +114,7 @@ impl Imported {
                 .map(|(kind, count)| format!("{kind}: {count}")),
         );
         let secrets = (!documents.secrets.is_empty()).then(|| directory.secrets.clone());
-        Written {
+        ImportOutput {
             summary: words.join(", "),
             report: directory.report(),
             next_steps: self.next_steps(&directory.path, secrets.as_deref()),
@@ -140,7 +143,7 @@ impl Imported {
 
     fn next_steps(&self, dir: &Path, secrets: Option<&Path>) -> String {
         let dir = for_shell(dir);
-        if self.source == Source::Netbox {
+        if self.source == ImportSource::Netbox {
             return self.next_steps_for_netbox(&dir);
         }
         let mut steps =
@@ -182,7 +185,7 @@ impl Imported {
         steps
     }
 
-    fn head_of_report(&self, written: &Written) -> String {
+    fn head_of_report(&self, written: &ImportOutput) -> String {
         let read = match self.read.len() {
             ..=NAMED_FILES_MAX => self.read.join(", "),
             count => format!("{count} files"),

@@ -1,26 +1,26 @@
 //! Objects of JSON and YAML files. Each field is taken once, so that those that nobody has taken can be reported.
 //!
-//! [`Record::enter`] puts an object and its fields into the ledger. Then they are reported even if the importer drops
+//! [`SourceObject::enter`] puts an object and its fields into the ledger. Then they are reported even if the importer drops
 //! the object.
 
 use std::collections::BTreeMap;
 
-use muster_input::read::{self, Content, Field, Node};
+use muster_input::read::{self, Content, Field, InputNode};
 pub use muster_input::typed as text_of;
 
 use super::files::Text;
-use super::report::{Place, Report};
-use crate::Error;
+use super::report::{MigrationReport, SourcePlace};
+use crate::ImportError;
 
 /// An object, with the fields that are not taken yet.
 #[derive(Clone, Debug)]
-pub struct Record {
-    pub place: Place,
+pub struct SourceObject {
+    pub place: SourcePlace,
     pub fields: Vec<Field>,
     /// The places of its fields in the ledger.
-    entered: BTreeMap<String, Place>,
-    /// The fields whose values were taken without their places. [`Record::finish`] marks them.
-    read: Vec<Place>,
+    entered: BTreeMap<String, SourcePlace>,
+    /// The fields whose values were taken without their places. [`SourceObject::finish`] marks them.
+    read: Vec<SourcePlace>,
 }
 
 /// The fields of an export that say nothing about the site. A server exports all fields of all objects, and these would
@@ -50,18 +50,18 @@ impl Idle {
 }
 
 /// All documents of a file.
-pub fn documents(file: &Text) -> Result<Vec<Node>, Error> {
+pub fn documents(file: &Text) -> Result<Vec<InputNode>, ImportError> {
     read::documents(file.text.as_bytes()).map_err(|faults| {
         let mut lines = Vec::new();
         for fault in faults.iter() {
             lines.push(format!("{}: {}", file.at(fault.line), fault.problem));
         }
-        Error::Usage(muster_input::file::lines(&lines))
+        ImportError::Usage(muster_input::file::lines(&lines))
     })
 }
 
 /// The items of a list. Anything else but null is one item.
-pub fn items_of(node: Node) -> Vec<Node> {
+pub fn items_of(node: InputNode) -> Vec<InputNode> {
     match node.content {
         Content::List(items) => items,
         _ if node.is_nothing() => Vec::new(),
@@ -70,7 +70,7 @@ pub fn items_of(node: Node) -> Vec<Node> {
 }
 
 /// Whether a value says nothing.
-pub fn is_empty(node: &Node) -> bool {
+pub fn is_empty(node: &InputNode) -> bool {
     match &node.content {
         Content::Text(text) => text.is_empty(),
         Content::Plain { value, .. } => value.is_null(),
@@ -79,8 +79,8 @@ pub fn is_empty(node: &Node) -> bool {
     }
 }
 
-impl Record {
-    pub fn new(place: Place, fields: Vec<Field>) -> Self {
+impl SourceObject {
+    pub fn new(place: SourcePlace, fields: Vec<Field>) -> Self {
         Self {
             place,
             fields,
@@ -90,7 +90,7 @@ impl Record {
     }
 
     /// None if the value is no object. `file` is any place in its file.
-    pub fn of(node: Node, file: &Place) -> Option<Self> {
+    pub fn of(node: InputNode, file: &SourcePlace) -> Option<Self> {
         match node.content {
             Content::Map(fields) => Some(Self::new(file.at(node.line), fields)),
             _ => None,
@@ -99,7 +99,7 @@ impl Record {
 
     /// Enters the object, and each field that is not empty, into the ledger. `subject` names the object. Values are not
     /// entered, because they may be secrets.
-    pub fn enter(&mut self, subject: &str, report: &mut Report) {
+    pub fn enter(&mut self, subject: &str, report: &mut MigrationReport) {
         self.place = report.statement(&self.place, subject);
         for field in self.fields.iter().filter(|it| !is_empty(&it.value)) {
             let statement = format!("{subject}: {}", field.name);
@@ -108,9 +108,9 @@ impl Record {
         }
     }
 
-    /// As [`Record::enter`], for one of many objects that a server has exported. Idle fields are not entered. The others
+    /// As [`SourceObject::enter`], for one of many objects that a server has exported. Idle fields are not entered. The others
     /// are entered by their names alone, so that the report names each once for all objects.
-    pub fn enter_export(&mut self, subject: &str, idle: &Idle, report: &mut Report) {
+    pub fn enter_export(&mut self, subject: &str, idle: &Idle, report: &mut MigrationReport) {
         self.place = report.statement(&self.place, subject);
         for field in self.fields.iter().filter(|it| !is_empty(&it.value)) {
             let mut place = self.place.at(field.line);
@@ -142,7 +142,7 @@ impl Record {
     }
 
     /// Takes a field with its place, unless it is empty. The place must go along with what the value becomes.
-    pub fn take(&mut self, name: &str) -> Option<(Place, Node)> {
+    pub fn take(&mut self, name: &str) -> Option<(SourcePlace, InputNode)> {
         let at = self.fields.iter().position(|it| it.name == name)?;
         let field = self.fields.remove(at);
         let place = self.entered.remove(name);
@@ -151,7 +151,7 @@ impl Record {
     }
 
     /// Takes a field that goes into what the object itself becomes.
-    fn read(&mut self, name: &str) -> Option<Node> {
+    fn read(&mut self, name: &str) -> Option<InputNode> {
         let (place, node) = self.take(name)?;
         self.read.push(place);
         Some(node)
@@ -198,8 +198,8 @@ impl Record {
         records.collect()
     }
 
-    /// As [`Record::records`], and enters each into the ledger, as `name[0]`. An item that is no object is reported.
-    pub fn children(&mut self, name: &str, report: &mut Report) -> Vec<Self> {
+    /// As [`SourceObject::records`], and enters each into the ledger, as `name[0]`. An item that is no object is reported.
+    pub fn children(&mut self, name: &str, report: &mut MigrationReport) -> Vec<Self> {
         let Some((place, list)) = self.take(name) else {
             return Vec::new();
         };
@@ -220,7 +220,7 @@ impl Record {
     }
 
     /// Takes the fields with these names, which are separated by spaces, as being without effect.
-    pub fn skip(&mut self, names: &str, report: &mut Report) {
+    pub fn skip(&mut self, names: &str, report: &mut MigrationReport) {
         for name in names.split_whitespace() {
             if let Some((place, _)) = self.take(name) {
                 report.no_effect(&place, name);
@@ -229,14 +229,14 @@ impl Record {
     }
 
     /// Marks the fields that were read of an object that is in the ledger. The ledger reports the others.
-    pub fn close(self, report: &mut Report) {
+    pub fn close(self, report: &mut MigrationReport) {
         for place in &self.read {
             report.used(place);
         }
     }
 
     /// Marks an object with all its fields, after a finding has said what becomes of it as a whole.
-    pub fn discard(self, report: &mut Report) {
+    pub fn discard(self, report: &mut MigrationReport) {
         report.used(&self.place);
         for place in self.entered.values() {
             report.used(place);
@@ -247,7 +247,7 @@ impl Record {
     /// Marks the fields that were read, and reports those that are left, in one finding. `subject` names the object.
     ///
     /// The object itself is marked through its `place`.
-    pub fn finish(self, subject: &str, report: &mut Report) {
+    pub fn finish(self, subject: &str, report: &mut MigrationReport) {
         for place in &self.read {
             report.used(place);
         }

@@ -9,7 +9,7 @@ use muster_model::{Mac, Object, ObjectKind, Param, Settings, State, SubnetMode};
 use regex::Regex;
 use serde_json::Value;
 
-use super::report::{Place, Report};
+use super::report::{MigrationReport, SourcePlace};
 
 /// A hash of a password, as crypt(5) has it.
 pub static HASH: LazyLock<Option<Regex>> = LazyLock::new(|| {
@@ -24,7 +24,7 @@ static DECLARED: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
     params.map(|param| param.name.clone()).collect()
 });
 
-pub struct Site {
+pub struct ImportedSite {
     /// The name of the source, as on the command line.
     source: String,
     checked: DryRunState,
@@ -36,7 +36,7 @@ pub struct Site {
     pub modes: BTreeMap<String, SubnetMode>,
 }
 
-impl Site {
+impl ImportedSite {
     pub fn new(source: String) -> Self {
         Self {
             source,
@@ -55,7 +55,12 @@ impl Site {
 
     /// Adds an object with its secrets in clear, or reports why a cluster would refuse it. Returns whether it was added.
     /// Either way its place is marked in the ledger.
-    pub fn add(&mut self, object: Object, place: &Place, report: &mut Report) -> bool {
+    pub fn add(
+        &mut self,
+        object: Object,
+        place: &SourcePlace,
+        report: &mut MigrationReport,
+    ) -> bool {
         let (kind, key) = (object.kind(), object.key());
         let problems = match self.state().object(kind, &key) {
             Some(_) => vec![format!(
@@ -154,7 +159,7 @@ pub fn plain_name(text: &str) -> String {
 }
 
 /// The MAC of a network card. If the text is none, the report says so.
-pub fn mac(text: &str, place: &Place, report: &mut Report) -> Option<Mac> {
+pub fn mac(text: &str, place: &SourcePlace, report: &mut MigrationReport) -> Option<Mac> {
     let mac = text
         .parse::<Mac>()
         .ok()

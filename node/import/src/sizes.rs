@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use muster_model::{MacPattern, Object};
 
-use crate::report::{Place, Report};
+use crate::report::{MigrationReport, SourcePlace};
 
 /// More MACs than this are hard to keep equal in several subnets.
 const REPEATED_MACS_MAX: usize = 16;
 
 /// Names the objects that a cluster refuses for their size. `place` stands for the whole source.
-pub fn report_too_large(objects: &[Object], place: &Place, report: &mut Report) {
+pub fn report_too_large(objects: &[Object], place: &SourcePlace, report: &mut MigrationReport) {
     for object in objects {
         if object.octets() > object.octets_allowed() {
             let subject = format!(
@@ -26,7 +26,7 @@ pub fn report_too_large(objects: &[Object], place: &Place, report: &mut Report) 
 }
 
 /// Says what `--per-subnet` costs, if several subnets have the same long list of MACs.
-pub fn report_repeated_macs(objects: &[Object], place: &Place, report: &mut Report) {
+pub fn report_repeated_macs(objects: &[Object], place: &SourcePlace, report: &mut MigrationReport) {
     let mut lists = BTreeSet::<&Vec<MacPattern>>::new();
     for object in objects {
         let Object::Subnet(subnet) = object else {

@@ -8,18 +8,18 @@ use proptest::test_runner::{Config, RngSeed};
 use serde_json::{Value, json};
 
 use crate::output::documents::Documents;
-use crate::{Options, Source};
+use crate::{ImportSource, MigrationOptions};
 
 /// The objects and the report, or the refusal.
 fn imported(source: &str, text: &str) -> Result<(Vec<Value>, String), String> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("main.conf");
     std::fs::write(&path, text).unwrap();
-    let options = Options {
+    let options = MigrationOptions {
         root: Some(dir.path().to_owned()),
         server: vec!["10.0.0.2/24".parse().unwrap()],
         offline: true,
-        ..Options::new(Source::from_str(source, false).unwrap(), vec![path])
+        ..MigrationOptions::new(ImportSource::from_str(source, false).unwrap(), vec![path])
     };
     let imported = crate::import(&options).map_err(|it| it.to_string())?;
     let documents = Documents::of(&imported.objects, &imported.secure).objects;
@@ -176,16 +176,16 @@ fn the_tag_of_one_host_goes_into_its_reservation() {
 }
 
 /// Imports one file, with a `--server` that is in none of its networks.
-fn per_subnet(source: Source, name: &str, text: &str) -> crate::Imported {
+fn per_subnet(source: ImportSource, name: &str, text: &str) -> crate::Imported {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join(name);
     std::fs::write(&path, text).unwrap();
-    let options = Options {
+    let options = MigrationOptions {
         root: Some(dir.path().to_owned()),
         server: vec!["10.9.9.9/24".parse().unwrap()],
         offline: true,
         per_subnet: true,
-        ..Options::new(source, vec![path])
+        ..MigrationOptions::new(source, vec![path])
     };
     crate::import(&options).unwrap()
 }
@@ -193,7 +193,7 @@ fn per_subnet(source: Source, name: &str, text: &str) -> crate::Imported {
 #[test]
 fn an_object_that_is_too_large_is_reported() {
     let parameter = json!([{"name": "text", "value": "a".repeat(1 << 20)}]);
-    let report = per_subnet(Source::Foreman, "all.json", &parameter.to_string()).report();
+    let report = per_subnet(ImportSource::Foreman, "all.json", &parameter.to_string()).report();
     assert!(report.contains("profile foreman-global"), "{report}");
 }
 
@@ -206,14 +206,14 @@ fn macs_that_each_subnet_repeats_are_reported() {
             "subnet 10.0.{number}.0 netmask 255.255.255.0 {{ pool {{ deny unknown-clients; range 10.0.{number}.9; }} }}\n"
         );
     }
-    let report = per_subnet(Source::Isc, "main.conf", &text).report();
+    let report = per_subnet(ImportSource::Isc, "main.conf", &text).report();
     assert_eq!(report.matches("`--per-subnet`").count(), 1, "{report}");
 }
 
 #[test]
 fn a_wrong_server_is_named_as_the_cause() {
     let imported = per_subnet(
-        Source::Dnsmasq,
+        ImportSource::Dnsmasq,
         "main.conf",
         "port=0\ndhcp-range=10.0.0.2,proxy",
     );
@@ -231,9 +231,9 @@ fn fields_of_exports_that_say_something_are_named() {
     let maas = json!({"system_id": "a", "hostname": "m1", "interface_set": [], "boot_disk": {"name": "sdb"}});
     let drp = json!({"Name": "m1", "Uuid": "1", "HardwareAddrs": ["52:54:00:00:00:01"], "Meta": {"rack": "7"}});
     for (source, export, field) in [
-        (Source::Foreman, foreman, "`architecture_name`"),
-        (Source::Maas, maas, "`boot_disk`"),
-        (Source::Drp, drp, "`Meta`"),
+        (ImportSource::Foreman, foreman, "`architecture_name`"),
+        (ImportSource::Maas, maas, "`boot_disk`"),
+        (ImportSource::Drp, drp, "`Meta`"),
     ] {
         let report = per_subnet(source, "all.json", &export.to_string()).report();
         assert!(
@@ -279,12 +279,12 @@ fn findings_say_what_to_do() {
 
 #[test]
 fn everything_needs_no_other_field_beside_it() {
-    let mut report = crate::report::Report::default();
+    let mut report = crate::report::MigrationReport::default();
     let fields = [crate::Field::LeaseTime, crate::Field::Everything];
     report.note(
-        crate::Kind::LeftOut,
+        crate::FindingKind::LeftOut,
         &fields,
-        &crate::report::Place::default(),
+        &crate::report::SourcePlace::default(),
         "a",
         "It is lost.",
     );

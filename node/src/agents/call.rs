@@ -15,11 +15,11 @@ use muster_storage::model::{self, AgentProcess, Environment, RunPhase};
 use muster_storage::state::AgentAction;
 use muster_storage::{Revision, State};
 use muster_types::agent::{
-    Answer, Authorities, Call, HOLD_SECS, PIECE_MAX, Program, Progress, Ticket,
+    AgentAnswer, AgentCall, Authorities, HOLD_SECS, PIECE_MAX, Program, ScriptProgress, Ticket,
 };
 use uuid::Uuid;
 
-use super::{Agents, Claim, Refusal, hosts, in_time, peer_of, read, script, secrets};
+use super::{AgentRefusal, Agents, Claim, hosts, in_time, peer_of, read, script, secrets};
 
 /// The most calls that are held for one machine. Those of a machine that has lost power stay until their time is up.
 const HELD_FOR_ONE_MAX: usize = 16;
@@ -30,7 +30,7 @@ const LOG_CALLS_MAX: u64 = 250;
 pub(super) async fn answer(
     Shared(agents): Shared<Agents>,
     request: Request,
-) -> Result<Json<Answer>, Refusal> {
+) -> Result<Json<AgentAnswer>, AgentRefusal> {
     let (cluster, claim) = (&agents.cluster, Claim::of(request.headers())?);
     let peer = peer_of(&request);
     let linger = request
@@ -39,7 +39,7 @@ pub(super) async fn answer(
         .cloned()
         .unwrap_or_default();
     let environment = cluster.read(|state| claim.check(state))?;
-    let call: Call = read(request, 2 * PIECE_MAX as usize).await?;
+    let call: AgentCall = read(request, 2 * PIECE_MAX as usize).await?;
     let is_diskless = cluster.read(|state| {
         let known = state.agents_of(claim.machine);
         known.is_some_and(|known| known.is_diskless(&claim.secret))
@@ -52,7 +52,7 @@ pub(super) async fn answer(
     if let Some(progress) = call.running {
         return follow(&agents, claim.machine, environment, &progress).map(Json);
     }
-    let id = |text: &str| text.parse::<Uuid>().map_err(|_| Refusal::malformed());
+    let id = |text: &str| text.parse::<Uuid>().map_err(|_| AgentRefusal::malformed());
     let by = AgentProcess {
         environment,
         is_diskless,
@@ -76,7 +76,7 @@ pub(super) async fn answer(
     {
         return Ok(Json(answer));
     }
-    let news = Answer {
+    let news = AgentAnswer {
         authorities: other_authorities(&agents, &call).await?,
         ..news(&agents, claim.machine, &call, peer)
     };
@@ -87,7 +87,8 @@ pub(super) async fn answer(
             .try_acquire_owned()
             .ok()
             .filter(|_| Arc::strong_count(&waker) <= HELD_FOR_ONE_MAX);
-        let room = room.ok_or_else(|| Refusal::unavailable("too many agents wait at this node"))?;
+        let room =
+            room.ok_or_else(|| AgentRefusal::unavailable("too many agents wait at this node"))?;
         // Agents that have come at the same moment drift apart.
         let hold = Duration::from_secs(HOLD_SECS).mul_f32(rand::random_range(0.8..1.0));
         let (stopping, turns) = (agents.stopping.clone(), Arc::clone(&agents.turns));
@@ -111,7 +112,7 @@ pub(super) async fn answer(
     Ok(Json(news))
 }
 
-fn note_call(agents: &Agents, claim: Claim, call: &Call) {
+fn note_call(agents: &Agents, claim: Claim, call: &AgentCall) {
     let agent = AgentId {
         machine: claim.machine,
         credential: claim.secret,
@@ -125,13 +126,13 @@ fn follow(
     agents: &Agents,
     worker: Uuid,
     environment: Environment,
-    progress: &Progress,
-) -> Result<Answer, Refusal> {
+    progress: &ScriptProgress,
+) -> Result<AgentAnswer, AgentRefusal> {
     // Only a node with a quorum hears of a cancel, and can be asked for the log.
     agents.check_quorum()?;
     let cluster = &agents.cluster;
     let Ticket { job, start } = progress.ticket;
-    let keyring = cluster.keyring().map_err(Refusal::unavailable)?;
+    let keyring = cluster.keyring().map_err(AgentRefusal::unavailable)?;
     let (is_its, stop) = cluster.read(|state| {
         let Some(run) = state.run_with_start(worker, job, Revision(start)) else {
             return (false, false);
@@ -150,16 +151,19 @@ fn follow(
         )
     });
     let logged = is_its.then(|| agents.logs.add(progress)).flatten();
-    Ok(Answer {
+    Ok(AgentAnswer {
         stop,
         logged: logged.unwrap_or(u64::MAX),
         pause_millis: cluster.read(State::running_steps) as u64 * 1000 / LOG_CALLS_MAX,
-        ..Answer::default()
+        ..AgentAnswer::default()
     })
 }
 
 /// The CAs of the cluster, if the agent has saved others.
-async fn other_authorities(agents: &Agents, call: &Call) -> Result<Option<Authorities>, Refusal> {
+async fn other_authorities(
+    agents: &Agents,
+    call: &AgentCall,
+) -> Result<Option<Authorities>, AgentRefusal> {
     let news = |state: &State| {
         let saved = call.authorities.as_ref()?;
         ca_rotation::authorities(state).filter(|present| present != saved)
@@ -172,20 +176,20 @@ async fn other_authorities(agents: &Agents, call: &Call) -> Result<Option<Author
 }
 
 /// What an agent with nothing to do is told: the nodes, and another build if there is one.
-fn news(agents: &Agents, machine: Uuid, call: &Call, peer: Option<IpAddr>) -> Answer {
+fn news(agents: &Agents, machine: Uuid, call: &AgentCall, peer: Option<IpAddr>) -> AgentAnswer {
     let (node, _) = nodes_for(&agents.cluster, peer);
     agents.cluster.read(|state| {
         let arch = call.arch.parse().ok().filter(|_| !state.has_work(machine));
         let program = arch
             .and_then(|it| state.artifact(&model::Agents::program(it)))
             .filter(|it| !call.builds.contains(&it.sha256.to_string()));
-        Answer {
+        AgentAnswer {
             program: program.map(|it| Program {
                 url: format!("{}/artifacts/{}?sha256={}", node.url(), it.path, it.sha256),
                 sha256: it.sha256.to_string(),
             }),
             nodes: muster_render::agent::node_urls(state, peer),
-            ..Answer::default()
+            ..AgentAnswer::default()
         }
     })
 }
@@ -197,11 +201,11 @@ async fn find_work(
     by: AgentProcess,
     seen: AgentAction,
     peer: Option<IpAddr>,
-) -> Result<Option<Answer>, Refusal> {
+) -> Result<Option<AgentAnswer>, AgentRefusal> {
     let errand = in_time(agents.cluster.errand(claim.machine, &by, seen)).await?;
     // The credential may have ended meanwhile.
     agents.cluster.read(|state| claim.check(state))?;
-    let mut answer = Answer::default();
+    let mut answer = AgentAnswer::default();
     match errand {
         AgentAction::Wait | AgentAction::Propose(_) => return Ok(None),
         AgentAction::Reboot => {

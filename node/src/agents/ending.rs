@@ -8,15 +8,15 @@ use axum::extract::{Request, State as Shared};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use muster_raft::{Cluster, Keyring};
 use muster_storage::command::{JobCommand, StepReport};
-use muster_storage::model::{Environment, Log, NextAction, ReturnedFile, Sha256};
+use muster_storage::model::{Environment, NextAction, ReturnedFile, ScriptLog, Sha256};
 use muster_storage::{Revision, State};
-use muster_types::agent::{Answer, Ending, MESSAGE_MAX, Ticket};
+use muster_types::agent::{AgentAnswer, MESSAGE_MAX, ScriptEnding, Ticket};
 use muster_types::mask::Mask;
 use uuid::Uuid;
 
 use super::call::reboot_ticket;
-use super::files::{self, Verdict};
-use super::{Agents, Claim, Refusal, outputs, read, secrets};
+use super::files::{self, FilesVerdict};
+use super::{AgentRefusal, Agents, Claim, outputs, read, secrets};
 
 /// The most characters of a message that are proposed. The state keeps fewer.
 const SAID_MAX: usize = 1000;
@@ -27,7 +27,7 @@ const SPREAD_WAIT: Duration = Duration::from_secs(3);
 pub(super) async fn answer(
     Shared(agents): Shared<Agents>,
     request: Request,
-) -> Result<Json<Answer>, Refusal> {
+) -> Result<Json<AgentAnswer>, AgentRefusal> {
     let (cluster, claim) = (&agents.cluster, Claim::of(request.headers())?);
     let environment = cluster.read(|state| claim.check(state))?;
     let size = request
@@ -40,10 +40,14 @@ pub(super) async fn answer(
         .turns
         .wait_for_memory(size)
         .await
-        .ok_or_else(Refusal::busy)?;
-    let ending: Ending = read(request, MESSAGE_MAX).await?;
+        .ok_or_else(AgentRefusal::busy)?;
+    let ending: ScriptEnding = read(request, MESSAGE_MAX).await?;
     agents.check_quorum()?;
-    let _turn = agents.turns.wait_to_end().await.ok_or_else(Refusal::busy)?;
+    let _turn = agents
+        .turns
+        .wait_to_end()
+        .await
+        .ok_or_else(AgentRefusal::busy)?;
     let ticket = ending.ticket;
     let awaited = |state: &State| awaited_for(state, claim.machine, environment, ticket);
     let mut machine = cluster.read(awaited);
@@ -51,31 +55,31 @@ pub(super) async fn answer(
         machine = cluster
             .read_linear(awaited)
             .await
-            .map_err(Refusal::unavailable)?;
+            .map_err(AgentRefusal::unavailable)?;
     }
     if let Some(machine) = machine {
         let mut ending = maskable(&agents, machine, ending);
         let verdict = files::judge(&agents, claim.machine, &ending).await?;
         let returned = match verdict {
-            Verdict::Wanted(name) => {
-                return Ok(Json(Answer {
+            FilesVerdict::Wanted(name) => {
+                return Ok(Json(AgentAnswer {
                     wanted_file: Some(name),
-                    ..Answer::default()
+                    ..AgentAnswer::default()
                 }));
             }
-            Verdict::Safe(returned) => returned,
-            Verdict::Lost(why) => {
+            FilesVerdict::Safe(returned) => returned,
+            FilesVerdict::Lost(why) => {
                 ending.lose_files(&why);
                 Vec::new()
             }
         };
         commit(&agents, claim.machine, machine, ending, returned).await?;
     }
-    Ok(Json(Answer::default()))
+    Ok(Json(AgentAnswer::default()))
 }
 
 /// Takes the log and the message out of an ending if this node does not know the secrets that may be in them.
-fn maskable(agents: &Agents, machine: Uuid, ending: Ending) -> Ending {
+fn maskable(agents: &Agents, machine: Uuid, ending: ScriptEnding) -> ScriptEnding {
     let Ticket { job, start } = ending.ticket;
     let are_gone = agents.cluster.read(|state| {
         let run = state.run_of(job, machine);
@@ -84,7 +88,7 @@ fn maskable(agents: &Agents, machine: Uuid, ending: Ending) -> Ending {
     if !are_gone || agents.logs.is_open(start) {
         return ending;
     }
-    Ending {
+    ScriptEnding {
         message:
             "its log is not kept, because the secrets to mask were deleted with the end of the job"
                 .to_owned(),
@@ -113,12 +117,12 @@ async fn commit(
     agents: &Agents,
     worker: Uuid,
     machine: Uuid,
-    ending: Ending,
+    ending: ScriptEnding,
     returned: Vec<ReturnedFile>,
-) -> Result<(), Refusal> {
+) -> Result<(), AgentRefusal> {
     let cluster = &agents.cluster;
     let Ticket { job, start } = ending.ticket;
-    let keyring = cluster.keyring().map_err(Refusal::unavailable)?;
+    let keyring = cluster.keyring().map_err(AgentRefusal::unavailable)?;
     let mut hidden = cluster.read(|state| {
         let run = state.run_of(job, machine);
         run.map(|run| secrets::of_job(state, &keyring, run, worker))
@@ -129,7 +133,7 @@ async fn commit(
     hidden.extend(secrets::of_script(ending.secrets.values()));
     let (ending, bytes) = tokio::task::spawn_blocking(move || masked(ending, &Mask::of(&hidden)))
         .await
-        .map_err(Refusal::unavailable)??;
+        .map_err(AgentRefusal::unavailable)??;
 
     let mut report = report_of(cluster, &keyring, machine, &ending);
     report.files = returned;
@@ -137,7 +141,7 @@ async fn commit(
     let size = bytes.len() as u64;
     // Nothing has run for a reboot that was refused.
     if cluster.read(|state| reboot_ticket(state, worker)) != Some(ending.ticket) {
-        report.log = Some(Log {
+        report.log = Some(ScriptLog {
             sha256,
             size,
             left_out: ending.left_out,
@@ -153,23 +157,23 @@ async fn commit(
     agents
         .write(worker, JobCommand::Report(report.into()))
         .await?
-        .map_err(Refusal::unavailable)?;
+        .map_err(AgentRefusal::unavailable)?;
     agents.logs.remove(start);
     agents.files.remove(start);
     Ok(())
 }
 
 /// The ending and the bytes of its log, without secrets. An output that has one becomes a secret.
-fn masked(mut ending: Ending, mask: &Mask) -> Result<(Ending, Vec<u8>), Refusal> {
+fn masked(mut ending: ScriptEnding, mask: &Mask) -> Result<(ScriptEnding, Vec<u8>), AgentRefusal> {
     let mut bytes = BASE64_STANDARD
         .decode(std::mem::take(&mut ending.log))
-        .map_err(|_| Refusal::malformed())?;
+        .map_err(|_| AgentRefusal::malformed())?;
     let size = bytes.len() as u64;
-    if size > Log::HEAD + Log::TAIL || ending.left_out > 0 && size < Log::HEAD {
-        return Err(Refusal::malformed());
+    if size > ScriptLog::HEAD + ScriptLog::TAIL || ending.left_out > 0 && size < ScriptLog::HEAD {
+        return Err(AgentRefusal::malformed());
     }
     let mut in_doubt = 0..0;
-    if let Some((head, tail)) = bytes.split_at_checked(Log::HEAD as usize)
+    if let Some((head, tail)) = bytes.split_at_checked(ScriptLog::HEAD as usize)
         && ending.left_out > 0
     {
         in_doubt =
@@ -190,7 +194,12 @@ fn masked(mut ending: Ending, mask: &Mask) -> Result<(Ending, Vec<u8>), Refusal>
 }
 
 /// A script whose outputs cannot be taken has failed.
-fn report_of(cluster: &Cluster, keyring: &Keyring, machine: Uuid, ending: &Ending) -> StepReport {
+fn report_of(
+    cluster: &Cluster,
+    keyring: &Keyring,
+    machine: Uuid,
+    ending: &ScriptEnding,
+) -> StepReport {
     let failure = |message: String| StepReport {
         job: ending.ticket.job,
         machine,

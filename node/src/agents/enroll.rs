@@ -7,10 +7,10 @@ use muster_render::machine_token::{self, Grant};
 use muster_storage::State;
 use muster_storage::command::{Admission, JobCommand};
 use muster_storage::model::Sha256;
-use muster_types::agent::{Answer, Enrollment, INVITATION};
+use muster_types::agent::{AgentAnswer, Enrollment, INVITATION};
 use uuid::Uuid;
 
-use super::{Agents, Claim, Refusal, hosts, in_time, peer_of, read};
+use super::{AgentRefusal, Agents, Claim, hosts, in_time, peer_of, read};
 
 /// The longest request, in bytes. It has room for the MACs of a host with hundreds of cards.
 const REQUEST_MAX: usize = 32 << 10;
@@ -18,7 +18,7 @@ const REQUEST_MAX: usize = 32 << 10;
 pub(super) async fn answer(
     Shared(agents): Shared<Agents>,
     request: Request,
-) -> Result<Json<Answer>, Refusal> {
+) -> Result<Json<AgentAnswer>, AgentRefusal> {
     let cluster = &agents.cluster;
     let claim = Claim::of(request.headers())?;
     let Claim { machine, secret } = claim;
@@ -35,12 +35,12 @@ pub(super) async fn answer(
     let by = match cluster
         .read_linear(judge)
         .await
-        .map_err(Refusal::unavailable)?
+        .map_err(AgentRefusal::unavailable)?
     {
-        (true, _) => return Ok(Json(Answer::default())),
+        (true, _) => return Ok(Json(AgentAnswer::default())),
         (false, Some(by)) => by,
         (false, None) => {
-            return Err(Refusal::forbidden(
+            return Err(AgentRefusal::forbidden(
                 "the token was used already, or has expired; run `muster machines enroll` again",
             ));
         }
@@ -56,17 +56,21 @@ pub(super) async fn answer(
     };
     in_time(cluster.write_from(machine, peer, command))
         .await?
-        .map_err(Refusal::forbidden)?;
+        .map_err(AgentRefusal::forbidden)?;
     if by.is_for_disk() {
         // The token is spent, so the agent must hear of its success. Its first call binds it otherwise.
         hosts::check(&agents, claim, &host, peer).await.ok();
     }
-    Ok(Json(Answer::default()))
+    Ok(Json(AgentAnswer::default()))
 }
 
 /// What a token stands for, if the cluster may have made it.
-fn admission(cluster: &Cluster, machine: Uuid, token: &str) -> Result<Option<Admission>, Refusal> {
-    let keyring = cluster.keyring().map_err(Refusal::unavailable)?;
+fn admission(
+    cluster: &Cluster,
+    machine: Uuid,
+    token: &str,
+) -> Result<Option<Admission>, AgentRefusal> {
+    let keyring = cluster.keyring().map_err(AgentRefusal::unavailable)?;
     Ok(
         match machine_token::read_now(cluster, &keyring, machine, token) {
             Some(Grant::Install(attempt)) => Some(Admission::Install(attempt)),

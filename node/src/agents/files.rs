@@ -15,14 +15,14 @@ use futures::StreamExt as _;
 use muster_raft::{Cluster, Kept};
 use muster_storage::State;
 use muster_storage::model::ReturnedFile;
-use muster_types::agent::{Answer, Ending, LeftFile};
+use muster_types::agent::{AgentAnswer, LeftFile, ScriptEnding};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use uuid::Uuid;
 
-use super::{Agents, Claim, PATIENCE, Refusal};
+use super::{AgentRefusal, Agents, Claim, PATIENCE};
 
 /// The most files that a node takes at once (invariant 12).
 const UPLOADS_MAX: usize = 16;
@@ -39,7 +39,7 @@ const KEPT: Duration = Duration::from_secs(6 * 3600);
 static UPLOADS: Semaphore = Semaphore::const_new(UPLOADS_MAX);
 
 /// How far the files of an ending have come.
-pub(super) enum Verdict {
+pub(super) enum FilesVerdict {
     /// The agent must send the one with this name.
     Wanted(String),
     /// A quorum has them.
@@ -64,7 +64,7 @@ struct Batch {
 
 impl Announced {
     /// The first list of an attempt counts, so that its limits bound what an agent can put on the disks.
-    fn ask(&self, worker: Uuid, ending: &Ending) -> Verdict {
+    fn ask(&self, worker: Uuid, ending: &ScriptEnding) -> FilesVerdict {
         let mut all = self.0.lock();
         let batch = all.entry(ending.ticket.start).or_insert_with(|| Batch {
             worker,
@@ -75,12 +75,12 @@ impl Announced {
         });
         batch.asked_at = Instant::now();
         if let Some(why) = &batch.failure {
-            return Verdict::Lost(why.clone());
+            return FilesVerdict::Lost(why.clone());
         }
         let is_wanted = |it: &&LeftFile| it.size > 0 && !batch.arrived.contains_key(&it.name);
         match batch.files.iter().find(is_wanted) {
-            Some(file) => Verdict::Wanted(file.name.clone()),
-            None => Verdict::Safe(batch.files.iter().map(returned).collect()),
+            Some(file) => FilesVerdict::Wanted(file.name.clone()),
+            None => FilesVerdict::Safe(batch.files.iter().map(returned).collect()),
         }
     }
 
@@ -122,21 +122,21 @@ fn returned(file: &LeftFile) -> ReturnedFile {
 pub(super) async fn judge(
     agents: &Agents,
     worker: Uuid,
-    ending: &Ending,
-) -> Result<Verdict, Refusal> {
+    ending: &ScriptEnding,
+) -> Result<FilesVerdict, AgentRefusal> {
     if !ending.done || ending.files.is_empty() {
-        return Ok(Verdict::Safe(Vec::new()));
+        return Ok(FilesVerdict::Safe(Vec::new()));
     }
     let cluster = &agents.cluster;
     if let Err(why) = cluster.read(|state| check(state, &ending.files)) {
-        return Ok(Verdict::Lost(why));
+        return Ok(FilesVerdict::Lost(why));
     }
     let verdict = agents.files.ask(worker, ending);
-    if let Verdict::Safe(files) = &verdict {
+    if let FilesVerdict::Safe(files) = &verdict {
         let confirmed = timeout(WAIT, confirm(cluster, files)).await;
-        if let Err(error) = confirmed.map_err(Refusal::unavailable)? {
+        if let Err(error) = confirmed.map_err(AgentRefusal::unavailable)? {
             agents.files.remove(ending.ticket.start);
-            return Err(Refusal::unavailable(error));
+            return Err(AgentRefusal::unavailable(error));
         }
     }
     Ok(verdict)
@@ -150,7 +150,10 @@ fn check(state: &State, files: &[LeftFile]) -> Result<(), String> {
 }
 
 /// Other nodes remove a blob that the state does not name for long.
-async fn confirm(cluster: &Cluster, files: &[ReturnedFile]) -> Result<(), muster_raft::Error> {
+async fn confirm(
+    cluster: &Cluster,
+    files: &[ReturnedFile],
+) -> Result<(), muster_raft::ClusterError> {
     for file in files {
         if file.size > 0 {
             cluster.spread(file.sha256, file.size).await?;
@@ -164,20 +167,21 @@ pub(super) async fn answer(
     Shared(agents): Shared<Agents>,
     Path((start, name)): Path<(u64, String)>,
     request: Request,
-) -> Result<Json<Answer>, Refusal> {
+) -> Result<Json<AgentAnswer>, AgentRefusal> {
     let cluster = &agents.cluster;
     let claim = Claim::of(request.headers())?;
     cluster.read(|state| claim.check(state))?;
     agents.check_quorum()?;
     let file = agents.files.file(claim.machine, start, &name);
-    let file = file.ok_or_else(|| Refusal::forbidden("this node has not asked for this file"))?;
+    let file =
+        file.ok_or_else(|| AgentRefusal::forbidden("this node has not asked for this file"))?;
     let Ok(Ok(_turn)) = timeout(WAIT, UPLOADS.acquire()).await else {
-        return Err(Refusal::busy());
+        return Err(AgentRefusal::busy());
     };
     let kept = cluster.keep_blob(file.sha256);
     let stored = store(cluster, &file, request.into_body()).await?;
     agents.files.note(start, name, stored.map(|()| kept));
-    Ok(Json(Answer::default()))
+    Ok(Json(AgentAnswer::default()))
 }
 
 /// Puts a file on a quorum. After a refusal the agent tries again. The inner error is for good.
@@ -185,11 +189,11 @@ async fn store(
     cluster: &Cluster,
     file: &LeftFile,
     body: Body,
-) -> Result<Result<(), String>, Refusal> {
+) -> Result<Result<(), String>, AgentRefusal> {
     let name = &file.name;
     if let Err(error) = receive(cluster, file, body).await {
         let why = match error.kind() {
-            ErrorKind::ConnectionAborted => return Err(Refusal::unavailable(error)),
+            ErrorKind::ConnectionAborted => return Err(AgentRefusal::unavailable(error)),
             ErrorKind::InvalidData => {
                 format!("`returns/{name}` has changed meanwhile; send a copy")
             }
@@ -202,10 +206,10 @@ async fn store(
     }
     match cluster.spread(file.sha256, file.size).await {
         Ok(_) => Ok(Ok(())),
-        Err(muster_raft::Error::NoRoom) => Ok(Err(format!(
+        Err(muster_raft::ClusterError::NoRoom) => Ok(Err(format!(
             "fewer than a quorum of nodes have room for `{name}`; make room on their disks"
         ))),
-        Err(error) => Err(Refusal::unavailable(error)),
+        Err(error) => Err(AgentRefusal::unavailable(error)),
     }
 }
 

@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 use muster_storage::command::JobCommand;
 use muster_storage::model::{AgentHost, AlertKind, real_serial, real_uuid};
 use muster_storage::{Mac, State};
-use muster_types::agent::Host;
+use muster_types::agent::HostIdentity;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
-use super::{Agents, Claim, Refusal};
+use super::{AgentRefusal, Agents, Claim};
 
 /// For how long a node does not repeat an alert. A refused agent asks again for ever.
 const QUIET: Duration = Duration::from_secs(24 * 3600);
@@ -49,9 +49,9 @@ impl Alerted {
 pub(super) fn check_new(
     agents: &Agents,
     machine: Uuid,
-    said: &Host,
+    said: &HostIdentity,
     peer: Option<IpAddr>,
-) -> Result<(), Refusal> {
+) -> Result<(), AgentRefusal> {
     let Some(host) = understood(said) else {
         return Ok(());
     };
@@ -65,9 +65,9 @@ pub(super) fn check_new(
 pub(super) async fn check(
     agents: &Agents,
     Claim { machine, secret }: Claim,
-    said: &Host,
+    said: &HostIdentity,
     peer: Option<IpAddr>,
-) -> Result<(), Refusal> {
+) -> Result<(), AgentRefusal> {
     let Some(host) = understood(said) else {
         return Ok(());
     };
@@ -88,13 +88,13 @@ pub(super) async fn check(
         agents
             .write(machine, bind)
             .await?
-            .map_err(Refusal::forbidden)?;
+            .map_err(AgentRefusal::forbidden)?;
     }
     Ok(())
 }
 
 /// None if nothing that the agent says tells one host from another.
-fn understood(said: &Host) -> Option<AgentHost> {
+fn understood(said: &HostIdentity) -> Option<AgentHost> {
     let macs = said.macs.iter().filter_map(|it| it.parse::<Mac>().ok());
     let macs = BTreeSet::from_iter(macs.filter(|it| it.0 != [0; 6]));
     let host = AgentHost {
@@ -111,7 +111,7 @@ fn refuse(
     shown: Shown,
     peer: Option<IpAddr>,
     why: String,
-) -> Refusal {
+) -> AgentRefusal {
     if agents.wrong_hosts.is_due(machine, shown) {
         let address = peer.map_or("an unknown address".to_owned(), |it| {
             it.to_canonical().to_string()
@@ -121,5 +121,5 @@ fn refuse(
         let trouble = AlertKind::WrongHost { machine, why };
         tokio::spawn(crate::alert::raise(agents.cluster.clone(), trouble));
     }
-    Refusal::forbidden(why)
+    AgentRefusal::forbidden(why)
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use muster_types::agent::{PIECE_MAX, Progress};
+use muster_types::agent::{PIECE_MAX, ScriptProgress};
 use muster_types::mask::Mask;
 use parking_lot::Mutex;
 
@@ -87,7 +87,7 @@ impl LiveLogs {
     }
 
     /// Adds a piece to a log that is open. Returns up to which offset this node has it, which is where the agent goes on.
-    pub(super) fn add(&self, piece: &Progress) -> Option<u64> {
+    pub(super) fn add(&self, piece: &ScriptProgress) -> Option<u64> {
         let bytes = BASE64_STANDARD.decode(&piece.log).unwrap_or_default();
         let mut all = self.windows.lock();
         let most = share(all.len());
@@ -111,7 +111,7 @@ impl LiveLogs {
     }
 
     /// The piece at an offset, or the first one after it.
-    pub fn piece(&self, start: u64, offset: u64) -> Option<Progress> {
+    pub fn piece(&self, start: u64, offset: u64) -> Option<ScriptProgress> {
         let (first, mut bytes, secrets) = {
             let all = self.windows.lock();
             let window = all.get(&start).filter(|it| offset < it.end())?;
@@ -134,10 +134,10 @@ impl LiveLogs {
         let offset = offset.max(first);
         let rest = bytes.get(usize::try_from(offset - first).ok()?..)?;
         let bytes = rest.get(..PIECE_MAX as usize).unwrap_or(rest);
-        Some(Progress {
+        Some(ScriptProgress {
             offset,
             log: BASE64_STANDARD.encode(bytes),
-            ..Progress::default()
+            ..ScriptProgress::default()
         })
     }
 

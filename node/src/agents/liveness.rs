@@ -21,10 +21,10 @@ const TIDY: Duration = Duration::from_secs(600);
 
 /// The last calls of agents. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct Calls(Arc<Mutex<Memory>>);
+pub struct Calls(Arc<Mutex<LivenessMemory>>);
 
 #[derive(Default)]
-struct Memory {
+struct LivenessMemory {
     last: HashMap<Uuid, Instant>,
     next_cas: BTreeMap<AgentId, SavedCa>,
     /// The live peers. None without a quorum.

@@ -10,7 +10,7 @@ use muster_storage::model::{
     Bmc, BmcHost, ObjectKind, Output, OutputValue, Sealed, Task, printable,
 };
 use muster_storage::state::Owner;
-use muster_types::agent::Ending;
+use muster_types::agent::ScriptEnding;
 use serde_json::Value;
 
 /// What the task of a step keeps, and where.
@@ -29,7 +29,7 @@ struct Keeping {
 pub(super) fn add(
     cluster: &Cluster,
     keyring: &Keyring,
-    ending: &Ending,
+    ending: &ScriptEnding,
     report: &mut StepReport,
 ) -> Result<(), String> {
     check(ending)?;
@@ -50,7 +50,7 @@ pub(super) fn add(
     }
 }
 
-fn check(ending: &Ending) -> Result<(), String> {
+fn check(ending: &ScriptEnding) -> Result<(), String> {
     let all = || ending.outputs.iter().chain(&ending.secrets);
     if all().count() > Output::COUNT_MAX
         || all().map(|(_, text)| text.len()).sum::<usize>() > Output::OCTETS_MAX
@@ -140,7 +140,7 @@ impl Keeping {
     fn add(
         &self,
         keyring: &Keyring,
-        ending: &Ending,
+        ending: &ScriptEnding,
         report: &mut StepReport,
     ) -> Result<(), String> {
         for (name, is_secure) in &self.names {

@@ -11,7 +11,7 @@ use muster_types::agent::{Proxy, Script, Ticket};
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::{Agents, Refusal, secrets};
+use super::{AgentRefusal, Agents, secrets};
 
 /// The param with the proxy of installs and scripts.
 const PROXY: &str = "http-proxy";
@@ -27,9 +27,9 @@ pub(super) async fn render(
     worker: Uuid,
     start: Revision,
     peer: Option<IpAddr>,
-) -> Result<Result<Script, Box<StepReport>>, Refusal> {
+) -> Result<Result<Script, Box<StepReport>>, AgentRefusal> {
     let cluster = &agents.cluster;
-    let keyring = cluster.keyring().map_err(Refusal::unavailable)?;
+    let keyring = cluster.keyring().map_err(AgentRefusal::unavailable)?;
     let (node, nodes) = nodes_for(cluster, peer);
     let prepared = cluster.read(|state| {
         let (job, run) = state.script_for(worker, start)?;
@@ -67,10 +67,10 @@ pub(super) async fn render(
         Some((run.machine, rendering, script))
     });
     let (machine, rendering, mut script) =
-        prepared.ok_or_else(|| Refusal::unavailable("the step has changed"))?;
+        prepared.ok_or_else(|| AgentRefusal::unavailable("the step has changed"))?;
     // A busy node is no reason for a step to fail. The agent asks again.
     let rendered = template::on_pool(|| rendering.run()).await;
-    let problem = match rendered.map_err(Refusal::unavailable)? {
+    let problem = match rendered.map_err(AgentRefusal::unavailable)? {
         Ok(text) => {
             script.secrets.retain(|it| secrets::is_in(&text, it));
             return Ok(Ok(Script { text, ..script }));

@@ -23,7 +23,7 @@ const MACHINES_MAX: usize = 256;
 const MAY_WRITE_SECRETS: [&str; 3] = ["secrets", "include", "render("];
 
 /// Opens secrets until it has enough.
-struct Found<'a> {
+struct OpenedSecrets<'a> {
     keyring: &'a Keyring,
     texts: BTreeSet<String>,
     room: usize,
@@ -37,7 +37,7 @@ pub(super) fn of_job(
     run: &Run,
     worker: Uuid,
 ) -> BTreeSet<String> {
-    let mut found = Found {
+    let mut found = OpenedSecrets {
         keyring,
         texts: BTreeSet::new(),
         room: OCTETS_MAX,
@@ -106,7 +106,7 @@ pub(super) fn is_in(script: &str, secret: &str) -> bool {
         .any(|form| script.contains(form))
 }
 
-impl Found<'_> {
+impl OpenedSecrets<'_> {
     fn add_machine(&mut self, state: &State, machine: &Machine) {
         for (name, param) in state.params(Some(machine)) {
             if let Kept::Sealed(sealed) = param.value {

@@ -14,7 +14,7 @@ use muster_storage::command::DiscoveryCommand;
 use muster_storage::model::{DiscoveryReport, Mac, Machine, Sha256};
 use muster_storage::state::{BootClient, BootTarget, DISCOVERY, Judgement};
 use muster_storage::{Actor, Proposal, State, Timestamp};
-use muster_types::agent::{REPORT_MAX, Reply, Report, report_pause_secs};
+use muster_types::agent::{AgentReply, AgentReport, REPORT_MAX, report_pause_secs};
 use tokio::time::timeout;
 
 use super::http::refusal;
@@ -33,7 +33,7 @@ const PAUSE_AFTER_WRITE_SECS: u64 = 1;
 pub(super) async fn answer(Shared(cluster): Shared<Cluster>, request: Request) -> Response {
     let (head, body) = request.into_parts();
     let report = match read_body(body, REPORT_MAX, PATIENCE).await {
-        Ok(body) => serde_json::from_slice::<Report>(&body).ok(),
+        Ok(body) => serde_json::from_slice::<AgentReport>(&body).ok(),
         Err(refused) => return refused,
     };
     let peer = head
@@ -92,7 +92,7 @@ type ReportWrite = (Actor, DiscoveryCommand);
 /// What the agent is to do, and what to write.
 type Decision = (AgentInstruction, Option<ReportWrite>);
 
-/// The part of a [`Reply`] that depends on the agent's machine.
+/// The part of a [`AgentReply`] that depends on the agent's machine.
 struct AgentInstruction {
     restart: bool,
     say: String,
@@ -105,7 +105,7 @@ fn decide(
     sighting: DiscoveryReport,
     has_token: bool,
     now: Timestamp,
-) -> Result<(Reply, Option<ReportWrite>), &'static str> {
+) -> Result<(AgentReply, Option<ReportWrite>), &'static str> {
     let source = sighting.source();
     let (mac, subnet) = (sighting.mac, state.boot_subnet(source));
     let is_its = holds(state, mac, source);
@@ -137,7 +137,7 @@ fn decide(
         (None, Some(secs)) => secs,
         (None, None) => report_pause_secs(state.agents()),
     };
-    let reply = Reply {
+    let reply = AgentReply {
         restart: instruction.restart,
         again_secs,
         say: instruction.say,

@@ -15,7 +15,7 @@ use tokio_util::io::StreamReader;
 
 use super::isos::Blob;
 use super::send_file::{self, Outbox};
-use super::tree::{Content, Problem, Source};
+use super::tree::{Content, Problem, ResponseSource};
 use super::{disk, metrics};
 
 /// Size of a disk read for TFTP, which has many slow transfers at a time.
@@ -52,12 +52,16 @@ impl Content {
     }
 
     /// The bytes from an offset on, as a reader.
-    pub async fn reader_from(self, cluster: &Cluster, offset: u64) -> Result<Reader, Problem> {
+    pub async fn reader_from(
+        self,
+        cluster: &Cluster,
+        offset: u64,
+    ) -> Result<BootContentReader, Problem> {
         let length = self.length;
         let chunks = self
             .chunks_by(Delivery::Copy, cluster, offset..length)
             .await?;
-        Ok(Reader(StreamReader::new(chunks)))
+        Ok(BootContentReader(StreamReader::new(chunks)))
     }
 
     async fn chunks_by(
@@ -69,14 +73,16 @@ impl Content {
         let from =
             |offset: u64| offset.saturating_add(range.start)..offset.saturating_add(range.end);
         match self.source {
-            Source::Text(text) => Ok(counted(of_memory(&[text], &range), &delivery)),
-            Source::Parts(parts) => Ok(counted(of_memory(&parts, &range), &delivery)),
-            Source::File(path) => {
+            ResponseSource::Text(text) => Ok(counted(of_memory(&[text], &range), &delivery)),
+            ResponseSource::Parts(parts) => Ok(counted(of_memory(&parts, &range), &delivery)),
+            ResponseSource::File(path) => {
                 let file = disk::open(path).await.map_err(Problem::Disk)?;
                 Ok(of_file(file, None, range, delivery))
             }
-            Source::Open { file, offset } => Ok(of_file(file, None, from(offset), delivery)),
-            Source::Peers {
+            ResponseSource::Open { file, offset } => {
+                Ok(of_file(file, None, from(offset), delivery))
+            }
+            ResponseSource::Peers {
                 sha256,
                 size,
                 offset,
@@ -94,9 +100,9 @@ impl Content {
 }
 
 /// Reads content in order.
-pub struct Reader(StreamReader<Chunks, Bytes>);
+pub struct BootContentReader(StreamReader<Chunks, Bytes>);
 
-impl AsyncRead for Reader {
+impl AsyncRead for BootContentReader {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use muster_raft::{Cluster, Error};
+use muster_raft::{Cluster, ClusterError};
 use muster_storage::command::TokenUse;
-use muster_storage::model::{Attempt, Install, InstallPhase, Status, Verdict};
+use muster_storage::model::{Attempt, Install, InstallPhase, InstallStatus, InstallVerdict};
 use muster_storage::{Actor, Command, Effect, Proposal, Rejection, RequestId};
 use tokio::time::timeout;
 use uuid::Uuid;
@@ -18,7 +18,7 @@ const COMMIT: Duration = Duration::from_millis(2500);
 ///
 /// # Errors
 /// Fails if a quorum does not confirm the attempt in time. The machine must then get no script.
-pub async fn open(cluster: &Cluster, install: &Install) -> Result<Option<Attempt>, Error> {
+pub async fn open(cluster: &Cluster, install: &Install) -> Result<Option<Attempt>, ClusterError> {
     let machine = install.machine;
     let command = Command::OpenAttempt {
         machine,
@@ -46,12 +46,12 @@ pub async fn end_unconfirmed(
     cluster: &Cluster,
     machine: Uuid,
     attempt: Attempt,
-) -> Result<bool, Error> {
-    let status = Status::Unconfirmed;
+) -> Result<bool, ClusterError> {
+    let status = InstallStatus::Unconfirmed;
     let command = Command::Report {
         machine,
         body: String::new(),
-        verdict: Some(Verdict { attempt, status }),
+        verdict: Some(InstallVerdict { attempt, status }),
         node: Some(cluster.node_id()),
     };
     let result = commit(cluster, machine, command).await?;
@@ -66,7 +66,7 @@ async fn commit(
     cluster: &Cluster,
     machine: Uuid,
     command: Command,
-) -> Result<Result<Effect, Rejection>, Error> {
+) -> Result<Result<Effect, Rejection>, ClusterError> {
     let proposal = Proposal::new(
         RequestId(Uuid::new_v4()),
         Actor(format!("machine:{machine}")),
@@ -79,5 +79,5 @@ async fn commit(
     };
     timeout(COMMIT, committed)
         .await
-        .unwrap_or(Err(Error::Timeout))
+        .unwrap_or(Err(ClusterError::Timeout))
 }

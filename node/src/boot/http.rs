@@ -24,8 +24,8 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::report::report;
-use super::send_file::{Connection, Outbox};
-use super::target::{MEDIA, Target, without_token};
+use super::send_file::{FileConnection, Outbox};
+use super::target::{BootPathTarget, MEDIA, without_token};
 use super::tree::{Content, Problem, Requester, Tree};
 use super::{DRAIN, listing, metrics};
 use super::{diskless_report, host_keys};
@@ -119,7 +119,7 @@ pub(super) async fn serve(listener: TcpListener, tree: Tree, stop: CancellationT
                 return Ok(());
             };
             builder.title_case_headers(wants_capitals);
-            let stream = TokioIo::new(Connection::new(stream, outbox));
+            let stream = TokioIo::new(FileConnection::new(stream, outbox));
             watcher
                 .watch(builder.serve_connection(stream, service))
                 .await
@@ -200,16 +200,16 @@ async fn answer(caller: Arc<Caller>, request: Request<Incoming>) -> Result<Respo
             began,
         },
     };
-    let target = Target::parse(head.uri.path(), head.uri.query())
+    let target = BootPathTarget::parse(head.uri.path(), head.uri.query())
         .map(|target| target.with_token(bearer(&head.headers)));
-    let kind = target.as_ref().map_or("unknown", Target::kind);
+    let kind = target.as_ref().map_or("unknown", BootPathTarget::kind);
     let response = match target {
         None => refusal(StatusCode::NOT_FOUND, "there is nothing at this path"),
-        Some(Target::Report { machine, token }) => {
+        Some(BootPathTarget::Report { machine, token }) => {
             let request = (&head, Body::new(body));
             Box::pin(report(tree, machine, token.as_deref(), client, request)).await
         }
-        Some(Target::File {
+        Some(BootPathTarget::File {
             machine,
             path,
             token,
@@ -263,8 +263,12 @@ fn log(client: IpAddr, kind: &str, uri: &Uri, status: StatusCode) {
 }
 
 /// Some installers fetch their answers by POST. That gets the same file as a GET.
-async fn method_refusal(target: &Target, method: &Method, body: Incoming) -> Option<Response> {
-    let is_file = matches!(target, Target::File { .. });
+async fn method_refusal(
+    target: &BootPathTarget,
+    method: &Method,
+    body: Incoming,
+) -> Option<Response> {
+    let is_file = matches!(target, BootPathTarget::File { .. });
     let (allowed, problem) = match *method {
         Method::GET | Method::HEAD => return None,
         Method::POST if is_file => return Box::pin(body_refusal(Body::new(body))).await,
@@ -295,7 +299,7 @@ pub(super) async fn body_refusal(body: Body) -> Option<Response> {
 
 async fn get(
     tree: &Tree,
-    target: &Target,
+    target: &BootPathTarget,
     client: Requester,
     request: &Parts,
     outbox: Outbox,
@@ -372,15 +376,15 @@ async fn content_response(
         return Ok(response);
     }
     let range = match wanted(request, &etag, length) {
-        Wanted::All => 0..length,
-        Wanted::Part(range) => {
+        WantedRange::All => 0..length,
+        WantedRange::Part(range) => {
             let last = range.end.saturating_sub(1);
             let value = format!("bytes {}-{last}/{length}", range.start);
             set(headers, header::CONTENT_RANGE, &value);
             *response.status_mut() = StatusCode::PARTIAL_CONTENT;
             range
         }
-        Wanted::Nothing => {
+        WantedRange::Nothing => {
             set(headers, header::CONTENT_RANGE, &format!("bytes */{length}"));
             set(headers, header::CONTENT_LENGTH, "0");
             *response.status_mut() = StatusCode::RANGE_NOT_SATISFIABLE;
@@ -427,13 +431,13 @@ fn matches(request: &HeaderMap, name: &HeaderName, etag: &str) -> bool {
 
 /// The part of the content that a request wants (RFC 9110 §14).
 #[derive(Debug, PartialEq, Eq)]
-enum Wanted {
+enum WantedRange {
     All,
     Part(Range<u64>),
     Nothing,
 }
 
-fn wanted(request: &HeaderMap, etag: &str, length: u64) -> Wanted {
+fn wanted(request: &HeaderMap, etag: &str, length: u64) -> WantedRange {
     let range = request
         .get(header::RANGE)
         .and_then(|value| value.to_str().ok());
@@ -442,20 +446,20 @@ fn wanted(request: &HeaderMap, etag: &str, length: u64) -> Wanted {
         Some(tag) => tag.as_bytes() == etag.as_bytes(),
     };
     match range.filter(|_| unchanged) {
-        None => Wanted::All,
+        None => WantedRange::All,
         Some(range) => part(range, length),
     }
 }
 
 /// Reads one range. A request with several ranges or an invalid one gets the whole file, as the RFC allows.
-fn part(range: &str, length: u64) -> Wanted {
+fn part(range: &str, length: u64) -> WantedRange {
     let ranges = http_range_header::parse_range_header(range).ok();
     let Some(ranges) = ranges.filter(|ranges| ranges.len() == 1) else {
-        return Wanted::All;
+        return WantedRange::All;
     };
     match ranges.validate(length).as_deref() {
-        Ok([range]) => Wanted::Part(*range.start()..range.end().saturating_add(1)),
-        _ => Wanted::Nothing,
+        Ok([range]) => WantedRange::Part(*range.start()..range.end().saturating_add(1)),
+        _ => WantedRange::Nothing,
     }
 }
 
@@ -466,20 +470,20 @@ mod tests {
     #[test]
     fn ranges() {
         let check = |range, expected| assert_eq!(part(range, 10), expected, "{range}");
-        check("bytes=0-0", Wanted::Part(0..1));
-        check("bytes=2-5", Wanted::Part(2..6));
-        check("bytes=2-", Wanted::Part(2..10));
-        check("bytes=2-99999999999999999999", Wanted::Part(2..10));
-        check("bytes=2-18446744073709551615", Wanted::Part(2..10));
-        check("bytes=-3", Wanted::Part(7..10));
-        check("bytes=-30", Wanted::Part(0..10));
-        check("bytes=10-", Wanted::Nothing);
-        check("bytes=-0", Wanted::Nothing);
-        check("bytes=5-2", Wanted::All);
-        check("bytes=0-1,3-4", Wanted::All);
-        check("lines=0-1", Wanted::All);
-        check("bytes=", Wanted::All);
-        check("bytes=-", Wanted::All);
+        check("bytes=0-0", WantedRange::Part(0..1));
+        check("bytes=2-5", WantedRange::Part(2..6));
+        check("bytes=2-", WantedRange::Part(2..10));
+        check("bytes=2-99999999999999999999", WantedRange::Part(2..10));
+        check("bytes=2-18446744073709551615", WantedRange::Part(2..10));
+        check("bytes=-3", WantedRange::Part(7..10));
+        check("bytes=-30", WantedRange::Part(0..10));
+        check("bytes=10-", WantedRange::Nothing);
+        check("bytes=-0", WantedRange::Nothing);
+        check("bytes=5-2", WantedRange::All);
+        check("bytes=0-1,3-4", WantedRange::All);
+        check("lines=0-1", WantedRange::All);
+        check("bytes=", WantedRange::All);
+        check("bytes=-", WantedRange::All);
     }
 
     #[test]
@@ -491,17 +495,17 @@ mod tests {
 
     #[test]
     fn range_of_nothing_is_unsatisfiable() {
-        assert_eq!(part("bytes=0-", 0), Wanted::Nothing);
+        assert_eq!(part("bytes=0-", 0), WantedRange::Nothing);
     }
 
     #[test]
     fn range_of_older_content_gives_all() {
         let mut headers = HeaderMap::new();
         headers.insert(header::RANGE, HeaderValue::from_static("bytes=1-"));
-        assert_eq!(wanted(&headers, "\"a\"", 5), Wanted::Part(1..5));
+        assert_eq!(wanted(&headers, "\"a\"", 5), WantedRange::Part(1..5));
         headers.insert(header::IF_RANGE, HeaderValue::from_static("\"a\""));
-        assert_eq!(wanted(&headers, "\"a\"", 5), Wanted::Part(1..5));
+        assert_eq!(wanted(&headers, "\"a\"", 5), WantedRange::Part(1..5));
         headers.insert(header::IF_RANGE, HeaderValue::from_static("\"b\""));
-        assert_eq!(wanted(&headers, "\"a\"", 5), Wanted::All);
+        assert_eq!(wanted(&headers, "\"a\"", 5), WantedRange::All);
     }
 }

@@ -9,7 +9,7 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
 
 use super::http::{bearer, body_refusal, refusal, refused};
-use super::{Requester, Source, Target, Tree, metrics};
+use super::{BootPathTarget, Requester, ResponseSource, Tree, metrics};
 use crate::spans::{Protocol, Visit};
 
 /// Linux lets only root use the ports below this one.
@@ -26,10 +26,10 @@ pub fn router(tree: Tree) -> Router {
 
 async fn answer(State(tree): State<Tree>, request: Request) -> Response {
     let (head, body) = request.into_parts();
-    let target = Target::parse(head.uri.path(), head.uri.query());
+    let target = BootPathTarget::parse(head.uri.path(), head.uri.query());
     let target = target.map(|target| target.with_token(bearer(&head.headers)));
     let peer = head.extensions.get::<ConnectInfo<SocketAddr>>();
-    let (Some(target @ Target::File { .. }), Some(peer)) = (target, peer) else {
+    let (Some(target @ BootPathTarget::File { .. }), Some(peer)) = (target, peer) else {
         return nothing();
     };
     let client = Requester {
@@ -51,12 +51,12 @@ async fn answer(State(tree): State<Tree>, request: Request) -> Response {
     response
 }
 
-async fn file(tree: &Tree, target: &Target, client: Requester) -> Response {
+async fn file(tree: &Tree, target: &BootPathTarget, client: Requester) -> Response {
     let content = match tree.find(target, client).await {
         Ok(content) => content,
         Err(problem) => return refused(&problem),
     };
-    let Source::Text(text) = content.source else {
+    let ResponseSource::Text(text) = content.source else {
         return nothing();
     };
     if let Some(fact) = content.fact {

@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
 use super::disk;
-use super::tree::{Problem, Source};
+use super::tree::{Problem, ResponseSource};
 use muster_iso::{IsoError, Table};
 
 /// How often the node looks for media that were added or removed.
@@ -39,11 +39,11 @@ impl Blob {
     }
 
     /// Where its bytes from `offset` on can be read now.
-    pub async fn source(self, cluster: &Cluster, offset: u64) -> Source {
+    pub async fn source(self, cluster: &Cluster, offset: u64) -> ResponseSource {
         let Self { sha256, size } = self;
         match self.file(cluster).await {
-            Some(file) => Source::Open { file, offset },
-            None => Source::Peers {
+            Some(file) => ResponseSource::Open { file, offset },
+            None => ResponseSource::Peers {
                 sha256,
                 size,
                 offset,

@@ -7,7 +7,7 @@ use metrics::{
     Counter, Histogram, Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge,
     histogram,
 };
-use muster_storage::model::Step;
+use muster_storage::model::TimelineStep;
 
 use super::target::MEDIA;
 
@@ -91,7 +91,7 @@ pub(crate) fn transfers(active: usize) {
 }
 
 /// Counts a step of a boot.
-pub(crate) fn step(step: &Step) {
+pub(crate) fn step(step: &TimelineStep) {
     counter!(STEPS, "step" => step.label()).increment(1);
 }
 

@@ -38,15 +38,15 @@ use socket2::{Domain, Protocol, Socket, TcpKeepalive, Type};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-pub use content::Reader;
+pub use content::BootContentReader;
 pub use isos::Isos;
 pub use recorder::Recorder;
-pub use target::{Target, without_token};
-pub use tree::{Content, Problem, Requester, Source, Tree};
+pub use target::{BootPathTarget, without_token};
+pub use tree::{Content, Problem, Requester, ResponseSource, Tree};
 
 /// How the boot service runs.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct BootServiceOptions {
     /// TCP port of plain HTTP.
     pub boot_port: u16,
     /// Address that machines reach this node at.
@@ -61,7 +61,7 @@ pub struct Options {
 
 /// Why the boot service could not start.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum BootServiceError {
     /// The port is taken or may not be used.
     #[error("cannot listen on TCP port {port} for boot requests")]
     Listen {
@@ -78,11 +78,11 @@ pub(crate) const DRAIN: Duration = Duration::from_secs(5);
 /// Serves HTTP until `stop` is cancelled. Then waits up to [`DRAIN`] for running requests.
 pub async fn serve(
     cluster: Cluster,
-    options: Options,
+    options: BootServiceOptions,
     stop: CancellationToken,
-) -> Result<(), Error> {
+) -> Result<(), BootServiceError> {
     let port = options.boot_port;
-    let listener = listen(port).map_err(|source| Error::Listen { port, source })?;
+    let listener = listen(port).map_err(|source| BootServiceError::Listen { port, source })?;
     serve_on(listener, cluster, options, stop).await;
     Ok(())
 }
@@ -91,7 +91,7 @@ pub async fn serve(
 pub async fn serve_on(
     listener: TcpListener,
     cluster: Cluster,
-    options: Options,
+    options: BootServiceOptions,
     stop: CancellationToken,
 ) {
     metrics::describe();

@@ -10,10 +10,10 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
-use muster_api::{App, Shared, audit};
-use muster_raft::{Cluster, Error};
+use muster_api::{App, SharedApp, audit};
+use muster_raft::{Cluster, ClusterError};
 use muster_site::unknown_machines::{BootRequest, Sighting, is_unknown};
-use muster_storage::model::{Bootenv, CONFIRM_INSTALL, Seen, Step};
+use muster_storage::model::{Bootenv, CONFIRM_INSTALL, Seen, TimelineStep};
 use muster_storage::{Command, State, Timestamp};
 use muster_types::cluster::SYNTHETIC;
 use parking_lot::{Mutex, MutexGuard};
@@ -91,7 +91,7 @@ impl Recorder {
     }
 
     /// From now on, the secrets that machines get are in the audit record.
-    pub fn audit_by(&self, app: &Shared) {
+    pub fn audit_by(&self, app: &SharedApp) {
         self.app.get_or_init(|| Arc::downgrade(app));
     }
 
@@ -103,7 +103,7 @@ impl Recorder {
     }
 
     /// Notes a fact, if there is room.
-    pub fn note(&self, machine: Uuid, step: Step, visit: Visit) {
+    pub fn note(&self, machine: Uuid, step: TimelineStep, visit: Visit) {
         self.take(machine, step, visit, true);
     }
 
@@ -145,7 +145,7 @@ impl Recorder {
         };
         if let Some(machine) = self.machine_at(client.address).filter(is_watched) {
             let path = format!("media/{name}/");
-            self.note(machine, Step::File { path }, client.visit);
+            self.note(machine, TimelineStep::File { path }, client.visit);
         }
     }
 
@@ -174,16 +174,16 @@ impl Recorder {
                 .cluster
                 .read(|state| state.is_unconfirmed6(machine, address))
         {
-            self.note(machine, Step::Used6 { address }, client.visit);
+            self.note(machine, TimelineStep::Used6 { address }, client.visit);
         }
     }
 
     /// Logs a step that another command writes.
-    pub fn log(&self, machine: Uuid, step: Step, visit: Visit) {
+    pub fn log(&self, machine: Uuid, step: TimelineStep, visit: Visit) {
         self.take(machine, step, visit, false);
     }
 
-    fn take(&self, machine: Uuid, step: Step, visit: Visit, written: bool) {
+    fn take(&self, machine: Uuid, step: TimelineStep, visit: Visit, written: bool) {
         metrics::step(&step);
         let step = step.shortened();
         let at = self.cluster.now();
@@ -255,13 +255,13 @@ impl Recorder {
 pub struct OnceSent {
     recorder: Recorder,
     machine: Uuid,
-    step: Step,
+    step: TimelineStep,
     visit: Visit,
 }
 
 impl OnceSent {
     /// Prepares `step` for this machine.
-    pub fn new(recorder: &Recorder, machine: Uuid, step: Step, visit: Visit) -> Self {
+    pub fn new(recorder: &Recorder, machine: Uuid, step: TimelineStep, visit: Visit) -> Self {
         Self {
             recorder: recorder.clone(),
             machine,
@@ -294,7 +294,7 @@ async fn run(
             next = noted.recv() => {
                 let Some(next) = next else { break };
                 // The next attempt of an install depends on it.
-                let urgent = matches!(next.seen.step, Step::Kernel { .. }) || confirms_install(&next.seen);
+                let urgent = matches!(next.seen.step, TimelineStep::Kernel { .. }) || confirms_install(&next.seen);
                 waiting.take(next);
                 if !urgent {
                     continue;
@@ -315,7 +315,7 @@ async fn run(
 struct Waiting {
     facts: VecDeque<Seen>,
     /// What each machine did last, and when.
-    last: HashMap<Uuid, (Step, Timestamp)>,
+    last: HashMap<Uuid, (TimelineStep, Timestamp)>,
     /// Where steps are logged and exported.
     spans: Spans,
 }
@@ -361,14 +361,16 @@ impl Waiting {
         };
         let same = match (last, &seen.step) {
             (
-                Step::Script { boots, why, .. },
-                Step::Script {
+                TimelineStep::Script { boots, why, .. },
+                TimelineStep::Script {
                     boots: now,
                     why: reason,
                     ..
                 },
             ) => boots == now && why == reason,
-            (_, step @ (Step::OsBound6 { .. } | Step::Used6 { .. })) => last == step,
+            (_, step @ (TimelineStep::OsBound6 { .. } | TimelineStep::Used6 { .. })) => {
+                last == step
+            }
             (_, step) if step.is_dhcp_answer() => last == step,
             _ => false,
         };
@@ -380,7 +382,7 @@ impl Waiting {
     /// of an install, without which a selector would not retry it.
     fn drop_in_doubt(&mut self, count: usize) {
         let later = self.facts.split_off(count.min(self.facts.len()));
-        self.facts.retain(|seen| confirms_install(seen) || matches!(&seen.step, Step::Script { boots, attempt: None, .. } if !Bootenv::is_built_in(boots)));
+        self.facts.retain(|seen| confirms_install(seen) || matches!(&seen.step, TimelineStep::Script { boots, attempt: None, .. } if !Bootenv::is_built_in(boots)));
         metrics::facts_dropped(count.saturating_sub(self.facts.len()));
         self.facts.extend(later);
     }
@@ -394,7 +396,7 @@ impl Waiting {
             });
             match cluster.propose(proposal).await {
                 Ok(_) => drop(self.facts.drain(..count)),
-                Err(Error::Timeout) => return self.drop_in_doubt(count),
+                Err(ClusterError::Timeout) => return self.drop_in_doubt(count),
                 Err(problem) => {
                     tracing::debug!(error = %problem, waiting = self.facts.len(), "cannot write timeline facts yet");
                     return;
@@ -405,14 +407,14 @@ impl Waiting {
 }
 
 fn confirms_install(seen: &Seen) -> bool {
-    matches!(&seen.step, Step::File { path } if path == CONFIRM_INSTALL)
+    matches!(&seen.step, TimelineStep::File { path } if path == CONFIRM_INSTALL)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn seen(machine: u128, at: u64, step: Step) -> Seen {
+    fn seen(machine: u128, at: u64, step: TimelineStep) -> Seen {
         Seen {
             machine: Uuid::from_u128(machine),
             at: Timestamp(at),
@@ -420,8 +422,8 @@ mod tests {
         }
     }
 
-    fn hold() -> Step {
-        Step::Script {
+    fn hold() -> TimelineStep {
+        TimelineStep::Script {
             boots: "hold".to_owned(),
             revision: Default::default(),
             attempt: None,
@@ -429,8 +431,8 @@ mod tests {
         }
     }
 
-    fn kernel() -> Step {
-        Step::Kernel {
+    fn kernel() -> TimelineStep {
+        TimelineStep::Kernel {
             path: "k".to_owned(),
         }
     }
@@ -467,7 +469,7 @@ mod tests {
 
     #[test]
     fn the_script_that_admits_an_agent_outlasts_a_write_in_doubt() {
-        let rescue = Step::Script {
+        let rescue = TimelineStep::Script {
             boots: "rescue".to_owned(),
             revision: Default::default(),
             attempt: None,

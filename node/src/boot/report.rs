@@ -10,7 +10,7 @@ use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use muster_render::machine_token::{self, Grant};
 use muster_storage::command::TokenUse;
-use muster_storage::model::{Status, Step, Verdict};
+use muster_storage::model::{InstallStatus, InstallVerdict, TimelineStep};
 use muster_storage::{Actor, Command, Effect, Proposal, Rejection, RequestId};
 use tokio::time::timeout;
 use uuid::Uuid;
@@ -37,7 +37,7 @@ pub(super) async fn report(
         Ok(text) => {
             let recorder = tree.recorder();
             recorder.confirm_address6(machine, client);
-            recorder.log(machine, Step::Reported, client.visit);
+            recorder.log(machine, TimelineStep::Reported, client.visit);
             (StatusCode::OK, text).into_response()
         }
         Err(refusal) => refusal,
@@ -152,7 +152,7 @@ fn verdict(
     machine: Uuid,
     token: Option<&str>,
     query: Option<&str>,
-) -> Result<Option<Verdict>, (StatusCode, &'static str)> {
+) -> Result<Option<InstallVerdict>, (StatusCode, &'static str)> {
     let Some(token) = token else {
         return Ok(None);
     };
@@ -174,8 +174,8 @@ fn verdict(
         None => return refused("the token is not valid for this machine"),
     };
     let status = match parameter(query, "status").as_deref() {
-        None | Some("done") => Status::Done,
-        Some("failed") => Status::Failed,
+        None | Some("done") => InstallStatus::Done,
+        Some("failed") => InstallStatus::Failed,
         Some(_) => {
             return Err((
                 StatusCode::BAD_REQUEST,
@@ -183,7 +183,7 @@ fn verdict(
             ));
         }
     };
-    Ok(Some(Verdict { attempt, status }))
+    Ok(Some(InstallVerdict { attempt, status }))
 }
 
 /// The query without its token, as it is stored. Readers of reports must not get the token.

@@ -8,7 +8,7 @@ mod pxelinux;
 use std::net::IpAddr;
 
 use muster_raft::Placement;
-use muster_render::kernel::{Line, PXELINUX_LACKS_NAMED_INITRDS};
+use muster_render::kernel::{KernelLine, PXELINUX_LACKS_NAMED_INITRDS};
 use muster_render::template::NodeView;
 use muster_storage::model::{Loader, LocalBoot, Mac, Platform, Revision, Sha256};
 use sha2::Digest as _;
@@ -106,7 +106,7 @@ pub enum Task {
         named_initrds: Vec<NamedFile>,
         /// The command line for each node, in the order of the nodes: it may contain the node's
         /// address.
-        args: Vec<Line>,
+        args: Vec<KernelLine>,
     },
 }
 

@@ -102,7 +102,7 @@ impl Outbox {
 
 /// A connection that sends files.
 #[derive(Debug)]
-pub struct Connection {
+pub struct FileConnection {
     stream: TcpStream,
     outbox: Outbox,
     corked: bool,
@@ -149,7 +149,7 @@ impl Pace {
     }
 }
 
-impl Connection {
+impl FileConnection {
     /// Wraps a stream, and sends the files of `outbox` in place of their chunks.
     pub fn new(stream: TcpStream, outbox: Outbox) -> Self {
         Self {
@@ -210,7 +210,7 @@ impl Connection {
     }
 }
 
-impl AsyncRead for Connection {
+impl AsyncRead for FileConnection {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -220,7 +220,7 @@ impl AsyncRead for Connection {
     }
 }
 
-impl AsyncWrite for Connection {
+impl AsyncWrite for FileConnection {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -288,7 +288,7 @@ mod tests {
             let _client = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
             let (stream, _) = listener.accept().await.unwrap();
             let outbox = Outbox::default();
-            let mut connection = Connection::new(stream, outbox.clone());
+            let mut connection = FileConnection::new(stream, outbox.clone());
             let began = Instant::now();
             let sent = async {
                 if !of_file {

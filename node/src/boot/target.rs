@@ -6,12 +6,12 @@ use uuid::Uuid;
 
 use super::names::{self, Config, Named};
 
-/// The [`Target::kind`] of all that is below `/media/`.
+/// The [`BootPathTarget::kind`] of all that is below `/media/`.
 pub(super) const MEDIA: &str = "media";
 
 /// What a path names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Target {
+pub enum BootPathTarget {
     /// `/boot.ipxe`: the script for the machine with this MAC, or else the one that leases the client's
     /// address.
     Script {
@@ -80,7 +80,7 @@ pub enum Target {
     },
 }
 
-impl Target {
+impl BootPathTarget {
     /// Parses a path with its query. None for an invalid path.
     ///
     /// TFTP clients write `\` for `/`, and begin with any number of them. Firmware may read past the end of the name
@@ -296,14 +296,18 @@ mod tests {
 
     const UUID: &str = "6ba7b810-9dad-11d1-80b4-00c04fd430c8";
 
-    fn check(path: &str, query: Option<&str>, expected: Option<Target>) {
-        assert_eq!(Target::parse(path, query), expected, "{path} {query:?}");
+    fn check(path: &str, query: Option<&str>, expected: Option<BootPathTarget>) {
+        assert_eq!(
+            BootPathTarget::parse(path, query),
+            expected,
+            "{path} {query:?}"
+        );
     }
 
     #[test]
     fn a_percent_sign_without_two_digits_stands_for_itself() {
         for name in ["%", "%zz"] {
-            let loader = Target::Loader {
+            let loader = BootPathTarget::Loader {
                 name: name.to_owned(),
             };
             check(&format!("/{name}"), None, Some(loader));
@@ -313,12 +317,20 @@ mod tests {
     #[test]
     fn scripts() {
         let mac = Some(Mac([0x52, 0x54, 0, 0, 0, 0x50]));
-        check("/boot.ipxe", None, Some(Target::Script { mac: None }));
+        check(
+            "/boot.ipxe",
+            None,
+            Some(BootPathTarget::Script { mac: None }),
+        );
         for query in [
             "mac=52:54:00:00:00:50",
             "a=b&mac=52%3A54%3a00%3A00%3A00%3A50",
         ] {
-            check("/boot.ipxe", Some(query), Some(Target::Script { mac }));
+            check(
+                "/boot.ipxe",
+                Some(query),
+                Some(BootPathTarget::Script { mac }),
+            );
         }
         for query in [
             "mac=",
@@ -330,7 +342,7 @@ mod tests {
             check(
                 "/boot.ipxe",
                 Some(query),
-                Some(Target::Script { mac: None }),
+                Some(BootPathTarget::Script { mac: None }),
             );
         }
     }
@@ -338,7 +350,7 @@ mod tests {
     #[test]
     fn artifacts() {
         let artifact = |sha256| {
-            Some(Target::Artifact {
+            Some(BootPathTarget::Artifact {
                 path: "lab/vmlinuz".to_owned(),
                 sha256,
             })
@@ -362,7 +374,7 @@ mod tests {
         check("/artifacts/lab/vmlinuz", Some("sha256=12"), None);
         let pinned = format!("/sha256/{}/lab/vmlinuz", "ab".repeat(32));
         check(&pinned, None, artifact(Some(Sha256([0xab; 32]))));
-        let hidden = Target::Artifact {
+        let hidden = BootPathTarget::Artifact {
             path: ".disk/info".to_owned(),
             sha256: None,
         };
@@ -373,7 +385,7 @@ mod tests {
     fn machines() {
         let machine = UUID.parse().unwrap_or_default();
         let file = |token: Option<&str>| {
-            Some(Target::File {
+            Some(BootPathTarget::File {
                 machine,
                 path: "a/hello.cfg".to_owned(),
                 token: token.map(str::to_owned),
@@ -382,7 +394,7 @@ mod tests {
         };
         let report = |token: Option<&str>| {
             let token = token.map(str::to_owned);
-            Some(Target::Report { machine, token })
+            Some(BootPathTarget::Report { machine, token })
         };
         let (hello, called) = ("a/hello.cfg", "report");
         check(&format!("/machines/{UUID}/{hello}"), None, file(None));
@@ -432,7 +444,7 @@ mod tests {
     fn loaders_are_named_as_they_are_built() {
         let loader = |name: &str| {
             let name = name.to_owned();
-            Some(Target::Loader { name })
+            Some(BootPathTarget::Loader { name })
         };
         for (path, name) in [
             ("//undionly.kpxe", "undionly.kpxe"),
@@ -452,11 +464,15 @@ mod tests {
         }
         let mac = Mac([0x52, 0x54, 0, 0, 0, 0x50]);
         for path in ["autoexec.ipxe", "/boot/x64/autoexec.ipxe"] {
-            check(path, None, Some(Target::Autoexec { mac: None }));
+            check(path, None, Some(BootPathTarget::Autoexec { mac: None }));
             let query = Some("mac=52-54-00-00-00-50");
-            check(path, query, Some(Target::Autoexec { mac: Some(mac) }));
+            check(
+                path,
+                query,
+                Some(BootPathTarget::Autoexec { mac: Some(mac) }),
+            );
         }
-        let config = Target::Config(Config {
+        let config = BootPathTarget::Config(Config {
             language: Language::Pxelinux,
             who: Who::Mac(mac),
             directory: "bios/".to_owned(),

@@ -30,7 +30,7 @@ use super::isos::Isos;
 use super::provenance::Provenance;
 use super::recorder::{OnceSent, Recorder};
 use super::script::Language;
-use super::target::Target;
+use super::target::BootPathTarget;
 use crate::spans::Visit;
 use loader::media_type;
 
@@ -65,7 +65,7 @@ pub struct Content {
     /// Media type.
     pub media: &'static str,
     /// Where the bytes are.
-    pub source: Source,
+    pub source: ResponseSource,
     /// The fact to record when all bytes are sent.
     pub fact: Option<OnceSent>,
     /// The objects that it was rendered from, if it was rendered for a machine.
@@ -81,7 +81,7 @@ impl Content {
             length: text.len() as u64,
             etag,
             media: "text/plain; charset=utf-8",
-            source: Source::Text(text),
+            source: ResponseSource::Text(text),
             fact: None,
             provenance: None,
         }
@@ -90,7 +90,7 @@ impl Content {
 
 /// Where the bytes of a response are.
 #[derive(Clone, Debug)]
-pub enum Source {
+pub enum ResponseSource {
     /// In memory.
     Text(Bytes),
     /// In memory, one part after the other.
@@ -223,9 +223,18 @@ impl Tree {
     }
 
     /// The content at `target` for `client`. Reports cannot be read.
-    pub async fn find(&self, target: &Target, client: Requester) -> Result<Content, Problem> {
+    pub async fn find(
+        &self,
+        target: &BootPathTarget,
+        client: Requester,
+    ) -> Result<Content, Problem> {
         match self.known(target, client).await {
-            Err(problem) if matches!(target, Target::Medium { .. } | Target::Media { .. }) => {
+            Err(problem)
+                if matches!(
+                    target,
+                    BootPathTarget::Medium { .. } | BootPathTarget::Media { .. }
+                ) =>
+            {
                 Box::pin(self.not_in_media(target, client, problem)).await
             }
             found => found,
@@ -233,43 +242,55 @@ impl Tree {
     }
 
     /// The content at `target`, with the fact to record when it is sent.
-    async fn known(&self, target: &Target, client: Requester) -> Result<Content, Problem> {
+    async fn known(&self, target: &BootPathTarget, client: Requester) -> Result<Content, Problem> {
         let content = self.content(target, client).await?;
         let fact = self.fact(target, client);
-        if let Target::File { machine, .. } = target {
+        if let BootPathTarget::File { machine, .. } = target {
             self.recorder.confirm_address6(*machine, client);
         }
-        if let (Target::Medium { name, .. }, None) = (target, &fact) {
+        if let (BootPathTarget::Medium { name, .. }, None) = (target, &fact) {
             self.recorder.reads_medium(client, name);
         }
         Ok(Content { fact, ..content })
     }
 
     /// Large futures are boxed. Otherwise each request for a package would copy them.
-    async fn content(&self, target: &Target, client: Requester) -> Result<Content, Problem> {
+    async fn content(
+        &self,
+        target: &BootPathTarget,
+        client: Requester,
+    ) -> Result<Content, Problem> {
         match target {
-            Target::Script { mac } => {
+            BootPathTarget::Script { mac } => {
                 Ok(Box::pin(self.script(Language::Ipxe, "", *mac, client)).await)
             }
-            Target::Autoexec { mac } => {
+            BootPathTarget::Autoexec { mac } => {
                 Box::pin(self.hear_of_lease(client.address)).await;
                 self.autoexec(*mac, client)
             }
-            Target::Config(config) => Box::pin(self.config(config, client)).await,
-            Target::Artifact { path, sha256 } => Box::pin(self.artifact(path, *sha256)).await,
-            Target::File {
+            BootPathTarget::Config(config) => Box::pin(self.config(config, client)).await,
+            BootPathTarget::Artifact { path, sha256 } => {
+                Box::pin(self.artifact(path, *sha256)).await
+            }
+            BootPathTarget::File {
                 machine,
                 path,
                 token,
                 ..
             } => Box::pin(self.file(*machine, path, token.as_deref(), client)).await,
-            Target::Loader { name } => Box::pin(self.loader(name, client)).await,
-            Target::Medium { name, path, sha256 } => {
+            BootPathTarget::Loader { name } => Box::pin(self.loader(name, client)).await,
+            BootPathTarget::Medium { name, path, sha256 } => {
                 self.known_in_medium(name, path, *sha256, client).await
             }
-            Target::Media { name, sha256 } => self.known_in_media(name.as_deref(), *sha256, client),
-            Target::VirtualMedia { machine } => Box::pin(self.virtual_media(*machine)).await,
-            Target::Report { .. } => Err(Problem::NotFound("reports cannot be read".to_owned())),
+            BootPathTarget::Media { name, sha256 } => {
+                self.known_in_media(name.as_deref(), *sha256, client)
+            }
+            BootPathTarget::VirtualMedia { machine } => {
+                Box::pin(self.virtual_media(*machine)).await
+            }
+            BootPathTarget::Report { .. } => {
+                Err(Problem::NotFound("reports cannot be read".to_owned()))
+            }
         }
     }
 
@@ -338,9 +359,9 @@ impl Tree {
             (Some((sha256, length)), _) => {
                 // A file with another length is damaged: get it from another node.
                 let source = if blobs.size(&sha256) == Some(length) {
-                    Source::File(blobs.path(&sha256))
+                    ResponseSource::File(blobs.path(&sha256))
                 } else {
-                    Source::Peers {
+                    ResponseSource::Peers {
                         sha256,
                         size: length,
                         offset: 0,
@@ -362,7 +383,7 @@ impl Tree {
                 if !self.cluster.was_artifact(&sha256) {
                     return None;
                 }
-                (sha256, length, Source::File(blobs.path(&sha256)))
+                (sha256, length, ResponseSource::File(blobs.path(&sha256)))
             }
             (None, None) => return None,
         };
@@ -378,7 +399,7 @@ impl Tree {
 }
 
 /// The text of a job. An error shows none of its secrets.
-async fn rendered(job: template::Job) -> Result<String, Problem> {
+async fn rendered(job: template::RenderJob) -> Result<String, Problem> {
     let has_secrets = job.has_secrets();
     let text = template::on_pool(|| job.run()).await;
     text.map_err(|_| Problem::Interrupted)?

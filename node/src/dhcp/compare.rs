@@ -14,9 +14,9 @@ use muster_storage::state::{Claim, Classified, DryRunState, Grant};
 use muster_storage::{State, Timestamp};
 use muster_types::dhcp::{ComparedClient, Difference, Exchange};
 
-use super::decide::{Action, PeerView, choice, decide};
+use super::decide::{DhcpAction, PeerView, choice, decide};
 use super::rendering::{self, Rendered};
-use super::reply::Reply;
+use super::reply::DhcpReply;
 use super::request::{Arrival, RawOptions, Request};
 
 /// Options of the exchange itself, of relays and of firmware, in which servers differ without effect. Boot server and
@@ -95,13 +95,13 @@ fn text(code: u8, value: &[u8]) -> String {
 }
 
 /// A client of the capture, with a request that makes the rules choose its answer anew.
-pub struct Case {
+pub struct CapturedClient {
     request: Request,
     old: Option<OldReply>,
     rendered: Rendered,
 }
 
-impl Case {
+impl CapturedClient {
     /// Reads an exchange, or says why it cannot be read.
     pub fn read(exchange: &Exchange) -> Result<Self, String> {
         let old = exchange
@@ -205,27 +205,29 @@ impl Case {
             },
         };
         let differences = match (decide(state, request, &view, now), &self.old) {
-            (Action::Reply(reply), Some(old)) => {
+            (DhcpAction::Reply(reply), Some(old)) => {
                 let rule =
                     choice(state, &Classified::from(&request.client), &view, now).map(|it| it.rule);
                 self.differences(old, &reply, rule)
             }
-            (Action::Reply(reply), None) => {
+            (DhcpAction::Reply(reply), None) => {
                 vec![difference(
                     "Muster answers, and the old server did not",
                     None,
                     Some(reply.yiaddr.to_string()),
                 )]
             }
-            (Action::Silent(reason), Some(old)) => {
+            (DhcpAction::Silent(reason), Some(old)) => {
                 vec![difference(
                     format!("Muster does not answer: {}", reason.explain()),
                     Some(old.address.to_string()),
                     None,
                 )]
             }
-            (Action::Silent(_), None)
-            | (Action::Confirm | Action::Propose(_) | Action::TakeOver(_), _) => Vec::new(),
+            (DhcpAction::Silent(_), None)
+            | (DhcpAction::Confirm | DhcpAction::Propose(_) | DhcpAction::TakeOver(_), _) => {
+                Vec::new()
+            }
         };
         let client = &request.client;
         ComparedClient {
@@ -238,7 +240,12 @@ impl Case {
         }
     }
 
-    fn differences(&self, old: &OldReply, reply: &Reply, rule: Option<Grant>) -> Vec<Difference> {
+    fn differences(
+        &self,
+        old: &OldReply,
+        reply: &DhcpReply,
+        rule: Option<Grant>,
+    ) -> Vec<Difference> {
         let request = &self.request;
         let mut found = Vec::new();
         let mut compare = |cause: &str, old: Option<String>, new: Option<String>| {
@@ -328,7 +335,7 @@ fn difference(cause: impl Into<String>, old: Option<String>, new: Option<String>
 
 /// What differs for each exchange.
 pub async fn compare(cluster: &Cluster, exchanges: &[Exchange]) -> Vec<ComparedClient> {
-    let mut cases = Vec::from_iter(exchanges.iter().map(Case::read));
+    let mut cases = Vec::from_iter(exchanges.iter().map(CapturedClient::read));
     for case in cases.iter_mut().flatten() {
         if cluster.read(|state| rendering::needed(state, &Classified::from(&case.request.client))) {
             case.rendered = rendering::render(cluster, &case.request).await;

@@ -68,7 +68,7 @@ pub struct Conflict {
 
 /// What a reply to a probe means.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum ProbeAnswer {
     /// The address is in use.
     InUse(Box<Conflict>),
     /// It is ignored, because there were too many replies. Has the name of the subnet.
@@ -123,21 +123,21 @@ impl Probes {
     }
 
     /// Handles a reply for an address. `by` is the sender's MAC, if the reply has one.
-    pub fn answered(&mut self, probed: Probed, by: Option<Mac>, now: Instant) -> Answer {
+    pub fn answered(&mut self, probed: Probed, by: Option<Mac>, now: Instant) -> ProbeAnswer {
         let Some((until, conflict)) = self.pending.get(&probed) else {
-            return Answer::Nothing;
+            return ProbeAnswer::Nothing;
         };
         if *until <= now || (by.is_some() && conflict.client.mac == by) {
-            return Answer::Nothing;
+            return ProbeAnswer::Nothing;
         }
         let conflict = conflict.clone();
         let relay = conflict.client.traits.giaddr;
         let responder = by.map_or(Responder::Behind(relay), Responder::Hardware);
         if !self.trusts(responder, probed.1, now) {
-            return Answer::Disbelieved(conflict.subnet);
+            return ProbeAnswer::Disbelieved(conflict.subnet);
         }
         self.pending.remove(&probed);
-        Answer::InUse(Box::new(conflict))
+        ProbeAnswer::InUse(Box::new(conflict))
     }
 
     fn trusts(&mut self, by: Responder, address: Ipv4Addr, now: Instant) -> bool {
@@ -184,7 +184,7 @@ mod tests {
         let (mut probes, now) = (Probes::default(), Instant::now());
         assert_eq!(
             probes.answered(A, Some(OTHER), now),
-            Answer::Nothing,
+            ProbeAnswer::Nothing,
             "nobody asked"
         );
         assert!(probes.begin(A, &client(), "lab", now));
@@ -192,13 +192,13 @@ mod tests {
         let own = client().mac.unwrap_or(OTHER);
         assert_eq!(
             probes.answered(A, Some(own), now),
-            Answer::Nothing,
+            ProbeAnswer::Nothing,
             "its own"
         );
         let elsewhere = (Way::Arp(2), A.1);
         assert_eq!(
             probes.answered(elsewhere, Some(OTHER), now),
-            Answer::Nothing
+            ProbeAnswer::Nothing
         );
         let conflict = Conflict {
             client: client(),
@@ -206,16 +206,16 @@ mod tests {
         };
         assert_eq!(
             probes.answered(A, Some(OTHER), now),
-            Answer::InUse(Box::new(conflict))
+            ProbeAnswer::InUse(Box::new(conflict))
         );
         assert_eq!(
             probes.answered(A, Some(OTHER), now),
-            Answer::Nothing,
+            ProbeAnswer::Nothing,
             "told once"
         );
         assert!(probes.begin(A, &client(), "lab", now));
         let late = probes.answered(A, Some(OTHER), now + REPLY_TIMEOUT);
-        assert_eq!(late, Answer::Nothing, "too late");
+        assert_eq!(late, ProbeAnswer::Nothing, "too late");
         let unknown = DhcpClient {
             mac: None,
             ..client()
@@ -227,9 +227,9 @@ mod tests {
         let probed = (Way::Arp(1), Ipv4Addr::from(0x0a4d_0000 + last));
         assert!(probes.begin(probed, &client(), "lab", at));
         match probes.answered(probed, Some(by), at) {
-            Answer::InUse(_) => true,
-            Answer::Disbelieved(subnet) => subnet != "lab",
-            Answer::Nothing => false,
+            ProbeAnswer::InUse(_) => true,
+            ProbeAnswer::Disbelieved(subnet) => subnet != "lab",
+            ProbeAnswer::Nothing => false,
         }
     }
 
@@ -258,7 +258,7 @@ mod tests {
         let mut ask = |relay, last| {
             let probed = (Way::Echo, Ipv4Addr::new(10, 78, relay, last));
             assert!(probes.begin(probed, &behind(relay), "lab", now));
-            matches!(probes.answered(probed, None, now), Answer::InUse(_))
+            matches!(probes.answered(probed, None, now), ProbeAnswer::InUse(_))
         };
         let trusted = (1..=100).filter(|last| ask(1, *last)).count();
         assert_eq!(trusted, TRUSTED_PER_RELAY);
@@ -274,9 +274,9 @@ mod tests {
         }
         assert!(probes.begin(A, &client(), "lab", now));
         let router = probes.answered(A, Some(OTHER), now);
-        assert_eq!(router, Answer::Disbelieved("lab".to_owned()));
+        assert_eq!(router, ProbeAnswer::Disbelieved("lab".to_owned()));
         let holder = probes.answered(A, Some(Mac([2, 0, 0, 0, 0, 8])), now);
-        assert!(matches!(holder, Answer::InUse(_)), "{holder:?}");
+        assert!(matches!(holder, ProbeAnswer::InUse(_)), "{holder:?}");
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Decides what to do with a request: RFC 2131 §4.3 and its table 4, under the rules of a cluster.
 //!
-//! It does no I/O. The service passes in the state, its view of the peers and the time, and carries out the [`Action`].
+//! It does no I/O. The service passes in the state, its view of the peers and the time, and carries out the [`DhcpAction`].
 //! Whenever a reply could be wrong, the node stays silent.
 
 mod confirm;
@@ -11,11 +11,13 @@ mod takeover;
 use std::net::Ipv4Addr;
 
 use dhcproto::v4::MessageType;
-use muster_storage::command::{Bind, Command, DhcpClient, Effect, Outcome, Rejection, Traits};
+use muster_storage::command::{
+    Bind, Command, DhcpClient, Effect, ProposalOutcome, Rejection, Traits,
+};
 use muster_storage::model::{Lease, LeaseState, NodeId, Sha256, Subnet, SubnetMode, Timestamp};
 use muster_storage::state::{Claim, Classified, Grant, Offer, State};
 
-use super::reply::{Nak, Reply};
+use super::reply::{DhcpReply, Nak};
 use super::request::Request;
 use confirm::Confirmable;
 pub use reason::Reason;
@@ -69,9 +71,9 @@ pub struct PeerView<'a> {
 /// What to do.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(clippy::large_enum_variant)] // Made for one packet and used up at once: a box would cost more.
-pub enum Action {
+pub enum DhcpAction {
     /// Send this.
-    Reply(Box<Reply>),
+    Reply(Box<DhcpReply>),
     /// Propose this. After the commit, [`conclude`] says what to send.
     Propose(Command),
     /// Catch up by read-index, then decide again with `confirmed`.
@@ -104,7 +106,7 @@ impl ClientState {
 }
 
 /// What to do about `request`.
-pub fn decide(state: &State, request: &Request, view: &PeerView<'_>, now: Timestamp) -> Action {
+pub fn decide(state: &State, request: &Request, view: &PeerView<'_>, now: Timestamp) -> DhcpAction {
     decide_for(
         state,
         request,
@@ -121,20 +123,20 @@ pub fn decide_for(
     client: &Classified<'_>,
     view: &PeerView<'_>,
     now: Timestamp,
-) -> Action {
+) -> DhcpAction {
     let Some(subnet) = subnet_of(state, request, client, view, now) else {
-        return Action::Silent(Reason::UnknownSubnet);
+        return DhcpAction::Silent(Reason::UnknownSubnet);
     };
     if subnet.mode == SubnetMode::Off {
-        return Action::Silent(Reason::Off);
+        return DhcpAction::Silent(Reason::Off);
     }
     if state.ignores(client, subnet) {
-        return Action::Silent(Reason::Ignored);
+        return DhcpAction::Silent(Reason::Ignored);
     }
     let Some(own) = own_identifier(request, view) else {
-        return Action::Silent(Reason::NoIdentifier);
+        return DhcpAction::Silent(Reason::NoIdentifier);
     };
-    let case = Case {
+    let case = RequestCase {
         state,
         request,
         client,
@@ -155,7 +157,7 @@ pub fn decide_for(
         MessageType::Decline => case.decline(),
         MessageType::Release => case.release(),
         MessageType::Inform => case.inform(),
-        _ => Action::Silent(Reason::Unsupported),
+        _ => DhcpAction::Silent(Reason::Unsupported),
     }
 }
 
@@ -166,10 +168,10 @@ pub fn decide_for(
 pub fn conclude(
     state: &State,
     request: &Request,
-    outcome: &Outcome,
+    outcome: &ProposalOutcome,
     view: &PeerView<'_>,
     now: Timestamp,
-) -> Result<Option<Reply>, Reason> {
+) -> Result<Option<DhcpReply>, Reason> {
     if !matches!(request.kind, MessageType::Request | MessageType::Discover) {
         return match outcome.result {
             Ok(_) => Ok(None),
@@ -179,7 +181,7 @@ pub fn conclude(
     let client = &Classified::from(&request.client);
     let subnet = subnet_of(state, request, client, view, now).ok_or(Reason::UnknownSubnet)?;
     let own = own_identifier(request, view).ok_or(Reason::NoIdentifier)?;
-    let case = Case {
+    let case = RequestCase {
         state,
         request,
         client,
@@ -277,7 +279,7 @@ pub fn committed(state: &State, identifier: Ipv4Addr, now: Timestamp) -> bool {
 }
 
 /// One request, with everything that the rules need.
-struct Case<'a> {
+struct RequestCase<'a> {
     state: &'a State,
     request: &'a Request,
     client: &'a Classified<'a>,
@@ -287,23 +289,23 @@ struct Case<'a> {
     own: Ipv4Addr,
 }
 
-impl Case<'_> {
+impl RequestCase<'_> {
     /// RFC 2131 §4.3.1. Writes nothing: the address is decided when it is requested.
-    fn discover(&self) -> Action {
+    fn discover(&self) -> DhcpAction {
         if self.view.quorum && !(self.view.caught_up || self.view.confirmed) {
             // This node's state may be stale: it could offer an address that is taken.
-            return Action::Confirm;
+            return DhcpAction::Confirm;
         }
         if let Some(action) = self.take_over_port() {
             return action;
         }
         let Some(offer) = choice(self.state, self.client, self.view, self.now) else {
             if self.state.has_blocked_reservation(self.client) {
-                return Action::Silent(Reason::ReservationBlocked);
+                return DhcpAction::Silent(Reason::ReservationBlocked);
             }
             let mut subnets = self.state.subnets_of_link(&self.request.client.link);
             let needs_reservation = subnets.all(|subnet| subnet.mode != SubnetMode::Full);
-            return Action::Silent(match needs_reservation {
+            return DhcpAction::Silent(match needs_reservation {
                 true => Reason::NoReservation,
                 false => Reason::NoAddress,
             });
@@ -314,11 +316,11 @@ impl Case<'_> {
         };
         match claim {
             Claim::Peer | Claim::Offered if !self.view.insist => {
-                return Action::Silent(Reason::LeftToPeer);
+                return DhcpAction::Silent(Reason::LeftToPeer);
             }
             // If two clients are offered one address, one loses, and its ROM may give up. But offers expire, so a
             // client that retransmits gets such an offer rather than none.
-            Claim::Offered if !self.view.again => return Action::Silent(Reason::AllOffered),
+            Claim::Offered if !self.view.again => return DhcpAction::Silent(Reason::AllOffered),
             _ => {}
         }
         if !self.view.quorum {
@@ -327,7 +329,7 @@ impl Case<'_> {
                 Confirmable::Yes(_, secs) | Confirmable::Reserved(secs) => {
                     self.send(self.offer(offer.address, secs))
                 }
-                Confirmable::No => Action::Silent(Reason::NoQuorum),
+                Confirmable::No => DhcpAction::Silent(Reason::NoQuorum),
                 Confirmable::Unchecked => self.check(),
             };
         }
@@ -338,7 +340,7 @@ impl Case<'_> {
     }
 
     /// Rapid commit (RFC 4039 §3): an ACK, with the write that it needs, instead of an OFFER.
-    fn rapid_commit(&self, address: Ipv4Addr) -> Action {
+    fn rapid_commit(&self, address: Ipv4Addr) -> DhcpAction {
         match self.confirmable(address) {
             Confirmable::Yes(lease, secs) => self.send(self.ack(lease, secs)),
             Confirmable::No | Confirmable::Reserved(_) => self.bind(address),
@@ -364,17 +366,17 @@ impl Case<'_> {
     }
 
     /// RFC 2131 §4.3.2.
-    fn request(&self) -> Action {
+    fn request(&self) -> DhcpAction {
         let Some(client_state) = self.client_state() else {
-            return Action::Silent(Reason::Incomplete);
+            return DhcpAction::Silent(Reason::Incomplete);
         };
         if self.names_foreign_server() && !matches!(client_state, ClientState::Renewing(_)) {
-            return Action::Silent(Reason::ForeignServer);
+            return DhcpAction::Silent(Reason::ForeignServer);
         }
         match self.confirmable(client_state.address()) {
             Confirmable::Yes(lease, secs) => return self.send(self.ack(lease, secs)),
             Confirmable::Reserved(secs) if self.would_shorten(client_state, secs) => {
-                return Action::Silent(Reason::NotCaughtUp);
+                return DhcpAction::Silent(Reason::NotCaughtUp);
             }
             Confirmable::Reserved(secs) => {
                 return self.send(self.ack_of(client_state.address(), self.view.node, secs));
@@ -383,7 +385,7 @@ impl Case<'_> {
             Confirmable::Unchecked => return self.check(),
         }
         if !self.view.quorum {
-            return Action::Silent(Reason::NoQuorum);
+            return DhcpAction::Silent(Reason::NoQuorum);
         }
         match client_state {
             ClientState::Selecting(address) => self.bind(address),
@@ -397,9 +399,9 @@ impl Case<'_> {
     ///
     /// A client that is `using` a free address keeps it, unless it has another one. It got the address from another
     /// server, or before the cluster's state was lost.
-    fn remembered(&self, address: Ipv4Addr, using: bool) -> Action {
+    fn remembered(&self, address: Ipv4Addr, using: bool) -> DhcpAction {
         let Some(key) = self.state.client_key(&self.request.client, self.subnet) else {
-            return Action::Silent(Reason::UnknownClient);
+            return DhcpAction::Silent(Reason::UnknownClient);
         };
         let owed = self
             .state
@@ -425,7 +427,7 @@ impl Case<'_> {
         }
         // What remains is a NAK, or silence for an unknown client. Both need an up-to-date state.
         if !self.view.confirmed {
-            return Action::Confirm;
+            return DhcpAction::Confirm;
         }
         let client = &self.request.client;
         if using && owed.is_none() && self.state.would_bind(self.client, address, self.now) {
@@ -436,7 +438,7 @@ impl Case<'_> {
             using && others.contains(&named)
         });
         if has_it_from_another {
-            return Action::Silent(Reason::ForeignServer);
+            return DhcpAction::Silent(Reason::ForeignServer);
         }
         if owed.is_some() || !known.is_empty() || self.is_taken_over(address) {
             return self.send(self.nak(Nak::NotForClient));
@@ -446,7 +448,7 @@ impl Case<'_> {
         {
             return self.send(self.nak(Nak::NotForNetwork));
         }
-        Action::Silent(Reason::UnknownClient)
+        DhcpAction::Silent(Reason::UnknownClient)
     }
 
     /// Whether an address that was offered to this client was found in use, went to another client, or is held for one
@@ -467,10 +469,10 @@ impl Case<'_> {
     }
 
     /// RFC 2131 §4.3.3.
-    fn decline(&self) -> Action {
+    fn decline(&self) -> DhcpAction {
         let (Some(address), Some(_)) = (self.request.client.requested, self.request.server_id)
         else {
-            return Action::Silent(Reason::Incomplete);
+            return DhcpAction::Silent(Reason::Incomplete);
         };
         self.give_up(address, |client| Command::Decline {
             client: Box::new(client),
@@ -479,10 +481,10 @@ impl Case<'_> {
     }
 
     /// RFC 2131 §4.3.4.
-    fn release(&self) -> Action {
+    fn release(&self) -> DhcpAction {
         let address = self.request.ciaddr;
         if address.is_unspecified() {
-            return Action::Silent(Reason::Incomplete);
+            return DhcpAction::Silent(Reason::Incomplete);
         }
         self.give_up(address, |client| Command::Release {
             client: Box::new(client),
@@ -491,58 +493,62 @@ impl Case<'_> {
         })
     }
 
-    fn give_up(&self, address: Ipv4Addr, command: impl FnOnce(DhcpClient) -> Command) -> Action {
+    fn give_up(
+        &self,
+        address: Ipv4Addr,
+        command: impl FnOnce(DhcpClient) -> Command,
+    ) -> DhcpAction {
         if self.names_foreign_server() {
-            return Action::Silent(Reason::ForeignServer);
+            return DhcpAction::Silent(Reason::ForeignServer);
         }
         if !self.view.quorum {
-            return Action::Silent(Reason::NoQuorum);
+            return DhcpAction::Silent(Reason::NoQuorum);
         }
         let holds = self.state.lease(address).is_some_and(|record| {
             let lease = &record.object;
             lease.state == LeaseState::Bound && self.state.is_of(lease, &self.request.client)
         });
         match (holds, self.view.confirmed) {
-            (true, _) => Action::Propose(command(self.request.client.clone())),
-            (false, false) => Action::Confirm,
-            (false, true) => Action::Silent(Reason::NotHolder),
+            (true, _) => DhcpAction::Propose(command(self.request.client.clone())),
+            (false, false) => DhcpAction::Confirm,
+            (false, true) => DhcpAction::Silent(Reason::NotHolder),
         }
     }
 
     /// RFC 2131 §4.3.5: parameters without a lease.
-    fn inform(&self) -> Action {
+    fn inform(&self) -> DhcpAction {
         let request = self.request;
         let no_way_back = request.ciaddr.is_unspecified()
             && request.arrival.source.ip().is_unspecified()
             && !request.relayed();
         if no_way_back {
-            return Action::Silent(Reason::Incomplete);
+            return DhcpAction::Silent(Reason::Incomplete);
         }
         self.send(self.reply(MessageType::Ack, Ipv4Addr::UNSPECIFIED, None))
     }
 
     /// PXE 2.1 §2.2.3: a boot server's answer on port 4011.
-    fn boot_server(&self) -> Action {
+    fn boot_server(&self) -> DhcpAction {
         let kind = match self.request.kind {
             MessageType::Discover => MessageType::Offer,
             MessageType::Request | MessageType::Inform => MessageType::Ack,
-            _ => return Action::Silent(Reason::Unsupported),
+            _ => return DhcpAction::Silent(Reason::Unsupported),
         };
         self.boot_only(kind)
     }
 
     /// PXE 2.1 §2.2.2: only boot data. Another DHCP server grants the lease.
-    fn proxy(&self) -> Action {
+    fn proxy(&self) -> DhcpAction {
         match self.request.kind {
             MessageType::Discover => self.boot_only(MessageType::Offer),
-            _ => Action::Silent(Reason::NotForProxy),
+            _ => DhcpAction::Silent(Reason::NotForProxy),
         }
     }
 
-    fn boot_only(&self, kind: MessageType) -> Action {
+    fn boot_only(&self, kind: MessageType) -> DhcpAction {
         match self.boot_reply(kind) {
             Some(reply) => self.send(reply),
-            None => Action::Silent(Reason::NotForProxy),
+            None => DhcpAction::Silent(Reason::NotForProxy),
         }
     }
 
@@ -552,7 +558,7 @@ impl Case<'_> {
             .is_some_and(|named| !honoured(self.state, self.request, named, self.now))
     }
 
-    fn bind(&self, address: Ipv4Addr) -> Action {
+    fn bind(&self, address: Ipv4Addr) -> DhcpAction {
         let mut client = self.request.client.clone();
         if self.request.kind == MessageType::Discover {
             // With rapid commit too, the lease shall show that the client has just come to the network.
@@ -565,7 +571,7 @@ impl Case<'_> {
                 ..Traits::default()
             };
         }
-        Action::Propose(Command::Bind(Box::new(Bind {
+        DhcpAction::Propose(Command::Bind(Box::new(Bind {
             client,
             address,
             node: self.view.node,

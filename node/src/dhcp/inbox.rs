@@ -20,7 +20,7 @@ const SIZES: BatchSizes = BatchSizes {
 
 /// A packet that came in.
 #[derive(Debug)]
-pub struct Packet {
+pub struct ReceivedPacket {
     /// Its bytes.
     pub bytes: Vec<u8>,
     /// Where it arrived.
@@ -46,9 +46,9 @@ pub fn packet(
     addresses: Arc<[Ipv4Addr]>,
     port: Port,
     now: Clocks,
-) -> Option<Packet> {
+) -> Option<ReceivedPacket> {
     let envelope = envelope(message)?;
-    Some(Packet {
+    Some(ReceivedPacket {
         bytes: payload(message),
         arrival: Arrival {
             link: if addresses.is_empty() {

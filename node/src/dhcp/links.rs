@@ -6,7 +6,7 @@ use muster_site::node::QUICK_PROBE;
 use nix::net::if_::if_nametoindex;
 use serde::{Deserialize, Serialize};
 
-use super::Server;
+use super::DhcpServer;
 use super::foreign::{Intruder, unexpected_on};
 use super::interfaces::Interfaces;
 use super::relays::Seen;
@@ -19,7 +19,7 @@ pub struct Links {
     /// Whether this node serves DHCP at all.
     pub serves: bool,
     /// Interfaces on which it serves.
-    pub interfaces: Vec<Link>,
+    pub interfaces: Vec<DhcpLink>,
     /// Interfaces on which it should serve, but which are down, have no address, or do not exist.
     pub absent: Vec<String>,
     /// Relays that have forwarded packets to it since it started.
@@ -41,7 +41,7 @@ pub struct Links {
 /// An interface on which a node serves.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Link {
+pub struct DhcpLink {
     /// Its name.
     pub name: String,
     /// Its addresses.
@@ -74,12 +74,12 @@ pub fn links(wanted: &Interfaces) -> nix::Result<Links> {
     let absent = wanted.absent(|name| present.contains_key(name) || leads_here(name));
     let known = |address: &Ipv4Addr| present.values().any(|it| it.addresses.contains(address));
     addresses.retain(|address| !known(address));
-    let links = present.into_values().map(|interface| Link {
+    let links = present.into_values().map(|interface| DhcpLink {
         name: interface.name,
         addresses: interface.addresses,
     });
     let loopback = Some(addresses).filter(|it| !it.is_empty());
-    let loopback = loopback.map(|addresses| Link {
+    let loopback = loopback.map(|addresses| DhcpLink {
         name: "lo".to_owned(),
         addresses,
     });
@@ -91,7 +91,7 @@ pub fn links(wanted: &Interfaces) -> nix::Result<Links> {
     })
 }
 
-impl Server {
+impl DhcpServer {
     /// What this node knows of its links. With `probe`, it first looks for other DHCP servers there.
     pub async fn links(&self, probe: bool) -> Links {
         let mut links = links(&self.options.interfaces).unwrap_or_default();

@@ -6,7 +6,7 @@ use dhcproto::v4::MessageType;
 use metrics::{Unit, counter, describe_counter, describe_histogram, histogram};
 use muster_storage::Rejection;
 
-use super::reply::Reply;
+use super::reply::DhcpReply;
 
 const RECEIVED: &str = "muster_dhcp_received_total";
 const OUTCOMES: &str = "muster_dhcp_outcomes_total";
@@ -74,7 +74,7 @@ pub(super) enum Commit {
 }
 
 /// Counts a reply, and records the time since its request arrived.
-pub(super) fn answered(request: MessageType, reply: &Reply, commit: Commit, after: Duration) {
+pub(super) fn answered(request: MessageType, reply: &DhcpReply, commit: Commit, after: Duration) {
     let reason = reply.nak.map_or("", |nak| nak.label());
     outcome(request, label(reply.kind), reason);
     let commit = match commit {

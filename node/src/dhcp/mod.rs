@@ -44,7 +44,7 @@ use muster_storage::command::DhcpClient;
 use muster_storage::model::{Member, NodeId};
 use muster_storage::{Command, State};
 use muster_types::leases::DhcpStory;
-use muster_types::values::Fields;
+use muster_types::values::OpenFields;
 use serde_json::{Value, json};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::task::JoinSet;
@@ -56,8 +56,8 @@ use crate::service_address::ServiceAddresses;
 use conflict::Way;
 pub use interfaces::Interfaces;
 use routes::Routes;
-use service::Service;
-use socket::{Link, Port};
+use service::DhcpService;
+use socket::{LinkSockets, Port};
 
 /// How often interfaces and their addresses are read again.
 const RESCAN: Duration = Duration::from_secs(2);
@@ -67,7 +67,7 @@ const RESCAN_UNREGISTERED: Duration = Duration::from_millis(200);
 
 /// Options of the DHCP service.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct DhcpServiceOptions {
     /// The interfaces to serve.
     pub interfaces: Interfaces,
     /// Usually 67.
@@ -88,7 +88,7 @@ pub struct Options {
     pub service_addresses: ServiceAddresses,
 }
 
-impl Options {
+impl DhcpServiceOptions {
     /// Whether firmware can be sent to a virtual IP: a node holds it, and a URL would work at whichever node does.
     pub fn serves_firmware_at(&self, state: &State, virtual_ip: IpAddr) -> bool {
         let has_usual_ports = self.tftp_port == 69
@@ -101,7 +101,7 @@ impl Options {
 
 /// Why DHCP cannot be served.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum DhcpServiceError {
     /// The kernel does not list its interfaces.
     #[error("cannot list the network interfaces: {0}")]
     Interfaces(#[from] nix::Error),
@@ -124,24 +124,24 @@ pub enum Error {
 
 /// The DHCP service of a node. It can answer queries from the API before it serves packets.
 #[derive(Clone)]
-pub struct Server {
+pub struct DhcpServer {
     cluster: Cluster,
-    options: Options,
-    service: Arc<Service>,
+    options: DhcpServiceOptions,
+    service: Arc<DhcpService>,
 }
 
-impl Server {
+impl DhcpServer {
     /// Creates the service without starting it.
-    pub fn new(cluster: Cluster, options: Options) -> Self {
+    pub fn new(cluster: Cluster, options: DhcpServiceOptions) -> Self {
         Self {
-            service: Service::new(cluster.clone(), options.clone()),
+            service: DhcpService::new(cluster.clone(), options.clone()),
             cluster,
             options,
         }
     }
 
     /// How the service runs.
-    pub fn options(&self) -> &Options {
+    pub fn options(&self) -> &DhcpServiceOptions {
         &self.options
     }
 
@@ -161,14 +161,14 @@ impl Server {
     }
 
     /// Serves until `shutdown`. Interfaces may come and go meanwhile.
-    pub async fn serve(self, shutdown: CancellationToken) -> Result<(), Error> {
+    pub async fn serve(self, shutdown: CancellationToken) -> Result<(), DhcpServiceError> {
         run(self.cluster, self.options, self.service, shutdown).await
     }
 
     /// How this node would answer each of `clients` now, and which requests the nodes refused recently.
     pub async fn explain(&self, about: About, clients: &[DhcpClient]) -> DhcpStory {
         let now = clients.iter().map(|it| self.service.would_answer(it));
-        let now = now.map(Fields).collect();
+        let now = now.map(OpenFields).collect();
         let (refusals, unheard) = self.service.refused(about).await;
         let (notes, refusals): (Vec<_>, Vec<_>) = refusals
             .into_iter()
@@ -185,7 +185,7 @@ impl Server {
                 }
                 told
             });
-            let refusals = refusals.map(Fields).collect();
+            let refusals = refusals.map(OpenFields).collect();
             let unheard: Vec<String> = unheard.into_iter().map(name).collect();
             DhcpStory {
                 now,
@@ -200,21 +200,21 @@ impl Server {
     }
 }
 
-/// Serves DHCP until `shutdown`, as [`Server::serve`].
+/// Serves DHCP until `shutdown`, as [`DhcpServer::serve`].
 pub async fn serve(
     cluster: Cluster,
-    options: Options,
+    options: DhcpServiceOptions,
     shutdown: CancellationToken,
-) -> Result<(), Error> {
-    Server::new(cluster, options).serve(shutdown).await
+) -> Result<(), DhcpServiceError> {
+    DhcpServer::new(cluster, options).serve(shutdown).await
 }
 
 async fn run(
     cluster: Cluster,
-    options: Options,
-    service: Arc<Service>,
+    options: DhcpServiceOptions,
+    service: Arc<DhcpService>,
     shutdown: CancellationToken,
-) -> Result<(), Error> {
+) -> Result<(), DhcpServiceError> {
     if options.interfaces == Interfaces::None {
         // Clear earlier addresses, or peers would think that this node answers DHCP.
         loop {
@@ -233,7 +233,7 @@ async fn run(
     tasks.spawn(Arc::clone(&service).detect_conflicts(Way::Echo, shutdown.clone()));
     tasks.spawn(Arc::clone(&service).watch_loaders());
     tasks.spawn(Arc::clone(&service).forget_offers_of_freed_addresses());
-    let mut links: BTreeMap<String, (Arc<Link>, CancellationToken)> = BTreeMap::new();
+    let mut links: BTreeMap<String, (Arc<LinkSockets>, CancellationToken)> = BTreeMap::new();
     let mut routes = Routes::default();
     let mut first = true;
     loop {
@@ -265,7 +265,7 @@ async fn run(
                 link.set_addresses(&interface.addresses);
                 continue;
             }
-            match Link::open(interface, options.dhcp_port, options.proxy_port) {
+            match LinkSockets::open(interface, options.dhcp_port, options.proxy_port) {
                 Ok(link) => {
                     tracing::info!(
                         interface = name,
@@ -287,7 +287,7 @@ async fn run(
                     links.insert(name.clone(), (link, stop));
                 }
                 Err(problem) if first => {
-                    return Err(Error::Bind {
+                    return Err(DhcpServiceError::Bind {
                         interface: name.clone(),
                         port: options.dhcp_port,
                         proxy_port: options.proxy_port,
@@ -333,7 +333,12 @@ async fn run(
 }
 
 /// Feeds the packets of one port to the service until told to stop or the socket breaks.
-async fn receive_loop(service: Arc<Service>, link: Arc<Link>, port: Port, stop: CancellationToken) {
+async fn receive_loop(
+    service: Arc<DhcpService>,
+    link: Arc<LinkSockets>,
+    port: Port,
+    stop: CancellationToken,
+) {
     // When this task ends, the next scan notices it and opens the link again.
     let _ended = stop.clone().drop_guard();
     let mut inbox = inbox::buffers();
@@ -356,7 +361,7 @@ async fn receive_loop(service: Arc<Service>, link: Arc<Link>, port: Port, stop: 
     }
 }
 
-async fn listen_to_peers(cluster: Cluster, service: Arc<Service>) {
+async fn listen_to_peers(cluster: Cluster, service: Arc<DhcpService>) {
     let mut gossips = cluster.gossips();
     loop {
         match gossips.recv().await {

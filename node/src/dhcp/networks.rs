@@ -7,13 +7,13 @@ use std::{fs, io};
 use ipnet::IpNet;
 use muster_site::node::HostNetwork;
 
-use super::Server;
+use super::DhcpServer;
 use crate::ethernet::interface_entries;
 
 /// Where hosts list their DNS servers. With systemd-resolved, the first file names only a stub on the loopback.
 const RESOLVER_FILES: [&str; 2] = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];
 
-impl Server {
+impl DhcpServer {
     /// The networks on the interfaces that this node serves, each once.
     pub fn networks(&self) -> Vec<HostNetwork> {
         let served = self.options.interfaces.present().unwrap_or_default();

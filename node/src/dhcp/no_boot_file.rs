@@ -2,7 +2,7 @@
 
 use dhcproto::v4::MessageType;
 
-use super::decide::{Action, Reason};
+use super::decide::{DhcpAction, Reason};
 use super::firmware;
 use super::request::Request;
 
@@ -37,12 +37,12 @@ fn firmware_name(request: &Request) -> String {
 }
 
 /// Why such firmware gets no boot file by this action, with the remedy. None for other clients, and if it gets one.
-pub fn explain(request: &Request, action: &Action) -> Option<String> {
+pub fn explain(request: &Request, action: &DhcpAction) -> Option<String> {
     if !has_no_loader(request) {
         return None;
     }
     let is_proxy = match action {
-        Action::Reply(reply) => {
+        DhcpAction::Reply(reply) => {
             let has_file = reply
                 .boot
                 .as_ref()
@@ -53,8 +53,11 @@ pub fn explain(request: &Request, action: &Action) -> Option<String> {
             }
             false
         }
-        Action::Silent(Reason::NotForProxy) => true,
-        Action::Silent(_) | Action::Propose(_) | Action::Confirm | Action::TakeOver(_) => {
+        DhcpAction::Silent(Reason::NotForProxy) => true,
+        DhcpAction::Silent(_)
+        | DhcpAction::Propose(_)
+        | DhcpAction::Confirm
+        | DhcpAction::TakeOver(_) => {
             return None;
         }
     };

@@ -48,7 +48,7 @@ pub fn client_hash(key: &ClientKey) -> ClientHash {
 
 /// The progress of an exchange, on this node or on a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Progress {
+pub enum ExchangeProgress {
     /// A node has proposed the write that the answer needs.
     Proposed,
     /// A node has answered.
@@ -61,7 +61,7 @@ pub enum Notice {
     /// An address is on offer to a client.
     Offered(Ipv4Addr, ClientHash),
     /// An exchange has made progress.
-    Exchange(ExchangeHash, Progress),
+    Exchange(ExchangeHash, ExchangeProgress),
 }
 
 impl Notice {
@@ -76,11 +76,11 @@ impl Notice {
                     bytes.put_slice(&address.octets());
                     bytes.put_u64(*client);
                 }
-                Self::Exchange(exchange, Progress::Answered) => {
+                Self::Exchange(exchange, ExchangeProgress::Answered) => {
                     bytes.put_u8(2);
                     bytes.put_u64(*exchange);
                 }
-                Self::Exchange(exchange, Progress::Proposed) => {
+                Self::Exchange(exchange, ExchangeProgress::Proposed) => {
                     bytes.put_u8(3);
                     bytes.put_u64(*exchange);
                 }
@@ -115,8 +115,8 @@ impl Notice {
             2 | 3 => {
                 let (exchange, rest) = rest.split_first_chunk::<8>()?;
                 let progress = match kind {
-                    2 => Progress::Answered,
-                    _ => Progress::Proposed,
+                    2 => ExchangeProgress::Answered,
+                    _ => ExchangeProgress::Proposed,
                 };
                 Some((
                     Self::Exchange(u64::from_be_bytes(*exchange), progress),
@@ -133,13 +133,13 @@ type Offers = [Option<Ipv4Addr>; 4];
 
 /// What is known of an exchange.
 #[derive(Clone, Copy, Debug, Default)]
-struct Known {
+struct KnownExchange {
     /// Its packet has arrived on this node.
     came: bool,
     /// A retransmission has arrived too.
     again: bool,
     /// Its progress, and when that was recorded.
-    progress: Option<(Progress, Instant)>,
+    progress: Option<(ExchangeProgress, Instant)>,
     /// The peer that has told of this progress.
     peer: Option<NodeId>,
 }
@@ -149,7 +149,7 @@ struct Known {
 pub struct Recent {
     offers: Table<Ipv4Addr, ClientHash>,
     offered_to: Table<ClientHash, Offers>,
-    exchanges: Table<ExchangeHash, Known>,
+    exchanges: Table<ExchangeHash, KnownExchange>,
     only_here: Table<Ipv4Addr, ()>,
     /// The addresses that this node has acknowledged for no longer than it may without a quorum.
     short_leases: Table<Ipv4Addr, ()>,
@@ -235,7 +235,7 @@ impl Recent {
         exchange: ExchangeHash,
         since: Instant,
         now: Instant,
-    ) -> Option<Progress> {
+    ) -> Option<ExchangeProgress> {
         self.exchanges.get(&exchange, now)?.since(since)
     }
 
@@ -272,8 +272,8 @@ impl Recent {
     pub fn proposer(&self, exchange: ExchangeHash, now: Instant) -> Option<(NodeId, Instant)> {
         let known = self.exchanges.get(&exchange, now)?;
         match known.progress? {
-            (Progress::Proposed, noted) => Some((known.peer?, noted)),
-            (Progress::Answered, _) => None,
+            (ExchangeProgress::Proposed, noted) => Some((known.peer?, noted)),
+            (ExchangeProgress::Answered, _) => None,
         }
     }
 
@@ -309,9 +309,9 @@ impl Recent {
     }
 }
 
-impl Known {
+impl KnownExchange {
     /// The progress, if it was recorded after `since`.
-    fn since(&self, since: Instant) -> Option<Progress> {
+    fn since(&self, since: Instant) -> Option<ExchangeProgress> {
         let (progress, noted) = self.progress?;
         (noted >= since).then_some(progress)
     }
@@ -433,9 +433,12 @@ mod tests {
     #[test]
     fn an_answer_is_not_taken_back() {
         let (mut recent, now) = (Recent::default(), Instant::now());
-        recent.note(Notice::Exchange(7, Progress::Answered), now);
-        recent.note(Notice::Exchange(7, Progress::Proposed), now);
-        assert_eq!(recent.progress(7, now, now), Some(Progress::Answered));
+        recent.note(Notice::Exchange(7, ExchangeProgress::Answered), now);
+        recent.note(Notice::Exchange(7, ExchangeProgress::Proposed), now);
+        assert_eq!(
+            recent.progress(7, now, now),
+            Some(ExchangeProgress::Answered)
+        );
         let later = now + ANSWER_KEPT;
         assert_eq!(recent.progress(7, now, later), None);
     }
@@ -443,11 +446,14 @@ mod tests {
     #[test]
     fn an_answer_to_one_copy_is_none_to_the_next() {
         let (mut recent, now) = (Recent::default(), Instant::now());
-        recent.note(Notice::Exchange(7, Progress::Answered), now);
+        recent.note(Notice::Exchange(7, ExchangeProgress::Answered), now);
         let copy = now + Duration::from_secs(1);
         assert_eq!(recent.progress(7, copy, copy), None);
-        recent.note(Notice::Exchange(7, Progress::Proposed), copy);
-        assert_eq!(recent.progress(7, copy, copy), Some(Progress::Proposed));
+        recent.note(Notice::Exchange(7, ExchangeProgress::Proposed), copy);
+        assert_eq!(
+            recent.progress(7, copy, copy),
+            Some(ExchangeProgress::Proposed)
+        );
     }
 
     #[test]
@@ -464,7 +470,7 @@ mod tests {
     fn a_peer_that_was_only_late_gets_the_packets_of_its_relay_again() {
         let (mut recent, now) = (Recent::default(), Instant::now());
         let (first, other) = (NodeId(1), NodeId(2));
-        let answered = |exchange| Notice::Exchange(exchange, Progress::Answered);
+        let answered = |exchange| Notice::Exchange(exchange, ExchangeProgress::Answered);
         recent.only_here(A, 7, first, now);
         // The relay may send to two of three nodes, and the first node also has other clients.
         recent.note_of_peer(other, answered(7), now);
@@ -492,8 +498,8 @@ mod tests {
     fn notices_survive_the_wire_and_unknown_ones_end_the_reading() {
         let notices = [
             Notice::Offered(A, 42),
-            Notice::Exchange(7, Progress::Answered),
-            Notice::Exchange(8, Progress::Proposed),
+            Notice::Exchange(7, ExchangeProgress::Answered),
+            Notice::Exchange(8, ExchangeProgress::Proposed),
         ];
         let mut bytes = Notice::encode(&notices).to_vec();
         assert_eq!(Notice::decode(&bytes), notices);

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use super::foreign::is_foreign;
 use super::interfaces::Interface;
-use super::{Server, search};
-use crate::ports::{self, Wanted};
+use super::{DhcpServer, search};
+use crate::ports::{self, WantedPort};
 
 /// The identifiers of the DHCP servers on a link that are not nodes of this cluster.
 pub(super) struct OtherServers {
@@ -17,7 +17,7 @@ pub(super) struct OtherServers {
     pub elsewhere: Vec<Ipv4Addr>,
 }
 
-impl Server {
+impl DhcpServer {
     /// The servers that answer a probe within this time.
     pub(super) async fn others_on(
         &self,
@@ -48,7 +48,7 @@ impl Server {
 
     /// Whether another process on this host listens on the DHCP port. The kernel does not say on which interface.
     pub(super) async fn shares_port(&self) -> bool {
-        let wanted = Wanted {
+        let wanted = WantedPort {
             service: ports::DHCP,
             protocol: "udp",
             port: dhcproto::v4::SERVER_PORT,

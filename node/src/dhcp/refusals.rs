@@ -41,7 +41,7 @@ const PORT_TAKEN: &str = "port_taken";
 
 /// A refusal, as the API reports it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Refusal {
+pub struct DhcpRefusal {
     /// Type of the request.
     #[serde(rename = "type")]
     pub kind: String,
@@ -61,7 +61,7 @@ pub struct Refusal {
     pub secs_ago: u64,
 }
 
-impl Refusal {
+impl DhcpRefusal {
     /// Whether the API shows it as a note.
     pub fn is_note(&self) -> bool {
         [NO_BOOT_FILE, PORT_TAKEN].contains(&self.reason.as_str())
@@ -85,15 +85,15 @@ impl Refusal {
 
 /// A client's refusals of one type and reason share an entry, so that a client that retries for ever does not evict all
 /// others.
-type Key = (u64, u8, Refused);
+type RefusalKey = (u64, u8, Refused);
 
-fn key_of(request: &Request, refused: Refused) -> Key {
+fn key_of(request: &Request, refused: Refused) -> RefusalKey {
     let client = super::rank::hash(request.sender());
     (client, u8::from(request.kind), refused)
 }
 
 #[derive(Clone, Debug)]
-struct Entry {
+struct RefusalEntry {
     mac: Option<Mac>,
     address: Option<Ipv4Addr>,
     /// Why the client got no boot file. Empty for the other refusals, and once it has asked again.
@@ -105,9 +105,9 @@ struct Entry {
 /// Recent refusals.
 #[derive(Debug, Default)]
 pub struct Refusals {
-    entries: HashMap<Key, Entry>,
+    entries: HashMap<RefusalKey, RefusalEntry>,
     /// Keys in order of insertion.
-    order: VecDeque<Key>,
+    order: VecDeque<RefusalKey>,
 }
 
 impl Refusals {
@@ -133,7 +133,7 @@ impl Refusals {
         self.order.push_back(key);
         self.entries.insert(
             key,
-            Entry {
+            RefusalEntry {
                 mac: request.client.mac,
                 address,
                 no_boot_file: String::new(),
@@ -159,12 +159,12 @@ impl Refusals {
     }
 
     /// The refusals for a client or an address, newest first.
-    pub fn about(&self, about: About, now: Instant) -> Vec<Refusal> {
-        let wanted = |entry: &Entry| match about {
+    pub fn about(&self, about: About, now: Instant) -> Vec<DhcpRefusal> {
+        let wanted = |entry: &RefusalEntry| match about {
             About::Mac(mac) => entry.mac == Some(mac),
             About::Address(address) => entry.address == Some(address),
         };
-        let mut found: Vec<(&Key, &Entry)> = self
+        let mut found: Vec<(&RefusalKey, &RefusalEntry)> = self
             .entries
             .iter()
             .filter(|(_, entry)| wanted(entry))
@@ -185,7 +185,7 @@ impl Refusals {
                         "another client holds the address of its switch port",
                     ),
                 };
-                Refusal {
+                DhcpRefusal {
                     kind: label(MessageType::from(*kind)).to_owned(),
                     outcome: outcome.to_owned(),
                     reason: reason.to_owned(),

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use muster_input::options::is_template;
 use muster_raft::Cluster;
-use muster_render::template::{self, Job, RenderContext};
+use muster_render::template::{self, RenderContext, RenderJob};
 use muster_storage::State;
 use muster_storage::state::Classified;
 
@@ -24,7 +24,7 @@ pub fn needed(state: &State, client: &Classified<'_>) -> bool {
 pub async fn render(cluster: &Cluster, request: &Request) -> Rendered {
     let link = request.client.link.first().copied();
     let (node, nodes) = template::nodes_for(cluster, link.map(IpAddr::V4));
-    let jobs: Vec<(String, Job)> = cluster.read(|state| {
+    let jobs: Vec<(String, RenderJob)> = cluster.read(|state| {
         let context = RenderContext {
             machine: request
                 .client
@@ -38,7 +38,7 @@ pub async fn render(cluster: &Cluster, request: &Request) -> Rendered {
         };
         let client = Classified::from(&request.client);
         templates(state, &client)
-            .map(|text| (text.to_owned(), Job::text(state, &context, text)))
+            .map(|text| (text.to_owned(), RenderJob::text(state, &context, text)))
             .collect()
     });
     let rendered = template::on_pool(move || {

@@ -69,7 +69,7 @@ const BEFORE_ROUTER: [u8; 3] = [SUBNET_MASK, 121, 249];
 
 /// The content of a reply, before it is encoded.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Reply {
+pub struct DhcpReply {
     /// OFFER, ACK or NAK.
     pub kind: MessageType,
     /// Option 54.
@@ -131,7 +131,7 @@ impl Destination {
     }
 }
 
-impl Reply {
+impl DhcpReply {
     /// Where the reply to `request` goes.
     pub fn destination(&self, request: &Request) -> Destination {
         let source = request.arrival.source;

@@ -6,14 +6,14 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::interfaces::Routed;
-use super::service::Service;
-use super::socket::{Link, Port};
-use super::{Options, receive_loop};
+use super::service::DhcpService;
+use super::socket::{LinkSockets, Port};
+use super::{DhcpServiceOptions, receive_loop};
 
 /// The sockets for these packets, if they can be opened.
 #[derive(Default)]
 pub struct Routes {
-    open: Option<(Arc<Link>, CancellationToken)>,
+    open: Option<(Arc<LinkSockets>, CancellationToken)>,
     /// Whether the failure to open them was already logged.
     logged: bool,
 }
@@ -23,8 +23,8 @@ impl Routes {
     pub fn follow(
         &mut self,
         routed: &Routed,
-        service: &Arc<Service>,
-        options: &Options,
+        service: &Arc<DhcpService>,
+        options: &DhcpServiceOptions,
         tasks: &mut JoinSet<()>,
         shutdown: &CancellationToken,
     ) {
@@ -34,7 +34,7 @@ impl Routes {
             return link.set_routed(routed);
         }
         self.open = None;
-        let link = match Link::open_routed(options.dhcp_port, options.proxy_port) {
+        let link = match LinkSockets::open_routed(options.dhcp_port, options.proxy_port) {
             Ok(link) => Arc::new(link),
             Err(problem) => {
                 if !std::mem::replace(&mut self.logged, true) {

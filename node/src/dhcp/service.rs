@@ -23,30 +23,30 @@ use muster_storage::command::Sent;
 use muster_storage::model::NodeId;
 use muster_storage::state::Classified;
 use muster_storage::state::LEASE_WITHOUT_QUORUM_SECS;
-use muster_storage::{Command, Outcome, State, Timestamp};
+use muster_storage::{Command, ProposalOutcome, State, Timestamp};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
-use super::Options;
-use super::decide::{Action, Reason, conclude};
+use super::DhcpServiceOptions;
+use super::decide::{DhcpAction, Reason, conclude};
 use super::foreign::{AlertLimiter, Intruders};
-use super::inbox::Packet;
+use super::inbox::ReceivedPacket;
 use super::metrics::{self, Commit};
-use super::offers::{ClientHash, ExchangeHash, Notice, Progress, Recent, SAME_PACKET};
+use super::offers::{ClientHash, ExchangeHash, ExchangeProgress, Notice, Recent, SAME_PACKET};
 use super::rank;
 use super::refusals::{Refusals, Refused};
 use super::relays::Relays;
 use super::rendering::{self, Rendered};
-use super::reply::{Destination, Reply};
+use super::reply::{Destination, DhcpReply};
 use super::request::Request;
-use super::socket::{Link, Port};
+use super::socket::{LinkSockets, Port};
 use super::unknown_machines::UnknownMachines;
 use deferred::Deferred;
 use gossip::Outbox;
 use loaders::Loaders;
 use packet_view::PacketView;
 use probe::Prober;
-use triage::{Decision, Path, Stage, Verdict};
+use triage::{Decision, Path, Stage, TriageVerdict};
 
 /// Most requests that may wait for a commit, a read-index or a peer. More are dropped.
 const WAITING_MAX: usize = 4096;
@@ -77,10 +77,10 @@ fn fresh_for(kind: MessageType) -> Duration {
 }
 
 /// What all links share.
-pub struct Service {
+pub struct DhcpService {
     cluster: Cluster,
     node: NodeId,
-    options: Options,
+    options: DhcpServiceOptions,
     recent: Mutex<Recent>,
     refusals: Mutex<Refusals>,
     alerts: Mutex<AlertLimiter>,
@@ -95,14 +95,14 @@ pub struct Service {
     outbox: Outbox,
     deferred: Deferred,
     /// Sockets that are bound to no interface, and send by the host's routes.
-    routes: RwLock<Option<Arc<Link>>>,
+    routes: RwLock<Option<Arc<LinkSockets>>>,
 }
 
 /// A request that is being handled.
 #[derive(Clone)]
 struct Exchange {
     request: Arc<Request>,
-    link: Arc<Link>,
+    link: Arc<LinkSockets>,
     hash: ExchangeHash,
     received: Instant,
     rendered: Arc<Rendered>,
@@ -129,8 +129,8 @@ impl Exchange {
     }
 }
 
-impl Service {
-    pub fn new(cluster: Cluster, options: Options) -> Arc<Self> {
+impl DhcpService {
+    pub fn new(cluster: Cluster, options: DhcpServiceOptions) -> Arc<Self> {
         Arc::new(Self {
             node: cluster.node_id(),
             live: cluster.serving(),
@@ -153,7 +153,7 @@ impl Service {
 
     /// Sets the sockets for replies that leave the network of their request. Without them such
     /// replies leave on the interface of the request.
-    pub fn set_routes(&self, routes: Option<Arc<Link>>) {
+    pub fn set_routes(&self, routes: Option<Arc<LinkSockets>>) {
         *self.routes.write() = routes;
     }
 
@@ -176,7 +176,7 @@ impl Service {
     }
 
     /// Decides a batch of packets from one link.
-    pub fn receive(self: &Arc<Self>, link: &Arc<Link>, batch: Vec<Packet>) {
+    pub fn receive(self: &Arc<Self>, link: &Arc<LinkSockets>, batch: Vec<ReceivedPacket>) {
         let mut exchanges: Vec<Exchange> = batch
             .into_iter()
             .filter_map(
@@ -201,7 +201,7 @@ impl Service {
         metrics::received(exchanges.iter().map(|exchange| exchange.request.kind));
         exchanges.retain(|exchange| !self.is_stale(exchange));
         let cluster_view = self.cluster_view();
-        let verdicts: Vec<Verdict> = self.cluster.read(|state| {
+        let verdicts: Vec<TriageVerdict> = self.cluster.read(|state| {
             self.note_relays(state, &exchanges);
             exchanges
                 .iter()
@@ -211,8 +211,8 @@ impl Service {
         let mut notices = Vec::new();
         for (exchange, verdict) in exchanges.into_iter().zip(verdicts) {
             match verdict {
-                Verdict::Now(decision) => match decision.action {
-                    Action::Reply(reply) => {
+                TriageVerdict::Now(decision) => match decision.action {
+                    DhcpAction::Reply(reply) => {
                         self.send(
                             &exchange,
                             &reply,
@@ -222,24 +222,25 @@ impl Service {
                             &mut notices,
                         );
                     }
-                    Action::Silent(reason) if !worth_keeping(&exchange, reason) => {
+                    DhcpAction::Silent(reason) if !worth_keeping(&exchange, reason) => {
                         self.silent(&exchange, reason);
                     }
                     _ => {
-                        if matches!(decision.action, Action::Propose(_)) {
-                            notices.push(Notice::Exchange(exchange.hash, Progress::Proposed));
+                        if matches!(decision.action, DhcpAction::Propose(_)) {
+                            notices
+                                .push(Notice::Exchange(exchange.hash, ExchangeProgress::Proposed));
                         }
                         self.wait(&exchange.clone(), move |service| async move {
                             service.finish(exchange, *decision).await;
                         });
                     }
                 },
-                Verdict::After(delay) => {
+                TriageVerdict::After(delay) => {
                     if let Some(slot) = self.slot(&exchange) {
                         self.deferred.push(exchange, delay, slot);
                     }
                 }
-                Verdict::Render => {
+                TriageVerdict::Render => {
                     self.wait(&exchange.clone(), move |service| async move {
                         service.evaluate_and_finish(exchange, false).await;
                     });
@@ -305,7 +306,12 @@ impl Service {
             exchange.rendered = Arc::new(rendered);
         }
         let decision = self.evaluate(&exchange, Stage::InTurn);
-        if unheard && matches!(decision.action, Action::Reply(_) | Action::Propose(_)) {
+        if unheard
+            && matches!(
+                decision.action,
+                DhcpAction::Reply(_) | DhcpAction::Propose(_)
+            )
+        {
             self.note_unheard(&exchange);
         }
         self.finish(exchange, decision).await;
@@ -323,11 +329,11 @@ impl Service {
             .only_here(relay, exchange.hash, first, Instant::now());
     }
 
-    fn progress(&self, exchange: &Exchange) -> Option<Progress> {
+    fn progress(&self, exchange: &Exchange) -> Option<ExchangeProgress> {
         Self::progress_in(&self.recent(), exchange)
     }
 
-    fn progress_in(recent: &Recent, exchange: &Exchange) -> Option<Progress> {
+    fn progress_in(recent: &Recent, exchange: &Exchange) -> Option<ExchangeProgress> {
         // A peer may have got the packet before us, and told us so before we handled it.
         let since = exchange
             .received
@@ -342,7 +348,7 @@ impl Service {
         let mut stage = Stage::InTurn;
         loop {
             let caught_up = match decision.action {
-                Action::Reply(reply) => {
+                DhcpAction::Reply(reply) => {
                     self.send(
                         &exchange,
                         &reply,
@@ -353,12 +359,12 @@ impl Service {
                     );
                     break;
                 }
-                Action::Propose(command) => {
+                DhcpAction::Propose(command) => {
                     self.propose(&exchange, command, decision.path, &mut notices)
                         .await;
                     break;
                 }
-                Action::TakeOver(takeover) => {
+                DhcpAction::TakeOver(takeover) => {
                     if let Some(reason) = self.take_over(&exchange, takeover).await {
                         return self.silent(&exchange, reason);
                     }
@@ -366,12 +372,12 @@ impl Service {
                     decision = self.evaluate(&exchange, stage);
                     continue;
                 }
-                Action::Confirm if stage == Stage::CaughtUp => {
+                DhcpAction::Confirm if stage == Stage::CaughtUp => {
                     return self.silent(&exchange, Reason::NotCaughtUp);
                 }
-                Action::Confirm => self.cluster.catches_up_within(CONFIRM_TIMEOUT).await,
-                Action::Silent(reason) if worth_keeping(&exchange, reason) => false,
-                Action::Silent(reason) => return self.silent(&exchange, reason),
+                DhcpAction::Confirm => self.cluster.catches_up_within(CONFIRM_TIMEOUT).await,
+                DhcpAction::Silent(reason) if worth_keeping(&exchange, reason) => false,
+                DhcpAction::Silent(reason) => return self.silent(&exchange, reason),
             };
             if !caught_up && let Err(reason) = self.outlast_election(&exchange).await {
                 return self.silent(&exchange, reason);
@@ -405,7 +411,7 @@ impl Service {
         ))
         .await;
         match self.progress(exchange) {
-            Some(Progress::Answered) => Err(Reason::Answered),
+            Some(ExchangeProgress::Answered) => Err(Reason::Answered),
             _ => Ok(()),
         }
     }
@@ -423,21 +429,22 @@ impl Service {
         notices: &mut Vec<Notice>,
     ) {
         if self.progress(exchange).is_none() {
-            self.announce(&[Notice::Exchange(exchange.hash, Progress::Proposed)]);
+            self.announce(&[Notice::Exchange(exchange.hash, ExchangeProgress::Proposed)]);
         }
         let proposal =
             self.cluster
                 .own_proposal(self.dated(command, exchange.received, exchange.request.xid));
         let commit = self.cluster.propose(proposal);
         let began = Instant::now();
-        let outcome: Outcome = match tokio::time::timeout(self.commit_timeout(), commit).await {
-            Ok(Ok(outcome)) => outcome,
-            Ok(Err(problem)) => {
-                tracing::debug!(error = %problem, "the write was not committed");
-                return self.silent(exchange, Reason::NotCommitted);
-            }
-            Err(_) => return self.silent(exchange, Reason::CommitTimeout),
-        };
+        let outcome: ProposalOutcome =
+            match tokio::time::timeout(self.commit_timeout(), commit).await {
+                Ok(Ok(outcome)) => outcome,
+                Ok(Err(problem)) => {
+                    tracing::debug!(error = %problem, "the write was not committed");
+                    return self.silent(exchange, Reason::NotCommitted);
+                }
+                Err(_) => return self.silent(exchange, Reason::CommitTimeout),
+            };
         let fqdn = exchange.request.fqdn.as_ref();
         if fqdn.is_some_and(|it| it.asks_server()) && self.cluster.read(State::serves_dns) {
             let patience = NAME_TIMEOUT.min(self.commit_timeout().saturating_sub(began.elapsed()));
@@ -456,7 +463,7 @@ impl Service {
             }
             Ok(None) => {
                 metrics::done(exchange.request.kind);
-                notices.push(Notice::Exchange(exchange.hash, Progress::Answered));
+                notices.push(Notice::Exchange(exchange.hash, ExchangeProgress::Answered));
             }
             Err(reason) => {
                 if let Err(rejection) = &outcome.result {
@@ -505,7 +512,7 @@ impl Service {
     fn send(
         &self,
         exchange: &Exchange,
-        reply: &Reply,
+        reply: &DhcpReply,
         path: Path,
         client: Option<ClientHash>,
         commit: Commit,
@@ -537,7 +544,7 @@ impl Service {
             self.recent().note_short_lease(reply.yiaddr, Instant::now());
         }
         notices.extend(offered(reply, client));
-        notices.push(Notice::Exchange(exchange.hash, Progress::Answered));
+        notices.push(Notice::Exchange(exchange.hash, ExchangeProgress::Answered));
         metrics::answered(request.kind, reply, commit, exchange.received.elapsed());
         self.note_boot(request, reply, exchange.received);
         self.note_arch(request);
@@ -554,7 +561,7 @@ impl Service {
     }
 }
 
-impl Service {
+impl DhcpService {
     /// Sends a reply by the host's routes if it leaves the network of its request, and otherwise on
     /// the link of the request. If there is no route, it tries that link too.
     fn send_by(
@@ -579,7 +586,7 @@ impl Service {
 }
 
 /// The offer that a reply makes.
-fn offered(reply: &Reply, client: Option<ClientHash>) -> Option<Notice> {
+fn offered(reply: &DhcpReply, client: Option<ClientHash>) -> Option<Notice> {
     let offer = reply.kind == MessageType::Offer && !reply.yiaddr.is_unspecified();
     Some(Notice::Offered(reply.yiaddr, client.filter(|_| offer)?))
 }

@@ -17,7 +17,7 @@ use nix::sys::socket::{
 use parking_lot::RwLock;
 use socket2::{Domain, Protocol, SockFilter, Socket, Type};
 
-use super::inbox::{Packet, packet};
+use super::inbox::{ReceivedPacket, packet};
 use super::interfaces::{Interface, Routed};
 use super::reply::Destination;
 use crate::batch_socket::{BatchSocket, Inbox};
@@ -37,7 +37,7 @@ pub enum Port {
 
 /// The sockets of one served interface, or those for packets that arrive on any other interface.
 #[derive(Debug)]
-pub struct Link {
+pub struct LinkSockets {
     /// Its name.
     pub name: String,
     /// Its index; 0 for all others.
@@ -55,7 +55,7 @@ pub struct Link {
     own_routes: bool,
 }
 
-impl Link {
+impl LinkSockets {
     /// Opens the sockets of an interface.
     pub fn open(interface: &Interface, server_port: u16, boot_port: u16) -> io::Result<Self> {
         let frames = FrameSocket::open(interface.index)
@@ -108,7 +108,7 @@ impl Link {
         only_by.clone_from(&routed.only_by);
     }
 
-    fn admits(&self, packet: &Packet) -> bool {
+    fn admits(&self, packet: &ReceivedPacket) -> bool {
         let only_by = self.only_by.read();
         let only_by = only_by.as_ref();
         only_by.is_none_or(|wanted| wanted.contains(&packet.interface))
@@ -135,7 +135,7 @@ impl Link {
     }
 
     /// Waits for a batch of packets.
-    pub async fn receive(&self, port: Port, inbox: &mut Inbox) -> io::Result<Vec<Packet>> {
+    pub async fn receive(&self, port: Port, inbox: &mut Inbox) -> io::Result<Vec<ReceivedPacket>> {
         let admitted = |message: &RecvMsg<'_, '_, SockaddrIn>, clocks| {
             packet(message, self.addresses(), port, clocks).filter(|packet| self.admits(packet))
         };

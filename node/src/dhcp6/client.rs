@@ -6,7 +6,7 @@ use muster_storage::State;
 use muster_storage::model::{Mac, Platform, RelayInterface, Subnet6, TextOctets};
 use sha2::{Digest as _, Sha256};
 
-use super::message::{Options, Packet, Relay, classes, code};
+use super::message::{Dhcp6Options, Dhcp6Packet, Relay, classes, code};
 use crate::dhcp::firmware;
 use crate::dhcp::request::Firmware;
 
@@ -24,7 +24,7 @@ pub struct Arrival {
 }
 
 /// Where a client is.
-pub enum Link<'a> {
+pub enum Dhcp6ClientLink<'a> {
     /// On the link of this node. Switches that act as lightweight relays set no link address (RFC 6221).
     Own,
     /// On the link with this global address.
@@ -37,17 +37,18 @@ pub enum Link<'a> {
 
 /// The link that the innermost relay names, of those that have a link address (RFC 8415 §13.1). The interface IDs of the
 /// others count only if none has one, because those of lightweight relays are the ports of any switch.
-pub fn link<'a>(state: &'a State, packet: &Packet) -> Link<'a> {
+pub fn link<'a>(state: &'a State, packet: &Dhcp6Packet) -> Dhcp6ClientLink<'a> {
     let interfaces = || packet.relays.iter().rev().map(interface_of);
     let Some(interface) = interfaces().find(|interface| interface.link_address.is_some()) else {
         let listed = interfaces().find_map(|interface| state.subnet6_behind(&interface));
-        return listed.map_or(Link::Own, Link::Listed);
+        return listed.map_or(Dhcp6ClientLink::Own, Dhcp6ClientLink::Listed);
     };
     match interface.link_address {
-        Some(address) if !address.is_unicast_link_local() => Link::Addressed(address),
-        _ => state
-            .subnet6_behind(&interface)
-            .map_or(Link::Unlisted(interface), Link::Listed),
+        Some(address) if !address.is_unicast_link_local() => Dhcp6ClientLink::Addressed(address),
+        _ => state.subnet6_behind(&interface).map_or(
+            Dhcp6ClientLink::Unlisted(interface),
+            Dhcp6ClientLink::Listed,
+        ),
     }
 }
 
@@ -60,23 +61,27 @@ fn interface_of(relay: &Relay) -> RelayInterface {
 }
 
 /// The subnet of the client, if it is served.
-pub fn subnet<'a>(state: &'a State, packet: &Packet, arrival: &Arrival) -> Option<&'a Subnet6> {
+pub fn subnet<'a>(
+    state: &'a State,
+    packet: &Dhcp6Packet,
+    arrival: &Arrival,
+) -> Option<&'a Subnet6> {
     match link(state, packet) {
-        Link::Own => state.subnet6_of_link(&arrival.link),
-        Link::Addressed(address) => state.served_subnet6(address),
-        Link::Listed(subnet) => Some(subnet).filter(|subnet| subnet.is_served()),
-        Link::Unlisted(_) => None,
+        Dhcp6ClientLink::Own => state.subnet6_of_link(&arrival.link),
+        Dhcp6ClientLink::Addressed(address) => state.served_subnet6(address),
+        Dhcp6ClientLink::Listed(subnet) => Some(subnet).filter(|subnet| subnet.is_served()),
+        Dhcp6ClientLink::Unlisted(_) => None,
     }
 }
 
 /// The MAC of the NIC, from the most reliable place that has one. A DUID comes last, because a host uses that of one NIC
 /// on all of them.
-pub fn mac(packet: &Packet, arrival: &Arrival) -> Option<Mac> {
+pub fn mac(packet: &Dhcp6Packet, arrival: &Arrival) -> Option<Mac> {
     seen_mac(packet, arrival).or_else(|| mac_in_duid(packet.message.options.get(code::CLIENT_ID)?))
 }
 
 /// The MAC from which the packet was sent. Unlike that in a DUID, it is not copied with a disk.
-pub fn seen_mac(packet: &Packet, arrival: &Arrival) -> Option<Mac> {
+pub fn seen_mac(packet: &Dhcp6Packet, arrival: &Arrival) -> Option<Mac> {
     match packet.relays.last() {
         Some(relay) => relay
             .options
@@ -119,7 +124,7 @@ pub fn address(subnet: &Subnet6, mac: Option<Mac>, duid: &[u8]) -> Ipv6Addr {
 }
 
 /// The boot firmware that has sent these options, if any. iPXE also calls itself `PXEClient`.
-pub fn firmware(options: &Options) -> Option<Firmware> {
+pub fn firmware(options: &Dhcp6Options) -> Option<Firmware> {
     let has_vendor_class = |prefix: &[u8]| {
         // Each option begins with an enterprise number.
         let lists = options
@@ -143,7 +148,7 @@ pub fn firmware(options: &Options) -> Option<Firmware> {
 }
 
 /// The first platform that Muster supports among those that the firmware names (RFC 5970 §3.3).
-pub fn platform(options: &Options, firmware: Firmware) -> Option<Platform> {
+pub fn platform(options: &Dhcp6Options, firmware: Firmware) -> Option<Platform> {
     let (architectures, _) = options.get(code::ARCHITECTURE)?.as_chunks();
     architectures
         .iter()

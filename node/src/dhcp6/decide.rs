@@ -5,14 +5,16 @@ use std::time::Duration;
 
 use ipnet::Ipv6Net;
 use muster_input::options6;
-use muster_storage::model::{AlertKind, Mac, Step, Subnet6, Subnet6Mode};
+use muster_storage::model::{AlertKind, Mac, Subnet6, Subnet6Mode, TimelineStep};
 use muster_storage::{NodeId, State};
 use uuid::Uuid;
 
 use super::boot_url::{self, BootRequest, BootServers};
 use super::client::{self, Arrival};
 use super::copied_duids::Grant;
-use super::message::{Association, Message, MessageType, Options, Packet, Relay, Status, code};
+use super::message::{
+    Association, Dhcp6Options, Dhcp6Packet, Dhcp6StatusCode, Message, MessageType, Relay, code,
+};
 use super::subnet_options::SubnetOptions;
 use crate::dhcp::rank;
 use crate::dhcp::request::Firmware;
@@ -83,9 +85,9 @@ impl Silence {
 
 /// What to do about a packet.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct Dhcp6Decision {
     /// The packet for the client or its relay.
-    pub reply: Packet,
+    pub reply: Dhcp6Packet,
     /// The options of the subnet that the reply still lacks. Their templates are not rendered under the lock of the state.
     pub subnet_options: SubnetOptions,
     /// The address of the client.
@@ -93,7 +95,7 @@ pub struct Answer {
     /// What the reply grants, if only a DUID has chosen the address.
     pub grant_by_duid: Option<Grant>,
     /// The step to add to the timeline of a machine.
-    pub step: Option<(Uuid, Step)>,
+    pub step: Option<(Uuid, TimelineStep)>,
     /// The alert to raise.
     pub alert: Option<AlertKind>,
 }
@@ -107,13 +109,13 @@ pub fn server_duid(state: &State) -> Vec<u8> {
 /// The answer to a packet, or why it gets none.
 pub fn decide(
     state: &State,
-    packet: &Packet,
+    packet: &Dhcp6Packet,
     arrival: &Arrival,
     node: &NodeStatus<'_>,
-) -> Result<Answer, Silence> {
+) -> Result<Dhcp6Decision, Silence> {
     let exchange = Exchange::of(state, packet, arrival, node)?;
     let request = &packet.message;
-    let mut options = Options::default();
+    let mut options = Dhcp6Options::default();
     options.push(code::SERVER_ID, server_duid(state));
     if let Some(duid) = request.options.get(code::CLIENT_ID) {
         options.push(code::CLIENT_ID, duid);
@@ -132,7 +134,9 @@ pub fn decide(
         }
         MessageType::Confirm => options.0.push(exchange.confirmation()?.option()),
         // Nothing is given back: the address stays that of the NIC.
-        MessageType::Release | MessageType::Decline => options.0.push(Status::Success.option()),
+        MessageType::Release | MessageType::Decline => {
+            options.0.push(Dhcp6StatusCode::Success.option())
+        }
         MessageType::Advertise | MessageType::Reply => return Err(Silence::NotARequest),
     }
     // A Solicit with rapid commit gets an Advertise too, as §18.3.1 allows.
@@ -146,8 +150,8 @@ pub fn decide(
         MessageType::Reply
     };
     let is_reporter = exchange.is_reporter();
-    Ok(Answer {
-        reply: Packet {
+    Ok(Dhcp6Decision {
+        reply: Dhcp6Packet {
             relays: packet.relays.iter().map(return_path).collect(),
             message: Message {
                 kind,
@@ -173,7 +177,7 @@ fn return_path(relay: &Relay) -> Relay {
 }
 
 /// The checks of §16.
-fn validate(state: &State, packet: &Packet, arrival: &Arrival) -> Result<(), Silence> {
+fn validate(state: &State, packet: &Dhcp6Packet, arrival: &Arrival) -> Result<(), Silence> {
     let Message { kind, options, .. } = &packet.message;
     let server = options.get(code::SERVER_ID);
     let is_valid = match kind {
@@ -203,7 +207,7 @@ fn validate(state: &State, packet: &Packet, arrival: &Arrival) -> Result<(), Sil
     }
 }
 
-fn associations(options: &Options, code: u16) -> Result<Vec<Association>, Silence> {
+fn associations(options: &Dhcp6Options, code: u16) -> Result<Vec<Association>, Silence> {
     let decoded = options.all(code).take(ITEMS_MAX).map(Association::decode);
     decoded
         .collect::<Result<_, _>>()
@@ -213,7 +217,7 @@ fn associations(options: &Options, code: u16) -> Result<Vec<Association>, Silenc
 /// A valid request of a client that is served.
 struct Exchange<'a> {
     state: &'a State,
-    packet: &'a Packet,
+    packet: &'a Dhcp6Packet,
     arrival: &'a Arrival,
     node: &'a NodeStatus<'a>,
     subnet: &'a Subnet6,
@@ -231,7 +235,7 @@ struct Exchange<'a> {
 impl<'a> Exchange<'a> {
     fn of(
         state: &'a State,
-        packet: &'a Packet,
+        packet: &'a Dhcp6Packet,
         arrival: &'a Arrival,
         node: &'a NodeStatus<'a>,
     ) -> Result<Self, Silence> {
@@ -298,7 +302,7 @@ impl<'a> Exchange<'a> {
     }
 
     /// §18.3.3.
-    fn confirmation(&self) -> Result<Status, Silence> {
+    fn confirmation(&self) -> Result<Dhcp6StatusCode, Silence> {
         self.named_addresses()
             .next()
             .ok_or(Silence::NothingToConfirm)?;
@@ -306,27 +310,30 @@ impl<'a> Exchange<'a> {
             .named_addresses()
             .all(|address| self.is_on_link(address))
         {
-            Ok(Status::Success)
+            Ok(Dhcp6StatusCode::Success)
         } else {
-            Ok(Status::NotOnLink)
+            Ok(Dhcp6StatusCode::NotOnLink)
         }
     }
 
     /// Answers each identity association. The first IA_NA gets the address.
-    fn add_associations(&self, options: &mut Options) -> Option<()> {
+    fn add_associations(&self, options: &mut Dhcp6Options) -> Option<()> {
         for (position, asked) in self.associations.iter().enumerate() {
             let is_elsewhere = asked.addresses().any(|address| !self.is_on_link(address));
             let answer = if self.kind() == MessageType::Request && is_elsewhere {
-                refusal(asked, Status::NotOnLink)
+                refusal(asked, Dhcp6StatusCode::NotOnLink)
             } else if position > 0 {
-                refusal(asked, Status::NoAddresses)
+                refusal(asked, Dhcp6StatusCode::NoAddresses)
             } else {
                 self.grant(asked)
             };
             options.push(code::IA_NA, answer.encode()?);
         }
         for asked in &self.delegations {
-            options.push(code::IA_PD, refusal(asked, Status::NoPrefixes).encode()?);
+            options.push(
+                code::IA_PD,
+                refusal(asked, Dhcp6StatusCode::NoPrefixes).encode()?,
+            );
         }
         Some(())
     }
@@ -338,7 +345,7 @@ impl<'a> Exchange<'a> {
             id: asked.id,
             renew_secs: secs / 2,
             rebind_secs: secs - secs / 5,
-            options: Options::default(),
+            options: Dhcp6Options::default(),
         };
         granted.add_address(self.address, secs);
         let must_end = |address: &Ipv6Addr| match self.kind() {
@@ -354,7 +361,7 @@ impl<'a> Exchange<'a> {
     }
 
     /// Adds DNS, and for firmware the boot URL. An OS could mistake that for the URL of its answer file.
-    fn add_settings(&self, options: &mut Options) {
+    fn add_settings(&self, options: &mut Dhcp6Options) {
         let subnet = self.subnet;
         if !subnet.dns_servers.is_empty() {
             let servers: Vec<u8> = subnet
@@ -412,16 +419,16 @@ impl<'a> Exchange<'a> {
         rank::first(&self.address.octets(), None, &candidates).is_none_or(|first| first == own)
     }
 
-    fn step(&self) -> Option<(Uuid, Step)> {
+    fn step(&self) -> Option<(Uuid, TimelineStep)> {
         let machine = self.state.machine_with_mac(self.mac?)?;
         self.associations.first()?;
         let address = self.address;
         let is_new = self.state.is_new_address6(machine, address);
         let step = match (self.kind(), self.firmware) {
-            (MessageType::Solicit, Some(_)) => Step::Offered6 { address },
-            (MessageType::Request, Some(_)) => Step::Bound6 { address },
+            (MessageType::Solicit, Some(_)) => TimelineStep::Offered6 { address },
+            (MessageType::Request, Some(_)) => TimelineStep::Bound6 { address },
             (MessageType::Request | MessageType::Renew | MessageType::Rebind, None) if is_new => {
-                Step::OsBound6 { address }
+                TimelineStep::OsBound6 { address }
             }
             _ => return None,
         };
@@ -439,10 +446,10 @@ impl<'a> Exchange<'a> {
     }
 }
 
-fn refusal(asked: &Association, status: Status) -> Association {
+fn refusal(asked: &Association, status: Dhcp6StatusCode) -> Association {
     Association {
         id: asked.id,
-        options: Options(vec![status.option()]),
+        options: Dhcp6Options(vec![status.option()]),
         ..Association::default()
     }
 }

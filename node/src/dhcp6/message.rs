@@ -28,7 +28,7 @@ pub mod code {
     pub const PREFERENCE: u16 = 7;
     /// The message inside a relay message.
     pub const RELAY_MESSAGE: u16 = 9;
-    /// A [`Status`](super::Status) and a text.
+    /// A [`Dhcp6StatusCode`](super::Dhcp6StatusCode) and a text.
     pub const STATUS: u16 = 13;
     /// The user classes of the client.
     pub const USER_CLASS: u16 = 15;
@@ -125,7 +125,7 @@ impl MessageType {
 
 /// A status code (§21.13).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Status {
+pub enum Dhcp6StatusCode {
     /// It has worked.
     Success = 0,
     /// The server has no address for this identity association.
@@ -136,7 +136,7 @@ pub enum Status {
     NoPrefixes = 6,
 }
 
-impl Status {
+impl Dhcp6StatusCode {
     /// The option, with a text for the log of the client.
     pub fn option(self) -> DhcpOption {
         let text = match self {
@@ -202,9 +202,9 @@ impl DhcpOption {
 
 /// The options of a message, a relay or an identity association, in their order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Options(pub Vec<DhcpOption>);
+pub struct Dhcp6Options(pub Vec<DhcpOption>);
 
-impl Options {
+impl Dhcp6Options {
     /// The value of the first option with this code.
     pub fn get(&self, code: u16) -> Option<&[u8]> {
         self.all(code).next()
@@ -272,7 +272,7 @@ pub struct Association {
     /// T2: when the client should ask any server, in seconds.
     pub rebind_secs: u32,
     /// Its addresses and its status.
-    pub options: Options,
+    pub options: Dhcp6Options,
 }
 
 impl Association {
@@ -282,7 +282,7 @@ impl Association {
             id: take(&mut bytes)?,
             renew_secs: u32::from_be_bytes(take(&mut bytes)?),
             rebind_secs: u32::from_be_bytes(take(&mut bytes)?),
-            options: Options::decode(bytes)?,
+            options: Dhcp6Options::decode(bytes)?,
         })
     }
 
@@ -322,7 +322,7 @@ pub struct Message {
     /// The transaction id, which the answer repeats.
     pub transaction: [u8; 3],
     /// Its options.
-    pub options: Options,
+    pub options: Dhcp6Options,
 }
 
 /// What one relay has put around a message (§9).
@@ -335,19 +335,19 @@ pub struct Relay {
     /// The client or relay from which it got the message.
     pub peer_address: Ipv6Addr,
     /// Its options, without the message.
-    pub options: Options,
+    pub options: Dhcp6Options,
 }
 
 /// The payload of a UDP datagram: a message inside any number of relay messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Packet {
+pub struct Dhcp6Packet {
     /// The relays, the one next to the server first.
     pub relays: Vec<Relay>,
     /// The message.
     pub message: Message,
 }
 
-impl Packet {
+impl Dhcp6Packet {
     /// Reads a packet of either direction.
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         let (mut relays, mut relay_types) = (Vec::new(), Vec::new());
@@ -382,7 +382,7 @@ impl Packet {
         bytes.extend(transaction);
         options.encode(&mut bytes)?;
         for relay in self.relays.iter().rev() {
-            let inner = Options(vec![DhcpOption::new(code::RELAY_MESSAGE, bytes)]);
+            let inner = Dhcp6Options(vec![DhcpOption::new(code::RELAY_MESSAGE, bytes)]);
             bytes = vec![kind.relay_type(), relay.hop_count];
             bytes.extend(relay.link_address.octets());
             bytes.extend(relay.peer_address.octets());
@@ -399,7 +399,7 @@ impl Relay {
         let [hop_count] = take(&mut bytes)?;
         let link_address = Ipv6Addr::from(take::<16>(&mut bytes)?);
         let peer_address = Ipv6Addr::from(take::<16>(&mut bytes)?);
-        let (messages, others): (Vec<_>, Vec<_>) = Options::decode(bytes)?
+        let (messages, others): (Vec<_>, Vec<_>) = Dhcp6Options::decode(bytes)?
             .0
             .into_iter()
             .partition(|option| option.code == code::RELAY_MESSAGE);
@@ -408,7 +408,7 @@ impl Relay {
             hop_count,
             link_address,
             peer_address,
-            options: Options(others),
+            options: Dhcp6Options(others),
         };
         Ok((relay, message.value))
     }
@@ -423,7 +423,7 @@ impl Message {
         Ok(Self {
             kind: known.ok_or(Malformed::UnknownType)?,
             transaction: take(&mut bytes)?,
-            options: Options::decode(bytes)?,
+            options: Dhcp6Options::decode(bytes)?,
         })
     }
 }

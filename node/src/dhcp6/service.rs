@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use metrics::{counter, describe_counter};
 use muster_raft::Cluster;
-use muster_render::template::{self, Job, RenderContext};
+use muster_render::template::{self, RenderContext, RenderJob};
 use muster_site::unknown_machines::{BootRequest, BootStage};
 use muster_storage::model::{AlertKind, RelayInterface, Subnet6Mode};
 use muster_storage::{Mac, NodeId, State};
@@ -15,10 +15,10 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::boot_url::BootServers;
-use super::client::{self, Arrival, Link};
+use super::client::{self, Arrival, Dhcp6ClientLink};
 use super::copied_duids::{CopiedDuids, SharedAddress};
-use super::decide::{Answer, NodeStatus, Silence, decide};
-use super::message::{MessageType, Packet, code};
+use super::decide::{Dhcp6Decision, NodeStatus, Silence, decide};
+use super::message::{Dhcp6Packet, MessageType, code};
 use super::peers::ListeningPeers;
 use super::sockets::{CLIENT_PORT, Datagram, SERVER_PORT, ServerSocket};
 use crate::boot::first_loader::LoaderFiles;
@@ -108,7 +108,7 @@ struct Request {
 
 impl Request {
     /// A relay that sends option 135 listens at the port from which it sends (RFC 8357).
-    fn send(&self, reply: &Packet) -> std::io::Result<()> {
+    fn send(&self, reply: &Dhcp6Packet) -> std::io::Result<()> {
         let port = match reply.relays.first() {
             None => CLIENT_PORT,
             Some(relay) if relay.options.get(code::RELAY_PORT).is_some() => {
@@ -128,10 +128,10 @@ impl Request {
 }
 
 /// What all sockets of the node share.
-pub struct Service {
+pub struct Dhcp6Service {
     cluster: Cluster,
     /// Has the options of the node, and knows its loader directory.
-    dhcp: dhcp::Server,
+    dhcp: dhcp::DhcpServer,
     pub peers: ListeningPeers,
     declined: Recent<Ipv6Addr>,
     unknown_links: Recent<Ipv6Addr>,
@@ -142,9 +142,9 @@ pub struct Service {
     rendering: Arc<Semaphore>,
 }
 
-impl Service {
+impl Dhcp6Service {
     /// A service that has seen no packet yet.
-    pub fn new(cluster: Cluster, dhcp: dhcp::Server) -> Self {
+    pub fn new(cluster: Cluster, dhcp: dhcp::DhcpServer) -> Self {
         Self {
             cluster,
             dhcp,
@@ -195,7 +195,7 @@ impl Service {
             protocol: Protocol::Dhcp,
             began: Instant::now(),
         };
-        let packet = match Packet::decode(&datagram.payload) {
+        let packet = match Dhcp6Packet::decode(&datagram.payload) {
             Ok(packet) => packet,
             Err(problem) => {
                 tracing::debug!(client = %datagram.source, error = %problem, "dropping a DHCPv6 packet");
@@ -233,7 +233,7 @@ impl Service {
         }
     }
 
-    fn decide(&self, packet: &Packet, arrival: &Arrival) -> Result<Answer, Silence> {
+    fn decide(&self, packet: &Dhcp6Packet, arrival: &Arrival) -> Result<Dhcp6Decision, Silence> {
         let (cluster, options) = (&self.cluster, self.dhcp.options());
         let peers = cluster.peers();
         let is_live = |node: NodeId| {
@@ -271,7 +271,7 @@ impl Service {
     }
 
     /// Renders in a task of its own, so that a slow template delays only the clients that need it.
-    fn answer_after_rendering(self: &Arc<Self>, answer: Answer, request: Request) {
+    fn answer_after_rendering(self: &Arc<Self>, answer: Dhcp6Decision, request: Request) {
         let Ok(permit) = Arc::clone(&self.rendering).try_acquire_owned() else {
             return request.count("overloaded");
         };
@@ -283,9 +283,13 @@ impl Service {
         });
     }
 
-    async fn render(&self, answer: &Answer, mac: Option<Mac>) -> Vec<Result<String, String>> {
+    async fn render(
+        &self,
+        answer: &Dhcp6Decision,
+        mac: Option<Mac>,
+    ) -> Vec<Result<String, String>> {
         let (node, nodes) = template::nodes_for(&self.cluster, Some(answer.address.into()));
-        let jobs: Vec<Job> = self.cluster.read(|state| {
+        let jobs: Vec<RenderJob> = self.cluster.read(|state| {
             let context = RenderContext {
                 machine: mac.and_then(|mac| state.machine_with_mac(mac)),
                 node,
@@ -296,7 +300,7 @@ impl Service {
             };
             let templates = answer.subnet_options.templates();
             templates
-                .map(|text| Job::text(state, &context, text))
+                .map(|text| RenderJob::text(state, &context, text))
                 .collect()
         });
         let rendered = template::on_pool(move || template::run_all(jobs)).await;
@@ -308,7 +312,7 @@ impl Service {
 
     fn carry_out(
         &self,
-        mut answer: Answer,
+        mut answer: Dhcp6Decision,
         rendered: Vec<Result<String, String>>,
         request: &Request,
     ) {
@@ -345,7 +349,7 @@ impl Service {
     }
 
     /// The Solicit of boot firmware, as the list of unknown machines would have it.
-    fn boot_request(&self, packet: &Packet, arrival: &Arrival) -> Option<BootRequest> {
+    fn boot_request(&self, packet: &Dhcp6Packet, arrival: &Arrival) -> Option<BootRequest> {
         client::firmware(&packet.message.options)
             .filter(|_| packet.message.kind == MessageType::Solicit)?;
         let mac = client::mac(packet, arrival)?;
@@ -365,22 +369,22 @@ impl Service {
         })
     }
 
-    fn note_silence(&self, silence: Silence, packet: &Packet) {
+    fn note_silence(&self, silence: Silence, packet: &Dhcp6Packet) {
         if silence != Silence::NoSubnet {
             return;
         }
         self.cluster
             .read(|state| match client::link(state, packet) {
-                Link::Addressed(address) => {
+                Dhcp6ClientLink::Addressed(address) => {
                     self.unknown_links.note(address);
                 }
-                Link::Unlisted(mut interface) => {
+                Dhcp6ClientLink::Unlisted(mut interface) => {
                     interface
                         .interface_id
                         .take_if(|id| id.0.len() > INTERFACE_ID_MAX);
                     self.unlisted_relays.note(interface);
                 }
-                Link::Own | Link::Listed(_) => {}
+                Dhcp6ClientLink::Own | Dhcp6ClientLink::Listed(_) => {}
             });
     }
 }

@@ -7,7 +7,7 @@ use muster_input::options6::{self, BYTES_MAX, HEADER_BYTES};
 use muster_storage::State;
 use muster_storage::model::Subnet6;
 
-use super::message::{Message, MessageType, Options, code};
+use super::message::{Dhcp6Options, Message, MessageType, code};
 
 /// The flags of option 39 (RFC 4704 §4.1). S: the server enters the name into DNS. O: it does not do what the client has
 /// asked for. N: it enters nothing.
@@ -76,7 +76,7 @@ impl SubnetOptions {
     /// were left out: the client still gets its address.
     pub fn add_to(
         &self,
-        reply: &mut Options,
+        reply: &mut Dhcp6Options,
         rendered: Vec<Result<String, String>>,
     ) -> Vec<String> {
         let mut rendered = rendered.into_iter();

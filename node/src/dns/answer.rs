@@ -15,7 +15,7 @@ pub const UDP_MAX: u16 = 1232;
 
 /// What to do about a packet.
 #[derive(Debug)]
-pub enum Answer {
+pub enum DnsDecision {
     /// Nothing: it is no query.
     Drop,
     /// Send the response. By UDP the client takes so many bytes.
@@ -114,19 +114,19 @@ pub fn answer(
     packet: &[u8],
     client: IpAddr,
     now: Timestamp,
-) -> Answer {
+) -> DnsDecision {
     let Some(header) = Header::from_bytes(packet)
         .ok()
         .filter(|it| it.metadata.message_type == MessageType::Query)
     else {
-        return Answer::Drop;
+        return DnsDecision::Drop;
     };
     let mut response = Message::response(header.metadata.id, header.metadata.op_code);
     response.metadata.recursion_desired = header.metadata.recursion_desired;
     response.metadata.checking_disabled = header.metadata.checking_disabled;
     let Ok(mut request) = Message::from_vec(packet) else {
         response.metadata.response_code = ResponseCode::FormErr;
-        return Answer::Send(Box::new(response), 512);
+        return DnsDecision::Send(Box::new(response), 512);
     };
     let limit = request.max_payload().min(UDP_MAX);
     if request.edns.is_some() {
@@ -165,7 +165,7 @@ pub fn answer(
         [query] => match lookup.resolve(query, &mut response) {
             Ok(code) => code,
             Err(others) if !others.servers.is_empty() && lookup.wants_recursion => {
-                return Answer::Forward(Box::new(Forward {
+                return DnsDecision::Forward(Box::new(Forward {
                     servers: others.servers,
                     query: request,
                     limit,
@@ -179,7 +179,7 @@ pub fn answer(
         },
         _ => ResponseCode::FormErr,
     };
-    Answer::Send(Box::new(response), limit)
+    DnsDecision::Send(Box::new(response), limit)
 }
 
 struct Lookup<'a> {
@@ -206,7 +206,7 @@ struct Others {
 }
 
 /// What the site knows of a name that it answers for.
-struct Known<'a> {
+struct KnownName<'a> {
     zone: &'a Zone,
     /// The name of the zone, or of the reverse zone.
     apex: Name,
@@ -214,7 +214,7 @@ struct Known<'a> {
     data: Option<Vec<RData>>,
 }
 
-impl Known<'_> {
+impl KnownName<'_> {
     fn has_records(&self) -> bool {
         self.data.as_ref().is_some_and(|it| !it.is_empty())
     }
@@ -248,7 +248,7 @@ impl Lookup<'_> {
                 return Err(others);
             }
             let has_no_records = !known.has_records();
-            let Known { zone, apex, data } = known;
+            let KnownName { zone, apex, data } = known;
             let is_apex = query.name == apex;
             // A name with records is still denied other types. Some resolvers drop an address if AAAA fails.
             if has_no_records && !is_apex && !self.may_deny {
@@ -310,7 +310,7 @@ impl Lookup<'_> {
     }
 
     /// A zone below in-addr.arpa has its records first. Its forwarders have the addresses that the site has no names for.
-    fn known(&self, name: &Name) -> Option<Known<'_>> {
+    fn known(&self, name: &Name) -> Option<KnownName<'_>> {
         let written = self.forward_zone(name);
         if written.as_ref().is_some_and(|it| it.data.is_some()) {
             return written;
@@ -325,7 +325,7 @@ impl Lookup<'_> {
     }
 
     /// The servers with which a zone is shared. They have all that the site has not, also the SOA and NS records.
-    fn others(&self, known: &Known<'_>, query: &Query) -> Option<Others> {
+    fn others(&self, known: &KnownName<'_>, query: &Query) -> Option<Others> {
         if known.zone.forwarders.is_empty() || known.settles(query.query_type) {
             return None;
         }
@@ -351,7 +351,7 @@ impl Lookup<'_> {
             .collect()
     }
 
-    fn forward_zone(&self, asked: &Name) -> Option<Known<'_>> {
+    fn forward_zone(&self, asked: &Name) -> Option<KnownName<'_>> {
         // A dot inside a part is no dot between parts.
         let plain = |byte: &u8| {
             if *byte == b'.' {
@@ -375,7 +375,7 @@ impl Lookup<'_> {
             }
             records.sort_by_key(|record| !self.is_near(record));
         }
-        Some(Known {
+        Some(KnownName {
             zone,
             apex: name(&zone.name)?,
             data: records.map(|it| it.into_iter().filter_map(data_of).collect()),
@@ -396,7 +396,7 @@ impl Lookup<'_> {
     }
 
     /// A reverse zone ends at a byte of the address. So a subnet has several, or a part of one.
-    fn reverse_zone(&self, asked: &Name) -> Option<Known<'_>> {
+    fn reverse_zone(&self, asked: &Name) -> Option<KnownName<'_>> {
         // Names below that of a network do not exist. macOS asks for `lb._dns-sd._udp` there.
         let parts = asked.iter().count();
         let mut ends = (3..=parts.min(6)).rev();
@@ -422,7 +422,7 @@ impl Lookup<'_> {
                 .and_then(|it| Some(vec![RData::PTR(PTR(name(&it)?))])),
             _ => Some(Vec::new()),
         };
-        Some(Known {
+        Some(KnownName {
             zone,
             apex: asked.trim_to(usize::from(bytes_of(subnet)) + 2),
             data,
@@ -430,7 +430,7 @@ impl Lookup<'_> {
     }
 
     /// The reverse zone of an IPv6 subnet. Its names have one part for each four bits, and `ip6.arpa` (RFC 3596 §2.5).
-    fn reverse_zone6(&self, asked: &Name) -> Option<Known<'_>> {
+    fn reverse_zone6(&self, asked: &Name) -> Option<KnownName<'_>> {
         const APEX_PARTS: usize = 18;
         const ADDRESS_PARTS: usize = 34;
         let network_of = |parts: usize| match asked.trim_to(parts).parse_arpa_name() {
@@ -452,7 +452,7 @@ impl Lookup<'_> {
             Some(_) if parts < ADDRESS_PARTS => Some(Vec::new()),
             _ => None,
         };
-        Some(Known {
+        Some(KnownName {
             zone,
             apex: asked.trim_to(APEX_PARTS),
             data,

@@ -18,10 +18,10 @@ use tokio::task::coop::consume_budget;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::answer::{Answer, Forward};
+use super::answer::{DnsDecision, Forward};
 use super::datagrams::{Datagrams, QUERY_MAX, buffers};
-use super::pending::{Entry, Question};
-use super::{Server, Standing, count, forward};
+use super::pending::{QueryAdmission, Question};
+use super::{DnsService, Standing, count, forward};
 
 /// The most connections at one address. A new one ends the oldest.
 const CONNECTIONS_MAX: usize = 256;
@@ -41,7 +41,7 @@ pub struct Listener {
 }
 
 impl Listener {
-    pub fn open(address: SocketAddr, server: &Server) -> io::Result<Self> {
+    pub fn open(address: SocketAddr, server: &DnsService) -> io::Result<Self> {
         let bound = |kind| -> io::Result<Socket> {
             let socket = Socket::new(Domain::for_address(address), kind, None)?;
             socket.set_nonblocking(true)?;
@@ -63,7 +63,7 @@ impl Listener {
     }
 }
 
-async fn datagrams(socket: Datagrams, server: Server) {
+async fn datagrams(socket: Datagrams, server: DnsService) {
     let socket = Arc::new(socket);
     let mut buffers = buffers();
     let mut responses = Vec::new();
@@ -91,7 +91,7 @@ async fn datagrams(socket: Datagrams, server: Server) {
     }
 }
 
-async fn connections(listener: TcpListener, server: Server) {
+async fn connections(listener: TcpListener, server: DnsService) {
     let mut open = VecDeque::<AbortOnDropHandle<_>>::new();
     loop {
         let Ok((stream, client)) = listener.accept().await else {
@@ -110,14 +110,14 @@ async fn connections(listener: TcpListener, server: Server) {
     }
 }
 
-async fn connection(stream: TcpStream, client: IpAddr, server: Server) -> io::Result<()> {
+async fn connection(stream: TcpStream, client: IpAddr, server: DnsService) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let (reader, writer) = stream.into_split();
     let response = move |query: Vec<u8>| respond_by_tcp(server.clone(), query, client);
     converse(reader, writer, response).await
 }
 
-async fn respond_by_tcp(server: Server, query: Vec<u8>, client: IpAddr) -> Option<Vec<u8>> {
+async fn respond_by_tcp(server: DnsService, query: Vec<u8>, client: IpAddr) -> Option<Vec<u8>> {
     match respond(&server, server.standing(), &query, client, true)? {
         Either::Left(response) => Some(response),
         Either::Right(forwarded) => Some(forwarded.await),
@@ -148,7 +148,7 @@ async fn converse<F: Future<Output = Option<Vec<u8>>>>(
 
 /// The response to a packet: at once, or when a forwarder has answered.
 fn respond(
-    server: &Server,
+    server: &DnsService,
     standing: Standing,
     packet: &[u8],
     client: IpAddr,
@@ -164,11 +164,11 @@ fn respond(
             .unwrap_or_default()
     };
     match server.answer(standing, packet, client) {
-        Answer::Drop => {
+        DnsDecision::Drop => {
             count("malformed");
             None
         }
-        Answer::Send(response, limit) => {
+        DnsDecision::Send(response, limit) => {
             count(match response.metadata.response_code {
                 ResponseCode::NoError => "answered",
                 ResponseCode::NXDomain => "no_such_name",
@@ -178,19 +178,19 @@ fn respond(
             });
             Some(Either::Left(encode(&response, limit)))
         }
-        Answer::Forward(job) => {
+        DnsDecision::Forward(job) => {
             let limit = job.limit;
             let (entry, response) = join_or_ask(server, &job, client);
             match entry {
-                Entry::Overload => {
+                QueryAdmission::Overload => {
                     count("overload");
                     None
                 }
-                Entry::SentBack => {
+                QueryAdmission::SentBack => {
                     count("sent_back");
                     Some(Either::Left(encode(&job.conclude(None), limit)))
                 }
-                Entry::First | Entry::Joined => Some(Either::Right(async move {
+                QueryAdmission::First | QueryAdmission::Joined => Some(Either::Right(async move {
                     let found = response.await.ok().flatten();
                     count(match found {
                         Some(_) => "forwarded",
@@ -205,14 +205,14 @@ fn respond(
 
 /// Lets a query wait for the forwarders, and asks them unless that is under way.
 fn join_or_ask(
-    server: &Server,
+    server: &DnsService,
     job: &Forward,
     client: IpAddr,
-) -> (Entry, oneshot::Receiver<Option<Message>>) {
+) -> (QueryAdmission, oneshot::Receiver<Option<Message>>) {
     let question = Question::new(&job.servers, &job.query);
     let (waiter, response) = oneshot::channel();
     let entry = server.pending.lock().enter(&question, client, waiter);
-    if entry == Entry::First {
+    if entry == QueryAdmission::First {
         let pending = Arc::clone(&server.pending);
         let query = question.query();
         // A task of its own, because the first client may leave before the others.

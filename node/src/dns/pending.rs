@@ -70,7 +70,7 @@ impl Question {
 
 /// What becomes of a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Entry {
+pub enum QueryAdmission {
     /// It waits. The caller asks the forwarders, and then calls [`Pending::finish`].
     First,
     /// It waits for the response to an earlier one.
@@ -97,9 +97,9 @@ pub struct Pending {
 
 impl Pending {
     /// Takes the query of a client. The waiter is kept only if the query waits.
-    pub fn enter(&mut self, question: &Question, client: IpAddr, waiter: Waiter) -> Entry {
+    pub fn enter(&mut self, question: &Question, client: IpAddr, waiter: Waiter) -> QueryAdmission {
         let entry = self.judge(question, client);
-        if matches!(entry, Entry::First | Entry::Joined) {
+        if matches!(entry, QueryAdmission::First | QueryAdmission::Joined) {
             let asked = self.questions.entry(question.clone()).or_insert(Asked {
                 client,
                 waiters: Vec::new(),
@@ -110,13 +110,13 @@ impl Pending {
         entry
     }
 
-    fn judge(&self, question: &Question, client: IpAddr) -> Entry {
+    fn judge(&self, question: &Question, client: IpAddr) -> QueryAdmission {
         match self.questions.get(question) {
-            _ if question.goes_to(client) && self.is_out(question) => Entry::SentBack,
-            _ if self.waiting >= WAITING_MAX => Entry::Overload,
-            Some(asked) if asked.waiters.len() < WAITING_FOR_ONE_MAX => Entry::Joined,
-            None if self.has_room_for(client) => Entry::First,
-            _ => Entry::Overload,
+            _ if question.goes_to(client) && self.is_out(question) => QueryAdmission::SentBack,
+            _ if self.waiting >= WAITING_MAX => QueryAdmission::Overload,
+            Some(asked) if asked.waiters.len() < WAITING_FOR_ONE_MAX => QueryAdmission::Joined,
+            None if self.has_room_for(client) => QueryAdmission::First,
+            _ => QueryAdmission::Overload,
         }
     }
 
@@ -158,7 +158,7 @@ mod tests {
         Question::new(&[host(FORWARDER)], &query)
     }
 
-    fn enter(pending: &mut Pending, name: &str, client: u8) -> Entry {
+    fn enter(pending: &mut Pending, name: &str, client: u8) -> QueryAdmission {
         pending.enter(&question(name), host(client).into(), oneshot::channel().0)
     }
 
@@ -166,18 +166,21 @@ mod tests {
     fn a_query_that_comes_back_is_not_forwarded_again() {
         let mut pending = Pending::default();
         for (name, client, entry) in [
-            ("loop.example.", 5, Entry::First),
-            ("loop.example.", FORWARDER, Entry::SentBack),
-            ("lOOp.Example.", FORWARDER, Entry::SentBack),
+            ("loop.example.", 5, QueryAdmission::First),
+            ("loop.example.", FORWARDER, QueryAdmission::SentBack),
+            ("lOOp.Example.", FORWARDER, QueryAdmission::SentBack),
             // By way of a third server, or from another address of the forwarder.
-            ("loop.example.", 54, Entry::Joined),
+            ("loop.example.", 54, QueryAdmission::Joined),
             // The host of a forwarder is a client too.
-            ("other.example.", FORWARDER, Entry::First),
+            ("other.example.", FORWARDER, QueryAdmission::First),
         ] {
             assert_eq!(enter(&mut pending, name, client), entry, "{name} {client}");
         }
         assert_eq!(pending.finish(&question("loop.example.")).len(), 2);
-        assert_eq!(enter(&mut pending, "loop.example.", 5), Entry::First);
+        assert_eq!(
+            enter(&mut pending, "loop.example.", 5),
+            QueryAdmission::First
+        );
     }
 
     #[test]
@@ -189,7 +192,10 @@ mod tests {
             dnssec_ok: Some(true),
             ..question("loop.example.")
         };
-        for (client, entry) in [(FORWARDER, Entry::SentBack), (6, Entry::First)] {
+        for (client, entry) in [
+            (FORWARDER, QueryAdmission::SentBack),
+            (6, QueryAdmission::First),
+        ] {
             let found = pending.enter(&with_flags, host(client).into(), oneshot::channel().0);
             assert_eq!(found, entry, "{client}");
         }
@@ -206,8 +212,17 @@ mod tests {
         for _ in 0..WAITING_MAX {
             enter(&mut pending, "n0.example.", 5);
         }
-        assert_eq!(enter(&mut pending, "n0.example.", 5), Entry::Overload);
-        assert_eq!(enter(&mut pending, "new.example.", 5), Entry::Overload);
-        assert_eq!(enter(&mut pending, "new.example.", 6), Entry::First);
+        assert_eq!(
+            enter(&mut pending, "n0.example.", 5),
+            QueryAdmission::Overload
+        );
+        assert_eq!(
+            enter(&mut pending, "new.example.", 5),
+            QueryAdmission::Overload
+        );
+        assert_eq!(
+            enter(&mut pending, "new.example.", 6),
+            QueryAdmission::First
+        );
     }
 }

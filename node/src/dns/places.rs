@@ -10,10 +10,10 @@ use crate::dhcp::Interfaces;
 use crate::ethernet::interface_entries;
 
 /// The name of an interface, and one of its addresses.
-pub type Place = (String, IpAddr);
+pub type InterfacePlace = (String, IpAddr);
 
 /// The IPv4 addresses of this host.
-pub fn ipv4_of_host() -> Vec<Place> {
+pub fn ipv4_of_host() -> Vec<InterfacePlace> {
     let entries = interface_entries().into_iter().flatten();
     let places = entries.filter_map(|entry| entry.ipv4().map(|ip| (entry.name, ip.into())));
     places.collect()
@@ -22,7 +22,7 @@ pub fn ipv4_of_host() -> Vec<Place> {
 /// Where to listen. The sockets of a service address are open before the node holds it.
 pub fn chosen(
     interfaces: &Interfaces,
-    host: &[Place],
+    host: &[InterfacePlace],
     shared: &[IpNet],
     advertised: IpAddr,
 ) -> BTreeSet<IpAddr> {
@@ -49,7 +49,7 @@ pub fn chosen(
 }
 
 /// The chosen interfaces that have no address.
-pub fn absent(interfaces: &Interfaces, host: &[Place]) -> Vec<String> {
+pub fn absent(interfaces: &Interfaces, host: &[InterfacePlace]) -> Vec<String> {
     let Interfaces::Named(names) = interfaces else {
         return Vec::new();
     };
@@ -68,7 +68,7 @@ mod tests {
             ("eth0", "10.77.0.1"),
             ("virbr0", "192.168.122.1"),
         ];
-        let host: [Place; 3] =
+        let host: [InterfacePlace; 3] =
             host.map(|(name, address)| (name.to_owned(), address.parse().unwrap()));
         let shared: [IpNet; 2] = ["10.77.0.10/24", "10.78.0.10/24"].map(|it| it.parse().unwrap());
         let named = Interfaces::Named(vec!["eth0".to_owned(), "eth9".to_owned()]);

@@ -13,8 +13,8 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use super::names::{self, DHCID};
-use super::plan::Plan;
-use super::tsig::{Key, KeyError, Verifier};
+use super::plan::DnsUpdatePlan;
+use super::tsig::{DnsUpdateKey, KeyError, Verifier};
 
 /// How long a server may take to accept a connection or to send one message. It syncs its disk for each update.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -38,7 +38,7 @@ const READ_TYPES: [RecordType; 7] = [
 
 /// Why a server cannot be used at all.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum DnsConnectionError {
     #[error(transparent)]
     Io(#[from] io::Error),
     #[error("no reply within {TIMEOUT:?}")]
@@ -54,18 +54,18 @@ pub enum Error {
     #[error("it has no zone for {}", names::text(.0))]
     NoZone(Box<Name>),
     #[error("it answers {}", names::mnemonic(*.0))]
-    RefusesAll(Refusal),
+    RefusesAll(DnsUpdateRefusal),
     #[error("it answers {}; its log says why", names::mnemonic(*.0))]
-    Answers(Refusal),
+    Answers(DnsUpdateRefusal),
     #[error("the transfer of {} breaks off; look at its log, and at firewalls on the way", names::text(.0))]
     BrokenTransfer(Box<Name>),
 }
 
 /// The code with which a server has turned down one request.
-pub type Refusal = ResponseCode;
+pub type DnsUpdateRefusal = ResponseCode;
 
 /// Whether a refusal says that the key may not do this. Other errors are faults of the server.
-pub fn is_about_permission(refusal: Refusal) -> bool {
+pub fn is_about_permission(refusal: DnsUpdateRefusal) -> bool {
     !matches!(
         refusal,
         ResponseCode::ServFail | ResponseCode::FormErr | ResponseCode::BADSIG
@@ -83,11 +83,11 @@ pub enum TransferFailure {
 
 /// What has become of an update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum DnsUpdateVerdict {
     Applied,
     /// A prerequisite does not hold.
     Outdated,
-    Refused(Refusal),
+    Refused(DnsUpdateRefusal),
 }
 
 /// A zone of the server.
@@ -97,7 +97,7 @@ pub struct Soa {
 }
 
 /// One message of the server, with the records of its answer and authority sections.
-struct Reply {
+struct DnsReply {
     header: Header,
     records: Vec<Record>,
 }
@@ -117,7 +117,7 @@ impl UnsignedReply {
     }
 
     /// A code that would be a result if it were signed must not look like one.
-    fn refusal(&self) -> Refusal {
+    fn refusal(&self) -> DnsUpdateRefusal {
         use ResponseCode::{BADSIG, NXDomain, NXRRSet, NoError, YXRRSet};
         match self.code {
             NoError | NXDomain | NXRRSet | YXRRSet => BADSIG,
@@ -127,10 +127,10 @@ impl UnsignedReply {
 }
 
 /// The servers of a zone. It stays with one until that fails, or takes no updates.
-pub struct Connection {
+pub struct ZoneConnection {
     /// The one in use is the first.
     servers: Vec<SocketAddr>,
-    key: Key,
+    key: DnsUpdateKey,
     /// The name of Muster's zone.
     domain: Name,
     /// Whether the server in use is known to take updates there.
@@ -138,8 +138,8 @@ pub struct Connection {
     stream: Option<TcpStream>,
 }
 
-impl Connection {
-    pub fn new(servers: Vec<SocketAddr>, key: Key, domain: Name) -> Self {
+impl ZoneConnection {
+    pub fn new(servers: Vec<SocketAddr>, key: DnsUpdateKey, domain: Name) -> Self {
         Self {
             servers,
             key,
@@ -159,7 +159,7 @@ impl Connection {
         self.stream = None;
     }
 
-    /// Turns to the next server, after an [`Error`].
+    /// Turns to the next server, after an [`DnsConnectionError`].
     pub fn fail_over(&mut self) {
         self.close();
         let failed = self.servers.len().min(1);
@@ -170,23 +170,23 @@ impl Connection {
     /// Fails if the server in use takes no updates, and there is another one to turn to.
     ///
     /// A secondary answers all queries, so without this it would be kept for good after one outage of the primary.
-    pub async fn vet(&mut self) -> Result<(), Error> {
+    pub async fn vet(&mut self) -> Result<(), DnsConnectionError> {
         if self.is_vetted || self.servers.len() < 2 {
             return Ok(());
         }
         let domain = self.domain.clone();
         let Some(soa) = self.zone_of(&domain).await? else {
-            return Err(Error::NoZone(Box::new(domain)));
+            return Err(DnsConnectionError::NoZone(Box::new(domain)));
         };
-        if let Verdict::Refused(refusal) = self.update(&soa.apex, &[]).await? {
-            return Err(Error::RefusesAll(refusal));
+        if let DnsUpdateVerdict::Refused(refusal) = self.update(&soa.apex, &[]).await? {
+            return Err(DnsConnectionError::RefusesAll(refusal));
         }
         self.is_vetted = true;
         Ok(())
     }
 
     /// The zone that has a name, if the server is authoritative for it.
-    pub async fn zone_of(&mut self, name: &Name) -> Result<Option<Soa>, Error> {
+    pub async fn zone_of(&mut self, name: &Name) -> Result<Option<Soa>, DnsConnectionError> {
         let mut name = name.clone();
         loop {
             let Ok(reply) = self.ask(query(&name, RecordType::SOA)).await? else {
@@ -209,7 +209,7 @@ impl Connection {
         &mut self,
         name: &Name,
         kind: RecordType,
-    ) -> Result<Result<Vec<RData>, Refusal>, Error> {
+    ) -> Result<Result<Vec<RData>, DnsUpdateRefusal>, DnsConnectionError> {
         let is_asked = |record: &Record| record.name == *name && record.record_type() == kind;
         let reply = self.ask(query(name, kind)).await?;
         Ok(
@@ -224,7 +224,11 @@ impl Connection {
     }
 
     /// Sends plans as one update. The server applies all of them or none.
-    pub async fn update(&mut self, apex: &Name, plans: &[Plan]) -> Result<Verdict, Error> {
+    pub async fn update(
+        &mut self,
+        apex: &Name,
+        plans: &[DnsUpdatePlan],
+    ) -> Result<DnsUpdateVerdict, DnsConnectionError> {
         let mut message = query(apex, RecordType::SOA);
         message.metadata.op_code = OpCode::Update;
         // RFC 2136 §2: these sections have the prerequisites and the updates.
@@ -233,17 +237,17 @@ impl Connection {
             message.authorities.extend_from_slice(&plan.updates);
         }
         if message.to_vec()?.len() > UPDATE_BYTES_MAX {
-            return Ok(Verdict::Refused(ResponseCode::FormErr));
+            return Ok(DnsUpdateVerdict::Refused(ResponseCode::FormErr));
         }
         let reply = self.ask(message).await?;
         Ok(
             match reply.map(|reply| reply.header.metadata.response_code) {
-                Ok(ResponseCode::NoError) => Verdict::Applied,
-                Ok(ResponseCode::YXRRSet | ResponseCode::NXRRSet) => Verdict::Outdated,
+                Ok(ResponseCode::NoError) => DnsUpdateVerdict::Applied,
+                Ok(ResponseCode::YXRRSet | ResponseCode::NXRRSet) => DnsUpdateVerdict::Outdated,
                 Ok(code) | Err(code) => {
                     // It may have become a secondary.
                     self.is_vetted = false;
-                    Verdict::Refused(code)
+                    DnsUpdateVerdict::Refused(code)
                 }
             },
         )
@@ -254,7 +258,7 @@ impl Connection {
         &mut self,
         apex: &Name,
         take: impl FnMut(Record),
-    ) -> Result<Result<(), TransferFailure>, Error> {
+    ) -> Result<Result<(), TransferFailure>, DnsConnectionError> {
         let failure = match self.read_transfer(apex, take).await {
             Ok(Ok(())) => return Ok(Ok(())),
             Ok(Err(refusal)) if is_about_permission(refusal) => TransferFailure::Refused,
@@ -270,7 +274,7 @@ impl Connection {
         &self,
         apex: &Name,
         mut take: impl FnMut(Record),
-    ) -> Result<Result<(), Refusal>, Error> {
+    ) -> Result<Result<(), DnsUpdateRefusal>, DnsConnectionError> {
         // A server may close the connection after a transfer, so it has one of its own.
         let mut stream = connect(self.server()).await?;
         let mut request = query(apex, RecordType::AXFR);
@@ -300,7 +304,10 @@ impl Connection {
     }
 
     /// An unsigned reply is a refusal of this one request, unless the server no longer takes the key at all.
-    async fn ask(&mut self, request: Message) -> Result<Result<Reply, Refusal>, Error> {
+    async fn ask(
+        &mut self,
+        request: Message,
+    ) -> Result<Result<DnsReply, DnsUpdateRefusal>, DnsConnectionError> {
         let reply = self.exchange(request).await?;
         if reply.as_ref().is_err_and(UnsignedReply::may_be_about_key) {
             self.check_key().await?;
@@ -309,7 +316,7 @@ impl Connection {
     }
 
     /// Knot answers BADKEY to all that a key may not do. So only the query for the zone's own name shows a wrong key.
-    async fn check_key(&mut self) -> Result<(), Error> {
+    async fn check_key(&mut self) -> Result<(), DnsConnectionError> {
         match self.exchange(query(&self.domain, RecordType::SOA)).await? {
             Err(unsigned) if unsigned.may_be_about_key() => Err(unsigned.why.into()),
             _ => Ok(()),
@@ -319,7 +326,7 @@ impl Connection {
     async fn exchange(
         &mut self,
         mut request: Message,
-    ) -> Result<Result<Reply, UnsignedReply>, Error> {
+    ) -> Result<Result<DnsReply, UnsignedReply>, DnsConnectionError> {
         let mut stream = match self.stream.take() {
             Some(stream) => stream,
             None => connect(self.server()).await?,
@@ -348,12 +355,12 @@ fn soa_of(record: &Record) -> Option<Soa> {
     })
 }
 
-async fn in_time<T>(work: impl Future<Output = io::Result<T>>) -> Result<T, Error> {
+async fn in_time<T>(work: impl Future<Output = io::Result<T>>) -> Result<T, DnsConnectionError> {
     let result = tokio::time::timeout(TIMEOUT, work).await;
-    Ok(result.map_err(|_| Error::Timeout)??)
+    Ok(result.map_err(|_| DnsConnectionError::Timeout)??)
 }
 
-async fn connect(server: Option<SocketAddr>) -> Result<TcpStream, Error> {
+async fn connect(server: Option<SocketAddr>) -> Result<TcpStream, DnsConnectionError> {
     let server = server.ok_or_else(|| io::Error::from(io::ErrorKind::AddrNotAvailable))?;
     let stream = in_time(TcpStream::connect(server)).await?;
     stream.set_nodelay(true)?;
@@ -362,9 +369,9 @@ async fn connect(server: Option<SocketAddr>) -> Result<TcpStream, Error> {
 
 async fn send<'a>(
     stream: &mut TcpStream,
-    key: &'a Key,
+    key: &'a DnsUpdateKey,
     request: &mut Message,
-) -> Result<Verifier<'a>, Error> {
+) -> Result<Verifier<'a>, DnsConnectionError> {
     let verifier = key.sign(request)?;
     let bytes = request.to_vec()?;
     let length = u16::try_from(bytes.len()).map_err(io::Error::other)?;
@@ -376,12 +383,12 @@ async fn receive(
     stream: &mut TcpStream,
     request: &Message,
     verifier: &mut Verifier<'_>,
-) -> Result<Result<Reply, UnsignedReply>, Error> {
+) -> Result<Result<DnsReply, UnsignedReply>, DnsConnectionError> {
     let mut bytes = vec![0; usize::from(in_time(stream.read_u16()).await?)];
     in_time(stream.read_exact(&mut bytes)).await?;
     let (reply, signature) = read_reply(&bytes)?;
     if reply.header.metadata.id != request.metadata.id {
-        return Err(Error::Unrelated);
+        return Err(DnsConnectionError::Unrelated);
     }
     if let Some((start, _)) = signature {
         // RFC 8945 §4.3.2: the MAC is that of the message without its TSIG record.
@@ -404,7 +411,7 @@ async fn receive(
 }
 
 /// Also returns the signature, with the position of its record.
-fn read_reply(bytes: &[u8]) -> Result<(Reply, Option<(usize, TSIG)>), DecodeError> {
+fn read_reply(bytes: &[u8]) -> Result<(DnsReply, Option<(usize, TSIG)>), DecodeError> {
     let mut decoder = BinDecoder::new(bytes);
     let header = Header::read(&mut decoder)?;
     for _ in 0..header.counts.queries {
@@ -422,7 +429,7 @@ fn read_reply(bytes: &[u8]) -> Result<(Reply, Option<(usize, TSIG)>), DecodeErro
             _ => None,
         };
     }
-    Ok((Reply { header, records }, signature))
+    Ok((DnsReply { header, records }, signature))
 }
 
 /// Skips a record that is not of the [`READ_TYPES`].

@@ -9,7 +9,7 @@ use muster_storage::state::DnsKey;
 use sha2::{Digest as _, Sha256};
 
 use super::names::{DHCID, Records, ptr_target};
-use super::wanted::Wanted;
+use super::wanted::WantedRecords;
 
 /// The length of the TXT record that dhcpd writes with `ddns-update-style interim`: a type and an MD5 sum, in hexadecimal.
 const INTERIM_DIGITS: usize = 34;
@@ -46,7 +46,7 @@ impl Adoptable {
 pub fn adoptable_records(
     key: &DnsKey,
     found: &[RecordValue],
-    wanted: &Wanted,
+    wanted: &WantedRecords,
     is_own_name: impl Fn(&DnsKey) -> bool,
 ) -> Option<Adoptable> {
     let (records, needs_claim) = match key {
@@ -64,7 +64,7 @@ pub fn adoptable_records(
 }
 
 /// Each IPv4 address must be one that Muster gives this name. So no client takes the name of another host by asking for it.
-fn own_addresses(name: &DnsKey, found: &[RecordValue], wanted: &Wanted) -> Option<Records> {
+fn own_addresses(name: &DnsKey, found: &[RecordValue], wanted: &WantedRecords) -> Option<Records> {
     let (own, others): (Vec<_>, Vec<_>) = found
         .iter()
         .cloned()
@@ -97,7 +97,7 @@ pub fn dhcid(client: &ClientKey, name: &str) -> RData {
 }
 
 /// The claim with which a name goes back to the old server. None if it is not that of one DHCP client.
-pub fn claim_for(key: &DnsKey, wanted: &Wanted) -> Option<RData> {
+pub fn claim_for(key: &DnsKey, wanted: &WantedRecords) -> Option<RData> {
     let (DnsKey::Name(name), client) = (key, wanted.client_of(key)?) else {
         return None;
     };

@@ -4,19 +4,19 @@ use hickory_proto::rr::{Name, RData, RecordType};
 use muster_storage::model::RecordValue;
 use muster_storage::state::DnsKey;
 
-use super::connection::{Connection, Error, Refusal, Verdict};
+use super::connection::{DnsConnectionError, DnsUpdateRefusal, DnsUpdateVerdict, ZoneConnection};
 use super::handover::{Adoptable, claim_for, is_claim};
 use super::markers::{Marker, Owner, is_marker};
 use super::names::{DHCID, Records, are_same, types_of, value_of};
-use super::plan::{Plan, Planner};
-use super::server_zone::Outcome;
-use super::wanted::Wanted;
+use super::plan::{DnsUpdatePlan, Planner};
+use super::server_zone::KeyOutcome;
+use super::wanted::WantedRecords;
 
 /// What a key has after the work on it.
-pub type Settled = (Option<Marker>, Outcome);
+pub type Settled = (Option<Marker>, KeyOutcome);
 
 /// What the server has for a key.
-pub struct Found {
+pub struct FoundRecords {
     /// That of this owner.
     pub marker: Option<Marker>,
     has_other_owner: bool,
@@ -24,7 +24,7 @@ pub struct Found {
     pub records: Vec<RecordValue>,
 }
 
-impl Found {
+impl FoundRecords {
     /// Such records keep Muster from claiming a name. So an adopted one needs its marker until its client comes back.
     fn has_only_foreign_ipv6(&self, marker: &Marker) -> bool {
         let records = self.records.iter();
@@ -37,19 +37,19 @@ impl Found {
 
 /// The work on one key.
 pub struct OneName<'a> {
-    pub connection: &'a mut Connection,
+    pub connection: &'a mut ZoneConnection,
     pub apex: &'a Name,
     pub key: &'a DnsKey,
     pub planner: &'a Planner<'a>,
-    pub wanted: &'a Wanted,
+    pub wanted: &'a WantedRecords,
 }
 
 pub async fn look_up(
-    connection: &mut Connection,
+    connection: &mut ZoneConnection,
     owner: &Owner,
     planner: &Planner<'_>,
     key: &DnsKey,
-) -> Result<Result<Found, Refusal>, Error> {
+) -> Result<Result<FoundRecords, DnsUpdateRefusal>, DnsConnectionError> {
     let of_name = types_of(key).iter().map(|kind| (&planner.name, *kind));
     let questions: Vec<_> = of_name
         .chain([(&planner.marker_name, RecordType::TXT)])
@@ -58,7 +58,7 @@ pub async fn look_up(
         let mut records: Vec<_> = all.iter().filter_map(value_of).collect();
         records.sort_unstable();
         let marker = all.iter().find_map(|data| owner.read(data));
-        Found {
+        FoundRecords {
             has_other_owner: marker.is_none() && all.iter().any(is_marker),
             marker,
             records,
@@ -67,9 +67,9 @@ pub async fn look_up(
 }
 
 async fn ask_all(
-    connection: &mut Connection,
+    connection: &mut ZoneConnection,
     questions: &[(&Name, RecordType)],
-) -> Result<Result<Vec<RData>, Refusal>, Error> {
+) -> Result<Result<Vec<RData>, DnsUpdateRefusal>, DnsConnectionError> {
     let mut all = Vec::new();
     for (name, kind) in questions {
         match connection.lookup(name, *kind).await? {
@@ -84,18 +84,18 @@ impl OneName<'_> {
     /// Brings the key to `target`. It may take the `adoptable` records of a DHCP server for that.
     pub async fn publish(
         mut self,
-        found: &Found,
+        found: &FoundRecords,
         target: &Records,
         adoptable: Option<Adoptable>,
-    ) -> Result<Settled, Error> {
+    ) -> Result<Settled, DnsConnectionError> {
         if let Some(marker) = &found.marker {
             let keeps_name = self.wanted.adopts() && found.has_only_foreign_ipv6(marker);
             let plan = self
                 .planner
                 .change(marker, &found.records, target, keeps_name);
             match self.send(plan, Some(marker)).await? {
-                (Some(marker), Outcome::Done) => return self.hand_back_if_due(marker).await,
-                (None, Outcome::Done) => {}
+                (Some(marker), KeyOutcome::Done) => return self.hand_back_if_due(marker).await,
+                (None, KeyOutcome::Done) => {}
                 settled => return Ok(settled),
             }
         } else if let Some(adoptable) = adoptable
@@ -105,12 +105,12 @@ impl OneName<'_> {
             return Ok(settled);
         }
         if target.is_empty() || self.wanted.hands_back() {
-            return Ok((None, Outcome::Done));
+            return Ok((None, KeyOutcome::Done));
         }
         // What was found may come from a wildcard. Only the prerequisites tell whether the name is free.
         let is_duplicate = are_same(&found.records, target) && !found.has_other_owner;
         Ok(match self.send(self.planner.claim(target), None).await? {
-            (_, Outcome::Conflict) if is_duplicate => (None, Outcome::Duplicate),
+            (_, KeyOutcome::Conflict) if is_duplicate => (None, KeyOutcome::Duplicate),
             settled => settled,
         })
     }
@@ -119,13 +119,13 @@ impl OneName<'_> {
     async fn adopt(
         &mut self,
         adoptable: Adoptable,
-        found: &Found,
+        found: &FoundRecords,
         target: &Records,
-    ) -> Result<Option<Settled>, Error> {
+    ) -> Result<Option<Settled>, DnsConnectionError> {
         let questions = [DHCID, RecordType::TXT].map(|kind| (&self.planner.name, kind));
         let notes = match ask_all(self.connection, &questions).await? {
             Ok(notes) => notes,
-            Err(refusal) => return Ok(Some((None, Outcome::Refused(refusal)))),
+            Err(refusal) => return Ok(Some((None, KeyOutcome::Refused(refusal)))),
         };
         if !adoptable.is_allowed(notes.iter().any(is_claim)) {
             return Ok(None);
@@ -139,9 +139,9 @@ impl OneName<'_> {
         }
     }
 
-    async fn hand_back_if_due(&mut self, marker: Marker) -> Result<Settled, Error> {
+    async fn hand_back_if_due(&mut self, marker: Marker) -> Result<Settled, DnsConnectionError> {
         if self.wanted.client_of(self.key).is_none() {
-            return Ok((Some(marker), Outcome::Done));
+            return Ok((Some(marker), KeyOutcome::Done));
         }
         let claim = claim_for(self.key, self.wanted);
         let plan = self.planner.hand_back(&marker, claim);
@@ -149,17 +149,21 @@ impl OneName<'_> {
     }
 
     /// `before` is the marker that stays if the server does not apply the plan.
-    async fn send(&mut self, plan: Plan, before: Option<&Marker>) -> Result<Settled, Error> {
+    async fn send(
+        &mut self,
+        plan: DnsUpdatePlan,
+        before: Option<&Marker>,
+    ) -> Result<Settled, DnsConnectionError> {
         let plans = std::slice::from_ref(&plan);
         let verdict = match plan.updates.is_empty() {
-            true => Verdict::Applied,
+            true => DnsUpdateVerdict::Applied,
             false => self.connection.update(self.apex, plans).await?,
         };
         Ok(match verdict {
-            Verdict::Applied if plan.has_conflict => (plan.marker, Outcome::Conflict),
-            Verdict::Applied => (plan.marker, Outcome::Done),
-            Verdict::Outdated => (before.cloned(), Outcome::Conflict),
-            Verdict::Refused(refusal) => (before.cloned(), Outcome::Refused(refusal)),
+            DnsUpdateVerdict::Applied if plan.has_conflict => (plan.marker, KeyOutcome::Conflict),
+            DnsUpdateVerdict::Applied => (plan.marker, KeyOutcome::Done),
+            DnsUpdateVerdict::Outdated => (before.cloned(), KeyOutcome::Conflict),
+            DnsUpdateVerdict::Refused(refusal) => (before.cloned(), KeyOutcome::Refused(refusal)),
         })
     }
 }

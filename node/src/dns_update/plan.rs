@@ -14,7 +14,7 @@ use super::names::{DHCID, Records, data_of, owner_name, types_of};
 
 /// The sections of an update, and the marker that it leaves.
 #[derive(Clone, Debug, Default)]
-pub struct Plan {
+pub struct DnsUpdatePlan {
     pub prerequisites: Vec<Record>,
     pub updates: Vec<Record>,
     pub marker: Option<Marker>,
@@ -45,7 +45,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Takes a name that nobody uses for an address, an alias or a delegation.
-    pub fn claim(&self, wanted: &Records) -> Plan {
+    pub fn claim(&self, wanted: &Records) -> DnsUpdatePlan {
         let mut blocking = vec![RecordType::CNAME, RecordType::NS];
         blocking.extend(types_of(self.key));
         if matches!(self.key, DnsKey::Name(_)) {
@@ -61,7 +61,7 @@ impl<'a> Planner<'a> {
         let records = wanted.iter().filter_map(data_of);
         let mut updates: Vec<_> = records.map(|data| self.add(&self.name, data)).collect();
         updates.push(self.add(&self.marker_name, self.owner.write(&marker)));
-        Plan {
+        DnsUpdatePlan {
             prerequisites,
             updates,
             marker: Some(marker),
@@ -77,8 +77,8 @@ impl<'a> Planner<'a> {
         found: &[RecordValue],
         wanted: &[RecordValue],
         keeps_name: bool,
-    ) -> Plan {
-        let mut plan = Plan::default();
+    ) -> DnsUpdatePlan {
+        let mut plan = DnsUpdatePlan::default();
         let old_marker = self.owner.write(marker);
         plan.prerequisites
             .push(present(&self.marker_name, old_marker.clone()));
@@ -112,8 +112,8 @@ impl<'a> Planner<'a> {
         found: &[RecordValue],
         notes: &[RData],
         wanted: &[RecordValue],
-    ) -> Option<Plan> {
-        let mut plan = Plan::default();
+    ) -> Option<DnsUpdatePlan> {
+        let mut plan = DnsUpdatePlan::default();
         plan.prerequisites
             .push(absent(&self.marker_name, RecordType::TXT));
         // With a TTL that no zone has, the records are written again with that of this one.
@@ -139,13 +139,13 @@ impl<'a> Planner<'a> {
     }
 
     /// Swaps the marker for the claim of a DHCP server. The records stay. An address needs no claim.
-    pub fn hand_back(&self, marker: &Marker, claim: Option<RData>) -> Plan {
+    pub fn hand_back(&self, marker: &Marker, claim: Option<RData>) -> DnsUpdatePlan {
         let old_marker = self.owner.write(marker);
         let records = marker.records.iter().filter_map(data_of);
-        let mut plan = Plan {
+        let mut plan = DnsUpdatePlan {
             prerequisites: records.map(|data| present(&self.name, data)).collect(),
             updates: vec![delete(&self.marker_name, old_marker.clone())],
-            ..Plan::default()
+            ..DnsUpdatePlan::default()
         };
         plan.prerequisites
             .push(present(&self.marker_name, old_marker));
@@ -162,7 +162,7 @@ impl<'a> Planner<'a> {
         marker: &Marker,
         found: &[RecordValue],
         wanted: &[RecordValue],
-        plan: &mut Plan,
+        plan: &mut DnsUpdatePlan,
     ) {
         let mut made = Vec::new();
         for &kind in types_of(self.key) {
@@ -181,7 +181,12 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns the records of this type that are Muster's afterwards.
-    fn change_type(&self, sets: RecordSets, old_ttl: u32, plan: &mut Plan) -> Vec<RecordValue> {
+    fn change_type(
+        &self,
+        sets: RecordSets,
+        old_ttl: u32,
+        plan: &mut DnsUpdatePlan,
+    ) -> Vec<RecordValue> {
         if sets.found.is_empty() {
             plan.prerequisites.push(absent(&self.name, sets.kind));
         }

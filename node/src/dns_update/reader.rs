@@ -9,7 +9,7 @@ use muster_storage::{Revision, State, Timestamp};
 use tokio::time::{Instant, sleep};
 
 use super::status::SharedStatus;
-use super::wanted::Wanted;
+use super::wanted::WantedRecords;
 
 /// How long the state is read at a time.
 const READ_MAX: Duration = Duration::from_millis(2);
@@ -26,31 +26,31 @@ const SWEEP_PAUSE_FACTOR: u32 = 100;
 /// The zone is deleted or paused. Its task is about to be aborted, unless that is undone first.
 pub struct Suspended;
 
-/// Keeps [`Wanted`] up to date.
-pub struct Reader {
+/// Keeps [`WantedRecords`] up to date.
+pub struct WantedRecordsReader {
     cluster: Cluster,
     zone: String,
     status: SharedStatus,
-    wanted: Wanted,
+    wanted: WantedRecords,
     follow: Follow,
     /// The revision at the last regular sweep, and when the next one may be.
     swept: (Option<Revision>, Instant),
 }
 
-impl Reader {
+impl WantedRecordsReader {
     pub fn new(cluster: Cluster, zone: String, status: SharedStatus) -> Self {
         Self {
             follow: cluster.follow(cluster.read(State::revision)),
             cluster,
             zone,
             status,
-            wanted: Wanted::default(),
+            wanted: WantedRecords::default(),
             swept: (None, Instant::now()),
         }
     }
 
     /// Hands out the table only when it is complete: the records of a name that it lacks would be deleted.
-    pub async fn catch_up(&mut self) -> Result<&mut Wanted, Suspended> {
+    pub async fn catch_up(&mut self) -> Result<&mut WantedRecords, Suspended> {
         let (started, revision) = (Instant::now(), self.cluster.read(State::revision));
         let sweeps = started >= self.swept.1 && self.swept.0 != Some(revision);
         if sweeps {
@@ -108,7 +108,7 @@ impl Reader {
 }
 
 /// Completes a table for one look at a zone, which may be paused.
-pub async fn read_once(cluster: &Cluster, zone: &Zone, wanted: &mut Wanted) {
+pub async fn read_once(cluster: &Cluster, zone: &Zone, wanted: &mut WantedRecords) {
     let (zone, now) = (with_all_records(zone), cluster.now());
     wanted.sweep();
     while cluster.read(|state| read_slice(wanted, state, &zone, now)) {
@@ -126,7 +126,7 @@ fn with_all_records(zone: &Zone) -> Cow<'_, Zone> {
 }
 
 /// Returns whether there is more to read.
-fn read_slice(wanted: &mut Wanted, state: &State, zone: &Zone, now: Timestamp) -> bool {
+fn read_slice(wanted: &mut WantedRecords, state: &State, zone: &Zone, now: Timestamp) -> bool {
     let until = Instant::now() + READ_MAX;
     while wanted.step(state, zone, now) {
         if Instant::now() >= until {

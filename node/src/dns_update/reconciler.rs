@@ -14,16 +14,16 @@ use muster_storage::state::DnsKey;
 use rand::seq::IndexedRandom as _;
 use tokio::time::Instant;
 
-use super::connection::{Connection, Error, TransferFailure, Verdict};
+use super::connection::{DnsConnectionError, DnsUpdateVerdict, TransferFailure, ZoneConnection};
 use super::handover::{adoptable_records, claim_for};
 use super::markers::{Marker, Owner};
 use super::names::{self, Records, addresses, domain_of, ptr_target};
 use super::one_name::{OneName, Settled, look_up};
-use super::plan::{Plan, Planner};
+use super::plan::{DnsUpdatePlan, Planner};
 use super::queue::Queue;
-use super::server_zone::{Outcome, ServerZone};
+use super::server_zone::{KeyOutcome, ServerZone};
 use super::status::{Unpublished, ZoneStatus};
-use super::wanted::Wanted;
+use super::wanted::WantedRecords;
 
 /// The most names in one update.
 const BATCH_MAX: usize = 64;
@@ -35,7 +35,7 @@ const CHECK_MIN: Duration = Duration::from_secs(30);
 const CHECK_PER_ZONE: Duration = Duration::from_secs(10);
 
 pub struct Reconciler {
-    pub connection: Connection,
+    pub connection: ZoneConnection,
     pub queue: Queue,
     owner: Owner,
     ttl: u32,
@@ -61,7 +61,7 @@ enum NameStanding {
 }
 
 impl Reconciler {
-    pub fn new(connection: Connection, owner: Owner, ttl: u32) -> Self {
+    pub fn new(connection: ZoneConnection, owner: Owner, ttl: u32) -> Self {
         Self {
             connection,
             queue: Queue::default(),
@@ -76,7 +76,7 @@ impl Reconciler {
     }
 
     /// Sets the pools whose names are kept after a restore, and looks again at the names that may have been kept so far.
-    pub fn set_unknown_leases(&mut self, pools: Vec<Pool>, wanted: &Wanted) {
+    pub fn set_unknown_leases(&mut self, pools: Vec<Pool>, wanted: &WantedRecords) {
         if std::mem::replace(&mut self.unknown_leases, pools) != self.unknown_leases {
             let published = self.zones.values().flat_map(|zone| zone.markers.keys());
             self.queue
@@ -85,7 +85,7 @@ impl Reconciler {
     }
 
     /// Does the next piece of work. Returns false if there is none. After an error, the work is still due.
-    pub async fn step(&mut self, wanted: &Wanted) -> Result<bool, Error> {
+    pub async fn step(&mut self, wanted: &WantedRecords) -> Result<bool, DnsConnectionError> {
         self.connection.vet().await?;
         if Instant::now() >= self.next_check {
             self.check(wanted).await?;
@@ -112,7 +112,11 @@ impl Reconciler {
     }
 
     /// Asks which zone has a domain, and reads that zone if it is new.
-    async fn locate(&mut self, domain: &Name, wanted: &Wanted) -> Result<(), Error> {
+    async fn locate(
+        &mut self,
+        domain: &Name,
+        wanted: &WantedRecords,
+    ) -> Result<(), DnsConnectionError> {
         let soa = self.connection.zone_of(domain).await?;
         if let Some(soa) = &soa {
             if !self.zones.contains_key(&soa.apex) {
@@ -132,7 +136,7 @@ impl Reconciler {
     }
 
     /// Looks for changes by others, and for zones that the server has got since.
-    async fn check(&mut self, wanted: &Wanted) -> Result<(), Error> {
+    async fn check(&mut self, wanted: &WantedRecords) -> Result<(), DnsConnectionError> {
         for apex in self.zones.keys().cloned().collect::<Vec<_>>() {
             let soa = self.connection.zone_of(&apex).await?;
             match soa
@@ -198,7 +202,7 @@ impl Reconciler {
         );
     }
 
-    fn set_aside(&mut self, domain: Name, batch: Vec<DnsKey>, wanted: &Wanted) {
+    fn set_aside(&mut self, domain: Name, batch: Vec<DnsKey>, wanted: &WantedRecords) {
         let keys = self.homeless.entry(domain).or_default();
         for key in batch {
             self.queue.remove(&key);
@@ -215,7 +219,7 @@ impl Reconciler {
 
     /// The records that a key with this marker should have. An address gets no PTR record to a name that Muster could
     /// not publish, and keeps one that may still be right.
-    fn target(&self, key: &DnsKey, marker: Option<&Marker>, wanted: &Wanted) -> Records {
+    fn target(&self, key: &DnsKey, marker: Option<&Marker>, wanted: &WantedRecords) -> Records {
         if let Some(marker) = marker.filter(|marker| self.awaits_renewal(key, marker, wanted)) {
             return marker.records.clone();
         }
@@ -237,7 +241,7 @@ impl Reconciler {
     }
 
     /// Whether the records of an unwanted key may be those of a client whose lease the restored cluster does not know yet.
-    fn awaits_renewal(&self, key: &DnsKey, marker: &Marker, wanted: &Wanted) -> bool {
+    fn awaits_renewal(&self, key: &DnsKey, marker: &Marker, wanted: &WantedRecords) -> bool {
         let may_be_leased = |address: IpAddr| {
             let mut pools = self.unknown_leases.iter();
             matches!(address, IpAddr::V4(address) if pools.any(|pool| pool.contains(address)))
@@ -251,7 +255,7 @@ impl Reconciler {
             }
     }
 
-    fn standing_of(&self, name: &DnsKey, address: IpAddr, wanted: &Wanted) -> NameStanding {
+    fn standing_of(&self, name: &DnsKey, address: IpAddr, wanted: &WantedRecords) -> NameStanding {
         let apex = domain_of(name).and_then(|domain| self.apexes.get(&domain));
         match self.zone_with(name) {
             None if apex == Some(&None) && wanted.get(name).is_some() => NameStanding::Unanswered,
@@ -263,7 +267,7 @@ impl Reconciler {
     }
 
     /// Whether Muster has published a name with this address, or with the primary address of its host.
-    fn has_made(&self, name: &DnsKey, address: IpAddr, wanted: &Wanted) -> bool {
+    fn has_made(&self, name: &DnsKey, address: IpAddr, wanted: &WantedRecords) -> bool {
         let Some(marker) = self.known_marker(name) else {
             return false;
         };
@@ -278,7 +282,12 @@ impl Reconciler {
     }
 
     /// The update of a key, if its marker is all that there is to know. It is empty if the key has its records.
-    fn plan_by_marker(&self, apex: &Name, key: &DnsKey, wanted: &Wanted) -> Option<Plan> {
+    fn plan_by_marker(
+        &self,
+        apex: &Name,
+        key: &DnsKey,
+        wanted: &WantedRecords,
+    ) -> Option<DnsUpdatePlan> {
         let zone = self
             .zones
             .get(apex)
@@ -290,8 +299,8 @@ impl Reconciler {
             let only_gives_up = wanted.withdraws(key) || wanted.hands_back();
             return match only_gives_up {
                 // Without a transfer, only a query finds what an earlier task has published.
-                true => zone.transfer_failure.is_none().then(Plan::default),
-                false if target.is_empty() => Some(Plan::default()),
+                true => zone.transfer_failure.is_none().then(DnsUpdatePlan::default),
+                false if target.is_empty() => Some(DnsUpdatePlan::default()),
                 false => Some(planner.claim(&target)),
             };
         };
@@ -303,9 +312,9 @@ impl Reconciler {
             return is_current.then(|| planner.hand_back(marker, claim_for(key, wanted)));
         }
         Some(match marker.records == target && marker.ttl == self.ttl {
-            true => Plan {
+            true => DnsUpdatePlan {
                 marker: Some(marker.clone()),
-                ..Plan::default()
+                ..DnsUpdatePlan::default()
             },
             false => planner.change(marker, &marker.records, &target, false),
         })
@@ -315,13 +324,13 @@ impl Reconciler {
         &mut self,
         apex: &Name,
         batch: Vec<DnsKey>,
-        wanted: &Wanted,
-    ) -> Result<(), Error> {
+        wanted: &WantedRecords,
+    ) -> Result<(), DnsConnectionError> {
         let (mut keys, mut plans, mut one_by_one) = (Vec::new(), Vec::new(), Vec::new());
         for key in batch {
             match self.plan_by_marker(apex, &key, wanted) {
                 Some(plan) if plan.updates.is_empty() => {
-                    self.settle(apex, &key, (plan.marker, Outcome::Done), wanted);
+                    self.settle(apex, &key, (plan.marker, KeyOutcome::Done), wanted);
                 }
                 Some(plan) => {
                     keys.push(key);
@@ -337,9 +346,11 @@ impl Reconciler {
         let verdict = self.send_together(apex, &plans).await?;
         for (key, plan) in keys.into_iter().zip(plans) {
             let settled = match verdict {
-                Verdict::Applied => (plan.marker, Outcome::Done),
-                Verdict::Refused(refusal) => (self.known_marker(&key), Outcome::Refused(refusal)),
-                Verdict::Outdated => {
+                DnsUpdateVerdict::Applied => (plan.marker, KeyOutcome::Done),
+                DnsUpdateVerdict::Refused(refusal) => {
+                    (self.known_marker(&key), KeyOutcome::Refused(refusal))
+                }
+                DnsUpdateVerdict::Outdated => {
                     one_by_one.push(key);
                     continue;
                 }
@@ -354,17 +365,21 @@ impl Reconciler {
     }
 
     /// `Refused` holds for all plans. If only some may be the reason, the verdict is `Outdated`.
-    async fn send_together(&mut self, apex: &Name, plans: &[Plan]) -> Result<Verdict, Error> {
+    async fn send_together(
+        &mut self,
+        apex: &Name,
+        plans: &[DnsUpdatePlan],
+    ) -> Result<DnsUpdateVerdict, DnsConnectionError> {
         if plans.is_empty() {
-            return Ok(Verdict::Applied);
+            return Ok(DnsUpdateVerdict::Applied);
         }
         let verdict = self.connection.update(apex, plans).await?;
-        if plans.len() == 1 || !matches!(verdict, Verdict::Refused(_)) {
+        if plans.len() == 1 || !matches!(verdict, DnsUpdateVerdict::Refused(_)) {
             return Ok(verdict);
         }
         // An empty update shows whether the zone takes any.
         Ok(match self.connection.update(apex, &[]).await? {
-            Verdict::Applied => Verdict::Outdated,
+            DnsUpdateVerdict::Applied => DnsUpdateVerdict::Outdated,
             verdict => verdict,
         })
     }
@@ -373,14 +388,14 @@ impl Reconciler {
         &mut self,
         apex: &Name,
         key: &DnsKey,
-        wanted: &Wanted,
-    ) -> Result<Settled, Error> {
+        wanted: &WantedRecords,
+    ) -> Result<Settled, DnsConnectionError> {
         let Some(planner) = Planner::new(&self.owner, self.ttl, key) else {
-            return Ok((None, Outcome::Done));
+            return Ok((None, KeyOutcome::Done));
         };
         let found = match look_up(&mut self.connection, &self.owner, &planner, key).await? {
             Ok(found) => found,
-            Err(refusal) => return Ok((self.known_marker(key), Outcome::Refused(refusal))),
+            Err(refusal) => return Ok((self.known_marker(key), KeyOutcome::Refused(refusal))),
         };
         let target = self.target(key, found.marker.as_ref(), wanted);
         let is_own_name = |name: &DnsKey| self.known_marker(name).is_some();
@@ -400,15 +415,21 @@ impl Reconciler {
         self.zone_with(key)?.markers.get(key).cloned()
     }
 
-    fn settle(&mut self, apex: &Name, key: &DnsKey, (marker, outcome): Settled, wanted: &Wanted) {
+    fn settle(
+        &mut self,
+        apex: &Name,
+        key: &DnsKey,
+        (marker, outcome): Settled,
+        wanted: &WantedRecords,
+    ) {
         self.queue.remove(key);
         // BIND answers REFUSED to an underscore in a host name. Nothing is missing if the host has its name with a
         // hyphen. Other errors may pass, so those are tried again.
         let other_spelling = wanted.with_hyphens(key);
         let is_spare = other_spelling.is_some_and(|name| self.known_marker(&name).is_some());
         let outcome = match outcome {
-            Outcome::Refused(ResponseCode::Refused) if is_spare && marker.is_none() => {
-                Outcome::Done
+            KeyOutcome::Refused(ResponseCode::Refused) if is_spare && marker.is_none() => {
+                KeyOutcome::Done
             }
             outcome => outcome,
         };

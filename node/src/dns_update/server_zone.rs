@@ -6,11 +6,13 @@ use std::time::Duration;
 use muster_storage::state::DnsKey;
 use tokio::time::Instant;
 
-use super::connection::{Connection, Error, Refusal, Soa, TransferFailure};
+use super::connection::{
+    DnsConnectionError, DnsUpdateRefusal, Soa, TransferFailure, ZoneConnection,
+};
 use super::markers::{Marker, Owner};
 use super::names::addresses;
 use super::transfer::Transfer;
-use super::wanted::Wanted;
+use super::wanted::WantedRecords;
 
 /// The pause between two transfers, for each record of the zone. So a large zone costs no more per second than a small one.
 const PAUSE_PER_RECORD: Duration = Duration::from_millis(10);
@@ -23,13 +25,13 @@ const SAME_SERIAL_PAUSE: Duration = Duration::from_secs(600);
 
 /// How the work on one key has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum KeyOutcome {
     Done,
     /// Somebody else has made the very records that Muster would.
     Duplicate,
     /// Somebody else has made other records.
     Conflict,
-    Refused(Refusal),
+    Refused(DnsUpdateRefusal),
 }
 
 pub struct ServerZone {
@@ -41,7 +43,7 @@ pub struct ServerZone {
     pub refused: BTreeSet<DnsKey>,
     /// The names of another DHCP server that Muster does not know. Only a zone that adopts looks for them.
     pub unknown: BTreeSet<DnsKey>,
-    pub last_refusal: Option<Refusal>,
+    pub last_refusal: Option<DnsUpdateRefusal>,
     /// Why the last transfer has failed.
     pub transfer_failure: Option<TransferFailure>,
     /// The serial at the last transfer, and when the next one may be.
@@ -67,8 +69,8 @@ impl ServerZone {
     }
 
     /// Notes what a key has now.
-    pub fn settle(&mut self, key: &DnsKey, marker: Option<Marker>, outcome: Outcome) {
-        if marker.is_some() || outcome != Outcome::Done {
+    pub fn settle(&mut self, key: &DnsKey, marker: Option<Marker>, outcome: KeyOutcome) {
+        if marker.is_some() || outcome != KeyOutcome::Done {
             self.unknown.remove(key);
         }
         match marker {
@@ -84,10 +86,10 @@ impl ServerZone {
             keys.remove(key);
         }
         let keys = match outcome {
-            Outcome::Done => return,
-            Outcome::Duplicate => &mut self.duplicates,
-            Outcome::Conflict => &mut self.conflicts,
-            Outcome::Refused(refusal) => {
+            KeyOutcome::Done => return,
+            KeyOutcome::Duplicate => &mut self.duplicates,
+            KeyOutcome::Conflict => &mut self.conflicts,
+            KeyOutcome::Refused(refusal) => {
                 self.last_refusal = Some(refusal);
                 &mut self.refused
             }
@@ -111,11 +113,11 @@ impl ServerZone {
     /// Looks for what others have changed, as far as that is due. Returns the keys that need work.
     pub async fn check(
         &mut self,
-        connection: &mut Connection,
+        connection: &mut ZoneConnection,
         soa: &Soa,
         owner: &Owner,
-        wanted: &Wanted,
-    ) -> Result<Vec<DnsKey>, Error> {
+        wanted: &WantedRecords,
+    ) -> Result<Vec<DnsKey>, DnsConnectionError> {
         let (apex, serial) = (&soa.apex, soa.serial);
         let mut keys = Vec::new();
         let is_due = match self.transferred {
@@ -154,7 +156,7 @@ impl ServerZone {
         keys
     }
 
-    fn changed_duplicates(&self, transfer: &Transfer, wanted: &Wanted) -> Vec<DnsKey> {
+    fn changed_duplicates(&self, transfer: &Transfer, wanted: &WantedRecords) -> Vec<DnsKey> {
         let has_changed = |key: &&DnsKey| !transfer.has_wanted_records(key, wanted);
         self.duplicates
             .iter()
@@ -163,7 +165,7 @@ impl ServerZone {
             .collect()
     }
 
-    fn replace_markers(&mut self, mut transfer: Transfer, wanted: &Wanted) -> Vec<DnsKey> {
+    fn replace_markers(&mut self, mut transfer: Transfer, wanted: &WantedRecords) -> Vec<DnsKey> {
         let former = std::mem::take(&mut self.markers).into_iter();
         let changed = former.filter(|(key, marker)| transfer.markers.get(key) != Some(marker));
         let mut keys: Vec<_> = changed.map(|(key, _)| key).collect();

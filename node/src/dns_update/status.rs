@@ -24,7 +24,7 @@ pub struct ZoneStatus {
     /// The server in use.
     pub server: String,
     /// Why the last request has failed.
-    pub failure: Option<Failure>,
+    pub failure: Option<PublishFailure>,
     /// How many have records that Muster has made.
     pub published: usize,
     /// How many wait to be compared with the server.
@@ -48,7 +48,7 @@ pub struct ZoneStatus {
 /// Why nothing can be published.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Failure {
+pub struct PublishFailure {
     /// The server that was asked last.
     pub server: String,
     /// The reason.
@@ -57,7 +57,7 @@ pub struct Failure {
     pub cause: Cause,
 }
 
-/// What is at fault in a [`Failure`].
+/// What is at fault in a [`PublishFailure`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Cause {
@@ -138,7 +138,7 @@ impl SharedStatus {
     }
 
     /// Returns whether that is news.
-    pub fn set_failure(&self, failure: Option<Failure>) -> bool {
+    pub fn set_failure(&self, failure: Option<PublishFailure>) -> bool {
         let former = std::mem::replace(&mut self.0.lock().0.failure, failure.clone());
         former.is_some() != failure.is_some()
     }

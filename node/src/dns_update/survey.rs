@@ -10,13 +10,15 @@ use muster_storage::model::{ClientKey, Mac, PublishMode, RecordValue, Zone};
 use muster_storage::state::DnsKey;
 use muster_types::zones::{HandoverName, HandoverState, MissingRight, NameHandover};
 
-use super::connection::{Connection, Error, TransferFailure, Verdict, is_about_permission};
+use super::connection::{
+    DnsConnectionError, DnsUpdateVerdict, TransferFailure, ZoneConnection, is_about_permission,
+};
 use super::handover::{adoptable_records, dhcid};
 use super::markers::{Owner, marker_name};
 use super::names::{self, DHCID, addresses, domain_of, owner_name};
-use super::plan::{Plan, delete};
+use super::plan::{DnsUpdatePlan, delete};
 use super::transfer::Transfer;
-use super::wanted::Wanted;
+use super::wanted::WantedRecords;
 use super::{reader, worker};
 
 /// The name in Muster's zone at which the rights of the key are tried.
@@ -25,7 +27,7 @@ const TRIAL_LABEL: &str = "muster-check";
 /// Asks the first server that takes updates. The error is a sentence for people.
 pub async fn of(cluster: &Cluster, zone: &Zone) -> Result<NameHandover, String> {
     let mut connection = worker::connection_for(cluster, zone)?;
-    let mut wanted = Wanted::for_handover();
+    let mut wanted = WantedRecords::for_handover();
     reader::read_once(cluster, zone, &mut wanted).await;
     let owner = worker::owner_for(cluster, zone);
     let mut failures = Vec::new();
@@ -52,8 +54,8 @@ pub async fn of(cluster: &Cluster, zone: &Zone) -> Result<NameHandover, String> 
 }
 
 struct HandoverSurvey<'a> {
-    connection: &'a mut Connection,
-    wanted: &'a Wanted,
+    connection: &'a mut ZoneConnection,
+    wanted: &'a WantedRecords,
     owner: &'a Owner,
     /// The names that are Muster's, or would become so.
     own_names: BTreeSet<DnsKey>,
@@ -61,7 +63,7 @@ struct HandoverSurvey<'a> {
 }
 
 impl HandoverSurvey<'_> {
-    async fn run(mut self, zone: &Zone) -> Result<NameHandover, Error> {
+    async fn run(mut self, zone: &Zone) -> Result<NameHandover, DnsConnectionError> {
         self.connection.vet().await?;
         for (sample, apex) in self.server_zones(zone).await? {
             let transfer = Transfer::of(self.connection, &apex, self.owner, self.wanted).await?;
@@ -77,7 +79,9 @@ impl HandoverSurvey<'_> {
                 Ok(_) if is_reverse && !missing.is_empty() => {}
                 Ok(transfer) => self.compare(&transfer),
                 Err(TransferFailure::Refused) => missing.push("transfer".to_owned()),
-                Err(TransferFailure::Broken) => return Err(Error::BrokenTransfer(Box::new(apex))),
+                Err(TransferFailure::Broken) => {
+                    return Err(DnsConnectionError::BrokenTransfer(Box::new(apex)));
+                }
             }
             let missing = missing.into_iter().map(|right| MissingRight {
                 zone: names::text(&apex),
@@ -92,7 +96,10 @@ impl HandoverSurvey<'_> {
     }
 
     /// The apex of each zone of the server in which records are wanted, by a key in it. So forward zones come first.
-    async fn server_zones(&mut self, zone: &Zone) -> Result<BTreeMap<DnsKey, Name>, Error> {
+    async fn server_zones(
+        &mut self,
+        zone: &Zone,
+    ) -> Result<BTreeMap<DnsKey, Name>, DnsConnectionError> {
         let trial = DnsKey::Name(format!("{TRIAL_LABEL}.{}", zone.name).into());
         let has_reverse = zone.publish != Some(PublishMode::Forward);
         let (mut domains, mut apexes) = (BTreeSet::new(), BTreeMap::new());
@@ -106,7 +113,7 @@ impl HandoverSurvey<'_> {
             }
             match self.connection.zone_of(&domain).await? {
                 Some(soa) => drop(apexes.entry(soa.apex).or_insert_with(|| key.clone())),
-                None if *key == trial => return Err(Error::NoZone(Box::new(domain))),
+                None if *key == trial => return Err(DnsConnectionError::NoZone(Box::new(domain))),
                 None => {}
             }
         }
@@ -139,7 +146,7 @@ impl HandoverSurvey<'_> {
         apex: &Name,
         sample: &DnsKey,
         kind: RecordType,
-    ) -> Result<bool, Error> {
+    ) -> Result<bool, DnsConnectionError> {
         let name = owner_name(sample).and_then(|name| match kind {
             RecordType::TXT => marker_name(&name),
             _ => Some(name),
@@ -147,15 +154,15 @@ impl HandoverSurvey<'_> {
         let Some((name, data)) = name.zip(absent_record(kind)) else {
             return Ok(false);
         };
-        let plan = Plan {
+        let plan = DnsUpdatePlan {
             updates: vec![delete(&name, data)],
-            ..Plan::default()
+            ..DnsUpdatePlan::default()
         };
         match self.connection.update(apex, &[plan]).await? {
-            Verdict::Refused(refusal) if !is_about_permission(refusal) => {
-                Err(Error::Answers(refusal))
+            DnsUpdateVerdict::Refused(refusal) if !is_about_permission(refusal) => {
+                Err(DnsConnectionError::Answers(refusal))
             }
-            verdict => Ok(verdict == Verdict::Applied),
+            verdict => Ok(verdict == DnsUpdateVerdict::Applied),
         }
     }
 

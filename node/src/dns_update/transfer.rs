@@ -6,11 +6,11 @@ use hickory_proto::rr::{Name, Record, RecordType};
 use muster_storage::model::RecordValue;
 use muster_storage::state::DnsKey;
 
-use super::connection::{Connection, Error, TransferFailure};
+use super::connection::{DnsConnectionError, TransferFailure, ZoneConnection};
 use super::handover::is_claim;
 use super::markers::{Marker, Owner, is_marker, marked_name};
 use super::names::{are_same, key_of, value_of};
-use super::wanted::Wanted;
+use super::wanted::WantedRecords;
 
 /// What a zone transfer has shown.
 #[derive(Default)]
@@ -30,17 +30,17 @@ pub struct Transfer {
 
 impl Transfer {
     pub async fn of(
-        connection: &mut Connection,
+        connection: &mut ZoneConnection,
         apex: &Name,
         owner: &Owner,
-        wanted: &Wanted,
-    ) -> Result<Result<Self, TransferFailure>, Error> {
+        wanted: &WantedRecords,
+    ) -> Result<Result<Self, TransferFailure>, DnsConnectionError> {
         let mut transfer = Self::default();
         let result = connection.transfer(apex, |record| transfer.take(&record, owner, wanted));
         Ok(result.await?.map(|()| transfer))
     }
 
-    fn take(&mut self, record: &Record, owner: &Owner, wanted: &Wanted) {
+    fn take(&mut self, record: &Record, owner: &Owner, wanted: &WantedRecords) {
         self.count += 1;
         if let Some(name) = marked_name(&record.name).filter(|_| is_marker(&record.data)) {
             if let Some(marker) = owner.read(&record.data) {
@@ -62,7 +62,7 @@ impl Transfer {
     }
 
     /// Whether a key has exactly the records that Muster would make.
-    pub fn has_wanted_records(&self, key: &DnsKey, wanted: &Wanted) -> bool {
+    pub fn has_wanted_records(&self, key: &DnsKey, wanted: &WantedRecords) -> bool {
         let both = self.records.get(key).zip(wanted.get(key));
         both.is_some_and(|(found, wanted)| are_same(found, wanted))
     }

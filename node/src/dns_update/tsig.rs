@@ -37,7 +37,7 @@ pub enum KeyError {
 }
 
 /// A key that Muster shares with the server.
-pub struct Key {
+pub struct DnsUpdateKey {
     name: Name,
     algorithm: tsig::TsigAlgorithm,
     secret: hmac::Key,
@@ -45,14 +45,14 @@ pub struct Key {
 
 /// Checks the replies to one request.
 pub struct Verifier<'a> {
-    key: &'a Key,
+    key: &'a DnsUpdateKey,
     /// The last MAC with its length, and the unsigned messages since.
     covered: Vec<u8>,
     is_first: bool,
     unsigned: usize,
 }
 
-impl Key {
+impl DnsUpdateKey {
     pub fn new(name: Name, algorithm: TsigAlgorithm, secret: &[u8]) -> Self {
         use tsig::TsigAlgorithm as Wire;
         let (algorithm, hash) = match algorithm {

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use ipnet::Ipv4Net;
 use muster_storage::event::Subject;
 use muster_storage::model::{
-    Listed as _, Machine, Object, PublishMode, Record, RecordValue, Subnet, Zone,
+    Listed as _, Machine, Object, PublishMode, RecordValue, StoredRecord, Subnet, Zone,
 };
 use muster_storage::state::{DnsClient, DnsKey, NameOwner, NameSource, with_os_label};
-use muster_storage::{Change, State, Timestamp};
+use muster_storage::{State, StateChange, Timestamp};
 use uuid::Uuid;
 
 use super::markers::NAME_MAX;
@@ -32,7 +32,7 @@ enum Sweep {
 
 /// The records of one zone, by name and by address.
 #[derive(Default)]
-pub struct Wanted {
+pub struct WantedRecords {
     /// Also those that `mode` withdraws. If the server refuses transfers, only they say where to look for old records.
     records: BTreeMap<DnsKey, Records>,
     mode: PublishMode,
@@ -47,15 +47,15 @@ pub struct Wanted {
     /// records of that name.
     addresses_by_host: BTreeSet<(Arc<str>, IpAddr)>,
     /// Nor does it say which name and MACs a machine had.
-    machines: BTreeMap<Uuid, Arc<Record<Object>>>,
-    changes: VecDeque<Arc<Change>>,
+    machines: BTreeMap<Uuid, Arc<StoredRecord<Object>>>,
+    changes: VecDeque<Arc<StateChange>>,
     sweep: Option<Sweep>,
     /// What has to be read again.
     touched: BTreeSet<DnsKey>,
     changed: Vec<DnsKey>,
 }
 
-impl Wanted {
+impl WantedRecords {
     /// A table for a dry run, which asks both what could be adopted and what could be handed back.
     pub fn for_handover() -> Self {
         Self {
@@ -99,7 +99,7 @@ impl Wanted {
         self.adopts = adopts;
     }
 
-    /// See [`Wanted::set_adoption`].
+    /// See [`WantedRecords::set_adoption`].
     pub fn adopts(&self) -> bool {
         self.adopts
     }
@@ -190,8 +190,8 @@ impl Wanted {
         std::mem::take(&mut self.changed)
     }
 
-    /// Takes the next changes of the state. [`Wanted::step`] works through them.
-    pub fn follow(&mut self, changes: Vec<Arc<Change>>) {
+    /// Takes the next changes of the state. [`WantedRecords::step`] works through them.
+    pub fn follow(&mut self, changes: Vec<Arc<StateChange>>) {
         self.changes.extend(changes);
     }
 

@@ -14,13 +14,13 @@ use muster_storage::model::{Object, Pool, Subnet, Subnet6, Zone};
 use muster_storage::state::DnsKey;
 use tokio::time::{Instant, sleep};
 
-use super::connection::{Connection, Error};
+use super::connection::{DnsConnectionError, ZoneConnection};
 use super::markers::Owner;
 use super::names;
-use super::reader::Reader;
+use super::reader::WantedRecordsReader;
 use super::reconciler::Reconciler;
-use super::status::{Cause, Failure, SharedStatus};
-use super::tsig::Key;
+use super::status::{Cause, PublishFailure, SharedStatus};
+use super::tsig::DnsUpdateKey;
 
 /// How long changes are gathered while there is nothing else to do. The status is renewed as often.
 const IDLE: Duration = Duration::from_millis(250);
@@ -45,7 +45,7 @@ pub async fn run(cluster: Cluster, settings: Zone, status: SharedStatus) {
         if cluster.read_linear(|_| ()).await.is_ok() {
             match connection_for(&cluster, &settings) {
                 Ok(connection) => break connection,
-                Err(why) => status.set_failure(Some(Failure {
+                Err(why) => status.set_failure(Some(PublishFailure {
                     server: settings.update_servers.join(", "),
                     why,
                     cause: Cause::Key,
@@ -58,7 +58,8 @@ pub async fn run(cluster: Cluster, settings: Zone, status: SharedStatus) {
     let mut reconciler = Reconciler::new(connection, owner, settings.ttl());
     let starts = cluster.read(|state| starting_points(state, &settings.name));
     reconciler.queue.extend(starts);
-    let mut reader = Reader::new(cluster.clone(), settings.name.clone(), status.clone());
+    let mut reader =
+        WantedRecordsReader::new(cluster.clone(), settings.name.clone(), status.clone());
     let mut pauses = RETRIES.build();
     let (mut retry_at, mut report_at) = (Instant::now(), Instant::now());
     loop {
@@ -109,7 +110,7 @@ pub fn owner_for(cluster: &Cluster, zone: &Zone) -> Owner {
     Owner::new(site.unwrap_or_default(), &zone.name)
 }
 
-pub fn connection_for(cluster: &Cluster, zone: &Zone) -> Result<Connection, String> {
+pub fn connection_for(cluster: &Cluster, zone: &Zone) -> Result<ZoneConnection, String> {
     let servers = zone.update_addresses();
     servers
         .iter()
@@ -124,9 +125,9 @@ pub fn connection_for(cluster: &Cluster, zone: &Zone) -> Result<Connection, Stri
         .as_deref()
         .and_then(names::name)
         .ok_or("the key has no name")?;
-    let key = Key::new(name, zone.tsig_algorithm.unwrap_or_default(), &secret);
+    let key = DnsUpdateKey::new(name, zone.tsig_algorithm.unwrap_or_default(), &secret);
     let domain = names::name(&zone.name).ok_or("DNS cannot carry the name of the zone")?;
-    Ok(Connection::new(servers, key, domain))
+    Ok(ZoneConnection::new(servers, key, domain))
 }
 
 /// Only the beginning and the end of an outage are logged.
@@ -134,14 +135,14 @@ fn note_result(
     zone: &Zone,
     status: &SharedStatus,
     server: Option<SocketAddr>,
-    error: Option<&Error>,
+    error: Option<&DnsConnectionError>,
 ) {
-    let failure = error.map(|error| Failure {
+    let failure = error.map(|error| PublishFailure {
         server: server.map(|server| server.to_string()).unwrap_or_default(),
         why: error.to_string(),
         cause: match error {
-            Error::Key(_) => Cause::Key,
-            Error::NoZone(_) | Error::RefusesAll(_) => Cause::NoUpdates,
+            DnsConnectionError::Key(_) => Cause::Key,
+            DnsConnectionError::NoZone(_) | DnsConnectionError::RefusesAll(_) => Cause::NoUpdates,
             _ => Cause::Connection,
         },
     });

@@ -1,7 +1,7 @@
 //! The alerts of the last day, and which of them tell of something that is still wrong.
 
 use muster_site::view;
-use muster_storage::event::{Change, Subject};
+use muster_storage::event::{StateChange, Subject};
 use muster_storage::model::{AlertKind, LeaseState};
 use muster_storage::{State, Timestamp};
 use serde_json::Value;
@@ -107,7 +107,7 @@ fn advice(trouble: &AlertKind) -> Option<(&'static str, &'static str)> {
 }
 
 /// An alert as its event has it, but with the installer's own reason. Who may run the doctor may read all reports.
-fn subject(state: &State, change: &Change, trouble: &AlertKind) -> Value {
+fn subject(state: &State, change: &StateChange, trouble: &AlertKind) -> Value {
     let mut shown = view::subject(state, &change.subject, change.revision, change.at);
     if let AlertKind::InstallFailed { machine, .. } = trouble
         && let Some(reason) = view::reported_reason(state, *machine, change.at)

@@ -17,11 +17,11 @@ pub use crate::ports::{Port, Process};
 /// A site, as far as one node sees it or can ask the others.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Site {
+pub struct SiteFacts {
     /// The cluster; absent when no node runs that could tell.
     pub cluster: Option<ClusterFacts>,
     /// What each node says of itself.
-    pub nodes: Vec<Node>,
+    pub nodes: Vec<ExaminedNode>,
     /// Nodes that said nothing.
     pub unheard: Vec<Unheard>,
     /// Who gets in. It names users and tokens, so only its findings leave the node.
@@ -51,7 +51,7 @@ pub struct ClusterFacts {
     /// Who leads.
     pub leader: Option<String>,
     /// All members.
-    pub members: Vec<Member>,
+    pub members: Vec<MemberFacts>,
     /// Whether a rotation of the CA has begun, and is not finished.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub rotating_ca: bool,
@@ -109,7 +109,7 @@ pub struct ClusterFacts {
 /// A member.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Member {
+pub struct MemberFacts {
     /// Its name.
     pub name: String,
     /// What others reach.
@@ -245,7 +245,7 @@ pub struct Alert {
 /// A node by its own word.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Node {
+pub struct ExaminedNode {
     /// Its name.
     pub name: String,
     /// Its clocks.
@@ -276,7 +276,7 @@ pub struct Node {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub foreign_caller: Option<ForeignCaller>,
     /// The machine that it runs on.
-    pub host: Host,
+    pub host: HostFacts,
     /// How it was started.
     pub configuration: Value,
 }
@@ -294,7 +294,7 @@ pub struct Clock {
 /// A machine that a node runs on, or is to run on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Host {
+pub struct HostFacts {
     /// Its data directory.
     pub data_dir: PathBuf,
     /// Why that cannot be used.
@@ -304,7 +304,7 @@ pub struct Host {
     /// Octets of what is in it, by name.
     pub sizes: BTreeMap<String, u64>,
     /// Its disk.
-    pub disk: Option<Disk>,
+    pub disk: Option<DiskFacts>,
     /// Its kind of Linux.
     pub os_family: muster_config::OsFamily,
     /// Where loaders are.
@@ -329,7 +329,7 @@ pub struct Host {
 /// The disk of a data directory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Disk {
+pub struct DiskFacts {
     /// Octets of it.
     pub size: u64,
     /// Octets that are left.

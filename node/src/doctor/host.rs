@@ -9,9 +9,9 @@ use nix::sys::resource::{Resource, getrlimit};
 use nix::sys::statvfs::statvfs;
 use nix::unistd::{AccessFlags, access};
 
-use super::facts::{Disk, Host};
+use super::facts::{DiskFacts, HostFacts};
 use crate::boot::loaders::{STANDARD, names};
-use crate::ports::{self, Wanted};
+use crate::ports::{self, WantedPort};
 use muster_config::{OsFamily, ServeOptions};
 
 /// How many files are counted for the size of a directory; the rest counts as nothing.
@@ -23,9 +23,9 @@ pub fn look(
     options: &ServeOptions,
     running: bool,
     chosen: &BTreeSet<String>,
-) -> Host {
+) -> HostFacts {
     let loader_dir = options.effective_loader_dir();
-    let mut host = Host {
+    let mut host = HostFacts {
         data_dir: data_dir.to_owned(),
         loader_dir: loader_dir.clone(),
         os_family: OsFamily::of_host(),
@@ -34,7 +34,7 @@ pub fn look(
             .ok()
             .map(|(_, hard)| hard),
         running,
-        ..Host::default()
+        ..HostFacts::default()
     };
     look_at_data(data_dir, &mut host);
     if !options.witness {
@@ -44,13 +44,13 @@ pub fn look(
 }
 
 /// Where a node with these options listens.
-fn wanted(options: &ServeOptions) -> Vec<Wanted> {
-    let tcp = |service, port| Wanted {
+fn wanted(options: &ServeOptions) -> Vec<WantedPort> {
+    let tcp = |service, port| WantedPort {
         service,
         protocol: "tcp",
         port,
     };
-    let udp = |service, port| Wanted {
+    let udp = |service, port| WantedPort {
         service,
         protocol: "udp",
         port,
@@ -72,7 +72,7 @@ fn wanted(options: &ServeOptions) -> Vec<Wanted> {
     wanted
 }
 
-fn look_at_data(dir: &Path, host: &mut Host) {
+fn look_at_data(dir: &Path, host: &mut HostFacts) {
     let shown = dir.display();
     let mut problem = |text: String| host.data_problems.push(text);
     match std::fs::metadata(dir) {
@@ -106,7 +106,7 @@ fn look_at_data(dir: &Path, host: &mut Host) {
     host.sizes = sizes(dir);
     host.disk = statvfs(dir).ok().map(|found| {
         let block = found.fragment_size();
-        Disk {
+        DiskFacts {
             size: found.blocks().saturating_mul(block),
             free: found.blocks_available().saturating_mul(block),
         }
@@ -152,7 +152,7 @@ fn has_secrets(dir: &Path) -> bool {
     entries.any(exposed)
 }
 
-fn look_at_loaders(dir: &Path, chosen: &BTreeSet<String>, host: &mut Host) {
+fn look_at_loaders(dir: &Path, chosen: &BTreeSet<String>, host: &mut HostFacts) {
     if let Err(error) = std::fs::read_dir(dir) {
         host.loader_problem = Some(format!("{} cannot be read: {error}", dir.display()));
         return;

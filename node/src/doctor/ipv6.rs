@@ -22,7 +22,7 @@ pub struct NodeIpv6 {
     /// The interfaces for DHCP that have such an address.
     pub interfaces: Vec<String>,
     /// Its DHCPv6 service.
-    pub dhcp6: dhcp6::Status,
+    pub dhcp6: dhcp6::Dhcp6Status,
     /// The routers on the links where it serves DHCPv6 or should advertise.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub routers: Vec<LinkRouters>,
@@ -30,7 +30,7 @@ pub struct NodeIpv6 {
 
 impl NodeIpv6 {
     /// The facts about this host.
-    pub fn look(interfaces: &Interfaces, dhcp6: dhcp6::Status) -> Self {
+    pub fn look(interfaces: &Interfaces, dhcp6: dhcp6::Dhcp6Status) -> Self {
         let addresses = ipv6_addresses::stable().into_iter();
         let links = dhcp6::links(interfaces).into_values();
         Self {

@@ -3,7 +3,7 @@
 
 use muster_types::cluster::{Finding, Severity};
 
-use super::facts::Site;
+use super::facts::SiteFacts;
 
 mod access;
 mod backups;
@@ -30,7 +30,7 @@ mod sightings;
 mod tests;
 
 /// All findings, the worst first.
-pub fn judge(site: &Site) -> Vec<Finding> {
+pub fn judge(site: &SiteFacts) -> Vec<Finding> {
     let mut findings = Vec::new();
     if let Some(cluster) = &site.cluster {
         findings.extend(cluster::findings(cluster, &site.nodes));

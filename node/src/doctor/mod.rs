@@ -13,5 +13,5 @@ pub mod judge;
 pub mod machines;
 pub mod site;
 
-pub use facts::{Host, Node, Site};
+pub use facts::{ExaminedNode, HostFacts, SiteFacts};
 pub use judge::judge;

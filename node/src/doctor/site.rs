@@ -7,14 +7,14 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use muster_raft::{Cluster, Role, VouchedByAll};
 use muster_site::node::Question;
 use muster_site::{prepare, unknown_machines};
-use muster_storage::model::{Lease, Mac, NodeId, Object, ObjectKind, Record, SubnetMode};
+use muster_storage::model::{Lease, Mac, NodeId, Object, ObjectKind, StoredRecord, SubnetMode};
 use muster_storage::{State, Timestamp};
 use muster_types::cluster::ServiceAddress;
 
 use super::access::Access;
 use super::facts::{
-    Clock, ClusterFacts, ForeignCaller, Host, Incomplete, Kept, Member, Node, Site, Subnet,
-    Unavailable, Unhealthy, Unheard,
+    Clock, ClusterFacts, ExaminedNode, ForeignCaller, HostFacts, Incomplete, Kept, MemberFacts,
+    SiteFacts, Subnet, Unavailable, Unhealthy, Unheard,
 };
 use super::ipv6::{self, NodeIpv6};
 use super::{alerts, host};
@@ -43,13 +43,13 @@ pub struct Inspector {
     /// The cluster.
     pub cluster: Cluster,
     /// The DHCP service of this node.
-    pub dhcp: dhcp::Server,
+    pub dhcp: dhcp::DhcpServer,
     /// Its DHCPv6 service.
-    pub dhcp6: crate::dhcp6::Server,
+    pub dhcp6: crate::dhcp6::Dhcp6Server,
     /// What listens to IPv6 routers.
-    pub ra: crate::ra::Server,
+    pub ra: crate::ra::RaServer,
     /// Its DNS service.
-    pub dns: crate::dns::Server,
+    pub dns: crate::dns::DnsService,
     /// What it publishes to the site's own DNS server.
     pub publisher: crate::dns_update::Publisher,
     /// Its scheduled backups.
@@ -63,7 +63,7 @@ pub struct Inspector {
 impl Inspector {
     /// The facts about this node. With `probe`, it first looks for other DHCP servers. With `forwarders`, it asks the DNS
     /// forwarders.
-    pub async fn node(&self, probe: bool, forwarders: bool) -> Node {
+    pub async fn node(&self, probe: bool, forwarders: bool) -> ExaminedNode {
         let (data_dir, options) = (self.data_dir.clone(), self.options.clone());
         let chosen = chosen_loaders(&self.cluster);
         let look = move || host::look(&data_dir, &options, true, &chosen);
@@ -84,7 +84,7 @@ impl Inspector {
             dead_forwarders
         );
         let now = self.cluster.now();
-        Node {
+        ExaminedNode {
             name: self.cluster.node_name().to_owned(),
             clock: wall().map(|wall| Clock {
                 wall,
@@ -106,15 +106,15 @@ impl Inspector {
                 address: caller.address.to_string(),
             }),
             host: match host {
-                Ok(host) => Host {
+                Ok(host) => HostFacts {
                     lost_address: self.lost_address(),
                     ..self.with_artifacts(host.unwrap_or_default())
                 },
-                Err(_) => Host {
+                Err(_) => HostFacts {
                     data_dir: self.data_dir.clone(),
                     data_problems: vec![format!("the disk did not answer within {HOST:?}")],
                     running: true,
-                    ..Host::default()
+                    ..HostFacts::default()
                 },
             },
             configuration: serde_json::to_value(&self.options).unwrap_or_default(),
@@ -163,7 +163,7 @@ impl Inspector {
     }
 
     /// Takes loaders that are artifacts off the list of missing ones.
-    fn with_artifacts(&self, mut host: Host) -> Host {
+    fn with_artifacts(&self, mut host: HostFacts) -> HostFacts {
         self.cluster.read(|state| {
             let is_artifact = |name: &String| names(name).any(|it| state.artifact(it).is_some());
             host.loaders_missing.retain(|name| !is_artifact(name));
@@ -172,7 +172,7 @@ impl Inspector {
     }
 
     /// The facts about the whole site, as far as this node can get them.
-    pub async fn site(&self, probe: bool, forwarders: bool) -> Site {
+    pub async fn site(&self, probe: bool, forwarders: bool) -> SiteFacts {
         let members = self.cluster.read(|state| {
             let members = state.members();
             members
@@ -191,11 +191,11 @@ impl Inspector {
                     }),
             }
         });
-        let mut site = Site {
+        let mut site = SiteFacts {
             cluster: Some(self.cluster()),
             access: Access::of(&self.cluster, self.cluster.now()),
             machines: self.cluster.read(super::machines::Machines::of),
-            ..Site::default()
+            ..SiteFacts::default()
         };
         let (answers, consoles, held_unknown) = tokio::join!(
             futures::future::join_all(asked),
@@ -224,7 +224,12 @@ impl Inspector {
         })
     }
 
-    async fn ask(&self, node: NodeId, probe: bool, forwarders: bool) -> Result<Node, String> {
+    async fn ask(
+        &self,
+        node: NodeId,
+        probe: bool,
+        forwarders: bool,
+    ) -> Result<ExaminedNode, String> {
         let answer = peers::ask(&self.cluster, node, &Question::Facts { probe, forwarders }).await;
         let answer = answer.map_err(|error| error.to_string())?;
         serde_json::from_value(answer).map_err(|error| {
@@ -295,8 +300,8 @@ fn days(now: Timestamp, end: Timestamp) -> i64 {
     days(end).saturating_sub(days(now))
 }
 
-fn member(cluster: &Cluster, node: &muster_raft::NodeStatus) -> Member {
-    Member {
+fn member(cluster: &Cluster, node: &muster_raft::NodeStatus) -> MemberFacts {
+    MemberFacts {
         name: node.name.clone(),
         address: Some(node.address),
         live: node.live,
@@ -340,7 +345,7 @@ fn note_returned(
     subnet: &mut Subnet,
     state: &State,
     vouched: &VouchedByAll,
-    lease: &Record<Lease>,
+    lease: &StoredRecord<Lease>,
 ) {
     subnet.returned += 1;
     let name = |node| {

@@ -29,7 +29,7 @@ const REPEAT: Duration = Duration::from_secs(200);
 
 const ROUTER_SOLICITATION: u8 = 133;
 
-pub(super) struct Link {
+pub(super) struct RaLink {
     settings: LinkSettings,
     routers: Arc<Mutex<Routers>>,
     /// Solicits routers, and hears them.
@@ -45,7 +45,7 @@ pub(super) struct Link {
     own_addresses: Vec<Ipv6Addr>,
 }
 
-impl Link {
+impl RaLink {
     pub(super) fn open(
         index: u32,
         settings: LinkSettings,

@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use super::Error;
+use super::ServeError;
 use super::files::write_file;
 use crate::ethernet::ipv6_addresses::{self, StableAddress};
 use crate::ethernet::{InterfaceEntry, interface_entries};
@@ -81,8 +81,8 @@ impl HostAddress {
     }
 }
 
-fn host_addresses() -> Result<Vec<HostAddress>, Error> {
-    let entries = interface_entries().map_err(|error| Error::System {
+fn host_addresses() -> Result<Vec<HostAddress>, ServeError> {
+    let entries = interface_entries().map_err(|error| ServeError::System {
         doing: "cannot list the network interfaces".to_owned(),
         source: error.into(),
     })?;
@@ -183,19 +183,19 @@ impl AddressFinder {
     }
 
     /// The address, if the host has it now.
-    pub fn find(&self, waited: Duration) -> Result<IpAddr, Error> {
+    pub fn find(&self, waited: Duration) -> Result<IpAddr, ServeError> {
         let host = host_addresses()?;
         match (self.configured, &self.recorded) {
             (Some(address), _) => check_configured(address, &host),
             (None, Some(recorded)) => recorded
                 .choose(&host, waited)
-                .ok_or_else(|| Error::Service(recorded.missing(&host))),
+                .ok_or_else(|| ServeError::Service(recorded.missing(&host))),
             (None, None) => only_global_address(&host),
         }
     }
 
     /// The address. A member waits for it, however long that takes.
-    pub async fn wait(&self) -> Result<IpAddr, Error> {
+    pub async fn wait(&self) -> Result<IpAddr, ServeError> {
         let start = Instant::now();
         let mut next_warning = start;
         loop {
@@ -213,7 +213,7 @@ impl AddressFinder {
     }
 
     /// Saves which NIC has the address, for the next start.
-    pub fn record(&self, address: IpAddr) -> Result<(), Error> {
+    pub fn record(&self, address: IpAddr) -> Result<(), ServeError> {
         if let Some(recorded) = self
             .recorded
             .as_ref()
@@ -237,11 +237,11 @@ impl AddressFinder {
 }
 
 /// Refuses an address that this host does not have, before the node tells it to the cluster.
-fn check_configured(address: IpAddr, host: &[HostAddress]) -> Result<IpAddr, Error> {
+fn check_configured(address: IpAddr, host: &[HostAddress]) -> Result<IpAddr, ServeError> {
     if crate::ethernet::is_own_address(address) {
         return Ok(address);
     }
-    Err(Error::Service(format!(
+    Err(ServeError::Service(format!(
         "this host does not have the address {address} of --advertise (it has {}); give it this address again, or set \
          --advertise (MUSTER_ADVERTISE) to its new one",
         listed(host)
@@ -250,7 +250,7 @@ fn check_configured(address: IpAddr, host: &[HostAddress]) -> Result<IpAddr, Err
 
 /// The address of this host that others can reach, if it has just one. IPv6 counts only on a host without IPv4, and the
 /// bridge of a hypervisor or a container engine only on a host without another IPv4 address.
-fn only_global_address(host: &[HostAddress]) -> Result<IpAddr, Error> {
+fn only_global_address(host: &[HostAddress]) -> Result<IpAddr, ServeError> {
     let has_real_ipv4 = host.iter().any(|entry| {
         !entry.is_virtual() && entry.global().is_some_and(|address| address.is_ipv4())
     });
@@ -263,10 +263,10 @@ fn only_global_address(host: &[HostAddress]) -> Result<IpAddr, Error> {
     match candidates[..] {
         [address] => Ok(address),
         // It may come in a moment.
-        [] => Err(Error::Service(
+        [] => Err(ServeError::Service(
             "this host has no address that others can reach; set --advertise IP".to_owned(),
         )),
-        _ => Err(Error::Usage(format!(
+        _ => Err(ServeError::Usage(format!(
             "this host has several addresses ({}); set --advertise IP to the one that other nodes and machines can reach",
             listed(host)
         ))),

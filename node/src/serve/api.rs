@@ -8,13 +8,13 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::settings::Settings;
-use super::{Error, bootstrap_tls, system};
+use super::{ServeError, bootstrap_tls, system};
 
 /// The console of a node in a cluster.
 pub(super) fn console(cluster: &muster_raft::Cluster) -> axum::Router {
     let cluster = cluster.clone();
     muster_console::router(move || {
-        let node = |it: &muster_storage::model::Member| muster_console::Node {
+        let node = |it: &muster_storage::model::Member| muster_console::ConsoleNode {
             name: it.name.clone(),
             api: (it.address, it.api_port).into(),
         };
@@ -44,7 +44,7 @@ pub(super) struct Api {
 }
 
 impl Api {
-    pub async fn listen(data_dir: &Path, settings: &Settings) -> Result<Self, Error> {
+    pub async fn listen(data_dir: &Path, settings: &Settings) -> Result<Self, ServeError> {
         let why = "this node does not belong to a cluster yet, or is still starting";
         let tls = bootstrap_tls::self_signed(&settings.node_name, settings.advertise)?;
         let serving = Serving::new(

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use rustls::ServerConfig;
 use rustls::pki_types::PrivateKeyDer;
 
-use super::Error;
+use super::ServeError;
 
 /// TLS with a self-signed certificate. It is enough for a health check that does not verify certificates.
-pub fn self_signed(node_name: &str, address: IpAddr) -> Result<Arc<ServerConfig>, Error> {
+pub fn self_signed(node_name: &str, address: IpAddr) -> Result<Arc<ServerConfig>, ServeError> {
     let failed = |error: &dyn std::fmt::Display| {
-        Error::Service(format!("cannot create the first certificate: {error}"))
+        ServeError::Service(format!("cannot create the first certificate: {error}"))
     };
     let names = vec![
         node_name.to_owned(),

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use backon::{ExponentialBuilder, Retryable as _};
 use muster_api::auth;
-use muster_raft::{Cluster, Limits, Options, Start, Timing, belongs_to_cluster};
+use muster_raft::{Cluster, Limits, NodeOptions, Start, Timing, belongs_to_cluster};
 use muster_types::random;
 
 use super::files::write_file;
 use super::settings::{Settings, peers, token_file};
-use super::{Error, system};
+use super::{ServeError, system};
 use muster_config::ServeOptions;
 
 /// The pauses between attempts to join.
@@ -28,7 +28,7 @@ pub(super) async fn create_or_join(
     data_dir: &Path,
     options: &ServeOptions,
     settings: &Settings,
-) -> Result<Cluster, Error> {
+) -> Result<Cluster, ServeError> {
     if belongs_to_cluster(data_dir)? {
         if options.found {
             tracing::info!("this node belongs to a cluster already, so it ignores --found");
@@ -52,7 +52,7 @@ async fn join(
     data_dir: &Path,
     options: &ServeOptions,
     settings: &Settings,
-) -> Result<Cluster, Error> {
+) -> Result<Cluster, ServeError> {
     let peers = peers(options);
     let path = token_file(options).unwrap_or(Path::new(""));
     let attempt = || async {
@@ -64,10 +64,10 @@ async fn join(
     };
     let joined = attempt
         .retry(RETRIES)
-        .when(|error| !matches!(error, muster_raft::Error::TokenRefused))
+        .when(|error| !matches!(error, muster_raft::ClusterError::TokenRefused))
         .notify(|error, _| match error {
             // Somebody may be copying the file at this moment.
-            muster_raft::Error::BadToken => {
+            muster_raft::ClusterError::BadToken => {
                 let file = path.display();
                 tracing::warn!(%error, %file, "cannot join the cluster yet; trying again");
             }
@@ -107,8 +107,8 @@ fn cluster_options(
     options: &ServeOptions,
     settings: &Settings,
     start: Start,
-) -> Options {
-    Options {
+) -> NodeOptions {
+    NodeOptions {
         data_dir: data_dir.to_owned(),
         node_name: settings.node_name.clone(),
         advertise: settings.advertise,
@@ -139,8 +139,8 @@ fn timing(options: &ServeOptions) -> Timing {
 
 /// The hash of the first password of `admin`: the one in the file, or a random one that is left in
 /// the data directory.
-async fn first_password(data_dir: &Path, options: &ServeOptions) -> Result<String, Error> {
-    let failed = |problem: muster_types::Problem| Error::Service(problem.detail);
+async fn first_password(data_dir: &Path, options: &ServeOptions) -> Result<String, ServeError> {
+    let failed = |problem: muster_types::Problem| ServeError::Service(problem.detail);
     let password = match &options.admin_password_file {
         Some(path) => {
             let text = std::fs::read_to_string(path)

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use super::{Error, system};
+use super::{ServeError, system};
 
 /// Creates the data directory. Only its owner can read it.
-pub(super) fn make_data_dir(dir: &Path) -> Result<(), Error> {
+pub(super) fn make_data_dir(dir: &Path) -> Result<(), ServeError> {
     use std::os::unix::fs::DirBuilderExt as _;
     std::fs::DirBuilder::new()
         .recursive(true)
@@ -15,7 +15,7 @@ pub(super) fn make_data_dir(dir: &Path) -> Result<(), Error> {
 }
 
 /// Writes a file so that it is complete or does not exist.
-pub(super) fn write_file(path: &Path, contents: &[u8], mode: u32) -> Result<(), Error> {
+pub(super) fn write_file(path: &Path, contents: &[u8], mode: u32) -> Result<(), ServeError> {
     muster_common::file::replace(path, contents, mode)
         .map_err(system(format!("cannot write {}", path.display())))
 }

@@ -10,8 +10,8 @@ use futures::future::BoxFuture;
 use metrics_exporter_prometheus::PrometheusHandle;
 use muster_bmc_service::consoles::Consoles;
 use muster_bmc_service::drivers::wake;
-use muster_raft::{Answerer, Cluster, Error};
-use muster_site::node::{About, HostNetwork, Node, Question};
+use muster_raft::{Answerer, Cluster, ClusterError};
+use muster_site::node::{About, HostNetwork, NodeServices, Question};
 use muster_site::unknown_machines::Sighting;
 use muster_storage::command::DhcpClient;
 use muster_storage::model::Zone;
@@ -19,7 +19,7 @@ use muster_storage::{NodeId, Timestamp};
 use muster_types::cluster::{Diagnosis, NodeFacts, ServiceAddress};
 use muster_types::dhcp::{ComparedClient, Exchange};
 use muster_types::leases::DhcpStory;
-use muster_types::values::Fields;
+use muster_types::values::OpenFields;
 use muster_types::zones::NameHandover;
 use serde_json::Value;
 
@@ -94,7 +94,7 @@ impl NodeApi {
     }
 }
 
-impl Node for NodeApi {
+impl NodeServices for NodeApi {
     fn metrics(&self) -> String {
         telemetry::read_process();
         self.inspector.backups.measure(self.cluster.now());
@@ -134,17 +134,17 @@ impl Node for NodeApi {
             let nodes = site.nodes.iter().map(|node| NodeFacts {
                 name: node.name.clone(),
                 certificate_days: node.certificate_days,
-                clock: node.clock.as_ref().map(Fields::of),
-                configuration: Some(Fields::of(&node.configuration)),
-                host: Fields::of(&node.host),
-                links: Some(Fields::of(&node.links)),
+                clock: node.clock.as_ref().map(OpenFields::of),
+                configuration: Some(OpenFields::of(&node.configuration)),
+                host: OpenFields::of(&node.host),
+                links: Some(OpenFields::of(&node.links)),
                 ..NodeFacts::default()
             });
             Diagnosis {
                 findings: doctor::judge(&site),
-                cluster: Some(Fields::of(&site.cluster)),
+                cluster: Some(OpenFields::of(&site.cluster)),
                 nodes: Some(nodes.collect()),
-                unheard: Some(site.unheard.iter().map(Fields::of).collect()),
+                unheard: Some(site.unheard.iter().map(OpenFields::of).collect()),
             }
         })
     }
@@ -165,7 +165,7 @@ impl Node for NodeApi {
         Box::pin(self.inspector.dhcp.other_servers(network, wait))
     }
 
-    fn ask(&self, node: NodeId, question: Question) -> BoxFuture<'_, Result<Value, Error>> {
+    fn ask(&self, node: NodeId, question: Question) -> BoxFuture<'_, Result<Value, ClusterError>> {
         Box::pin(async move { peers::ask(&self.cluster, node, &question).await })
     }
 }

@@ -1,13 +1,13 @@
 //! The services of a node that belongs to a cluster.
 
 use futures::{FutureExt as _, TryFutureExt as _};
-use muster_api::Shared;
+use muster_api::SharedApp;
 use muster_bmc_service::power;
 use muster_raft::Cluster;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::Error;
+use super::ServeError;
 use super::settings::Settings;
 use crate::boot::Recorder;
 use crate::dhcp::{self, Interfaces};
@@ -19,17 +19,19 @@ use muster_config::ServeOptions;
 
 /// Services that run.
 pub struct Services {
-    tasks: JoinSet<Result<(), Error>>,
+    tasks: JoinSet<Result<(), ServeError>>,
     pub addresses: ServiceAddresses,
 }
 
 impl Services {
     /// Waits until a service fails, which none should.
-    pub async fn failure(&mut self) -> Error {
+    pub async fn failure(&mut self) -> ServeError {
         loop {
             match self.tasks.join_next().await {
                 Some(Ok(Err(error))) => return error,
-                Some(Err(error)) => return Error::Service(format!("a service failed: {error}")),
+                Some(Err(error)) => {
+                    return ServeError::Service(format!("a service failed: {error}"));
+                }
                 Some(Ok(Ok(()))) => {}
                 None => std::future::pending::<()>().await,
             }
@@ -52,8 +54,8 @@ pub fn dhcp(
     options: &ServeOptions,
     settings: &Settings,
     recorder: Recorder,
-) -> Result<dhcp::Server, Error> {
-    let dhcp_options = dhcp::Options {
+) -> Result<dhcp::DhcpServer, ServeError> {
+    let dhcp_options = dhcp::DhcpServiceOptions {
         interfaces: interfaces(&options.dhcp_interfaces)?,
         dhcp_port: options.dhcp_port,
         proxy_port: options.proxy_dhcp_port,
@@ -64,15 +66,15 @@ pub fn dhcp(
         recorder,
         service_addresses: ServiceAddresses::default(),
     };
-    Ok(dhcp::Server::new(cluster.clone(), dhcp_options))
+    Ok(dhcp::DhcpServer::new(cluster.clone(), dhcp_options))
 }
 
 /// Starts all services; each ends when `stop` is cancelled.
 pub fn start(
-    app: &Shared,
+    app: &SharedApp,
     options: &ServeOptions,
     settings: &Settings,
-    dhcp: dhcp::Server,
+    dhcp: dhcp::DhcpServer,
     minority: Minority,
     recorder: Recorder,
     stop: &CancellationToken,
@@ -126,16 +128,16 @@ pub fn start(
 
 /// Starts HTTP boot, TFTP and DHCP.
 fn serve_machines(
-    services: &mut JoinSet<Result<(), Error>>,
+    services: &mut JoinSet<Result<(), ServeError>>,
     cluster: &Cluster,
     options: &ServeOptions,
     settings: &Settings,
-    dhcp: dhcp::Server,
+    dhcp: dhcp::DhcpServer,
     recorder: Recorder,
     stop: &CancellationToken,
 ) {
     let isos = boot::Isos::default();
-    let boot_options = boot::Options {
+    let boot_options = boot::BootServiceOptions {
         isos: isos.clone(),
         boot_port: options.boot_port,
         advertise: settings.advertise,
@@ -145,7 +147,7 @@ fn serve_machines(
     let http = boot::serve(cluster.clone(), boot_options, stop.clone());
     services.spawn(http.map_err(failed));
 
-    let tftp_options = tftp::Options {
+    let tftp_options = tftp::TftpServiceOptions {
         isos,
         tftp_port: options.tftp_port,
         boot_port: options.boot_port,
@@ -159,27 +161,27 @@ fn serve_machines(
     services.spawn(dhcp.serve(stop.clone()).map_err(failed));
 }
 
-fn failed(error: impl std::error::Error) -> Error {
-    Error::Service(muster_client::chain(&error))
+fn failed(error: impl std::error::Error) -> ServeError {
+    ServeError::Service(muster_client::chain(&error))
 }
 
 /// Reads `--dhcp-interfaces`.
-pub fn interfaces(text: &str) -> Result<Interfaces, Error> {
+pub fn interfaces(text: &str) -> Result<Interfaces, ServeError> {
     interfaces_of("--dhcp-interfaces", text)
 }
 
 /// Reads `--dns-interfaces`.
-pub(super) fn dns_interfaces(options: &ServeOptions) -> Result<Interfaces, Error> {
+pub(super) fn dns_interfaces(options: &ServeOptions) -> Result<Interfaces, ServeError> {
     interfaces_of("--dns-interfaces", &options.dns_interfaces)
 }
 
-fn interfaces_of(flag: &str, text: &str) -> Result<Interfaces, Error> {
+fn interfaces_of(flag: &str, text: &str) -> Result<Interfaces, ServeError> {
     let names: Vec<String> = text.split(',').map(|name| name.trim().to_owned()).collect();
     match text.trim() {
         "all" => Ok(Interfaces::All),
         "none" => Ok(Interfaces::None),
         _ if names.iter().all(|name| !name.is_empty()) => Ok(Interfaces::Named(names)),
-        _ => Err(Error::Usage(format!(
+        _ => Err(ServeError::Usage(format!(
             "{flag} must be `all`, `none`, or names separated by commas"
         ))),
     }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use muster_raft::belongs_to_cluster;
 
-use super::Error;
+use super::ServeError;
 use muster_config::DEFAULT_PEER_PORT;
 
 use super::address::AddressFinder;
@@ -20,7 +20,7 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    pub fn new(options: &ServeOptions, advertise: IpAddr) -> Result<Self, Error> {
+    pub fn new(options: &ServeOptions, advertise: IpAddr) -> Result<Self, ServeError> {
         Ok(Self {
             node_name: match &options.node_name {
                 Some(name) => name.clone(),
@@ -33,7 +33,10 @@ impl Settings {
 }
 
 /// Checks the flags against the data directory, and prepares the search for the address of the node.
-pub(super) fn prepare(data_dir: &Path, options: &ServeOptions) -> Result<AddressFinder, Error> {
+pub(super) fn prepare(
+    data_dir: &Path,
+    options: &ServeOptions,
+) -> Result<AddressFinder, ServeError> {
     let is_member = belongs_to_cluster(data_dir)?;
     if !is_member {
         check_beginning(data_dir, options)?;
@@ -43,13 +46,13 @@ pub(super) fn prepare(data_dir: &Path, options: &ServeOptions) -> Result<Address
 
 /// Whether the flags say how to begin with an empty data directory. A node that belongs to a
 /// cluster does not need them.
-fn check_beginning(data_dir: &Path, options: &ServeOptions) -> Result<(), Error> {
+fn check_beginning(data_dir: &Path, options: &ServeOptions) -> Result<(), ServeError> {
     // The volume with the data may still be mounted later, so a service manager is to try again.
     let unless_mounted = |problem| {
         if supervised() {
-            Error::Service(problem)
+            ServeError::Service(problem)
         } else {
-            Error::Usage(problem)
+            ServeError::Usage(problem)
         }
     };
     match (options.found, peers(options).is_empty()) {
@@ -60,10 +63,10 @@ fn check_beginning(data_dir: &Path, options: &ServeOptions) -> Result<(), Error>
              node, then join again",
             data_dir.display()
         ))),
-        (true, false) => Err(Error::Usage(
+        (true, false) => Err(ServeError::Usage(
             "--found and --join cannot be used together".to_owned(),
         )),
-        (true, true) if options.witness => Err(Error::Usage(
+        (true, true) if options.witness => Err(ServeError::Usage(
             "a witness cannot create a cluster; start another node with --found, and this one with --join".to_owned(),
         )),
         (false, false) if token_file(options).is_none() => Err(unless_mounted(
@@ -98,8 +101,8 @@ pub(super) fn token_file(options: &ServeOptions) -> Option<&Path> {
     path.filter(|path| !path.as_os_str().is_empty())
 }
 
-fn hostname() -> Result<String, Error> {
-    let name = nix::sys::utsname::uname().map_err(|error| Error::System {
+fn hostname() -> Result<String, ServeError> {
+    let name = nix::sys::utsname::uname().map_err(|error| ServeError::System {
         doing: "cannot read the hostname".to_owned(),
         source: error.into(),
     })?;
@@ -107,7 +110,7 @@ fn hostname() -> Result<String, Error> {
     let short = name.split('.').next().unwrap_or_default();
     if short.is_empty() {
         // It may be set later in the boot.
-        return Err(Error::Service(
+        return Err(ServeError::Service(
             "this host has no hostname; set --node-name NAME".to_owned(),
         ));
     }

@@ -12,9 +12,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::address_conflicts::{ASK, AddressConflicts};
 use super::choice::{Claim, Lacks, Standing, should_hold};
-use super::kernel::{self, Place};
-use super::link::{self, Link};
-use super::{FRESH, Service, ServiceAddresses};
+use super::kernel::{self, VirtualIpPlace};
+use super::link::{self, VirtualIpLink};
+use super::{EssentialService, FRESH, ServiceAddresses};
 use crate::minority::Minority;
 
 /// The time between two decisions, and between two claims.
@@ -42,7 +42,7 @@ pub struct Keeper {
     minority: Minority,
     /// Why this node cannot hold the address.
     problem: Option<String>,
-    link: Option<Link>,
+    link: Option<VirtualIpLink>,
     holding: Option<Holding>,
     wanted_since: Option<Instant>,
     started: Instant,
@@ -126,7 +126,10 @@ impl Keeper {
             }
         }
         let own = Standing {
-            linked: self.link.as_ref().is_some_and(Link::hears_neighbours),
+            linked: self
+                .link
+                .as_ref()
+                .is_some_and(VirtualIpLink::hears_neighbours),
             quorum: has_quorum || self.cluster.caught_up_once() && self.minority.since().is_none(),
             serving: !self.cluster.is_draining(),
             node: self.cluster.node_id(),
@@ -166,7 +169,9 @@ impl Keeper {
                     member.identifiers.iter().any(|own| network.contains(own))
                 })
             }),
-            IpNet::V6(network) => !self.all.is_closed(Service::Dhcp6, network.addr().into()),
+            IpNet::V6(network) => !self
+                .all
+                .is_closed(EssentialService::Dhcp6, network.addr().into()),
         };
         // It counts by way of the fields that all versions know, because all nodes must rank alike.
         let is_unreachable = self
@@ -176,8 +181,13 @@ impl Keeper {
         Lacks {
             replication: self.cluster.is_left_behind(),
             dhcp: is_unreachable || !serves_dhcp,
-            dns: self.all.is_closed(Service::Dns, self.network.addr()),
-            tftp: is_unreachable || self.all.is_closed(Service::Tftp, self.network.addr()),
+            dns: self
+                .all
+                .is_closed(EssentialService::Dns, self.network.addr()),
+            tftp: is_unreachable
+                || self
+                    .all
+                    .is_closed(EssentialService::Tftp, self.network.addr()),
         }
     }
 
@@ -217,7 +227,7 @@ impl Keeper {
         }
         if self.link.as_ref().is_none_or(|it| it.place != place) {
             self.give_up("its interface has changed").await;
-            let link = Link::open(place);
+            let link = VirtualIpLink::open(place);
             self.link = Some(link.map_err(|error| {
                 format!("it cannot ask the link, which needs Ethernet and CAP_NET_RAW: {error}")
             })?);
@@ -324,7 +334,7 @@ impl Keeper {
         link.rivals.note_stranger(mac, next);
     }
 
-    async fn take(&mut self, place: Place) {
+    async fn take(&mut self, place: VirtualIpPlace) {
         self.silence_closed_ports().await;
         if let Err(problem) = renew(place).await {
             // The other nodes need time to see that, and to take it.
@@ -375,7 +385,7 @@ impl Keeper {
     }
 }
 
-async fn renew(place: Place) -> Result<(), String> {
+async fn renew(place: VirtualIpPlace) -> Result<(), String> {
     let renewed = blocking(move || place.renew()).await;
     renewed.map_err(|error| format!("the kernel refuses the address: {error}"))
 }

@@ -34,7 +34,7 @@ const RULE_PRIORITY: u32 = 69;
 
 /// Where a service address goes on this host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct VirtualIpPlace {
     /// The index of the interface.
     pub index: u32,
     /// The address, with the prefix of the host's own one.
@@ -43,20 +43,20 @@ pub struct Place {
 
 /// What this host has of an address.
 #[derive(Clone, Debug)]
-pub struct Host {
+pub struct AddressOnHost {
     /// Whether some interface has the address.
     pub has_it: bool,
     /// Whether it stands before the host's own address, because that was added again. Programs take the first address
     /// of an interface for that of the host.
     pub has_it_first: bool,
     /// None if no working interface has another address in its network.
-    pub place: Option<Place>,
+    pub place: Option<VirtualIpPlace>,
     /// The MACs of all its interfaces. Linux answers ARP for the address on each, also on a virtual one without addresses.
     pub macs: BTreeSet<Mac>,
 }
 
-pub fn look(virtual_ip: IpNet) -> io::Result<Host> {
-    let mut host = Host {
+pub fn look(virtual_ip: IpNet) -> io::Result<AddressOnHost> {
+    let mut host = AddressOnHost {
         has_it: false,
         has_it_first: false,
         place: None,
@@ -79,7 +79,7 @@ pub fn look(virtual_ip: IpNet) -> io::Result<Host> {
             && entry.flags.contains(works)
             && let Some(index) = index()
         {
-            host.place = Some(Place { index, network });
+            host.place = Some(VirtualIpPlace { index, network });
             // IPv6 always lists the newest address first, and has no primary one.
             host.has_it_first = own.is_ipv4() && interface_with_it == Some(index);
         }
@@ -102,7 +102,7 @@ fn own_and_network(entry: &InterfaceEntry, virtual_ip: IpNet) -> Option<(IpAddr,
 
 /// Whether this process may change addresses. The kernel checks that before it finds that there is no interface 0.
 pub fn is_allowed() -> bool {
-    let nowhere = Place {
+    let nowhere = VirtualIpPlace {
         index: 0,
         network: IpNet::default(),
     };
@@ -111,7 +111,7 @@ pub fn is_allowed() -> bool {
         .is_err_and(|it| it.kind() != io::ErrorKind::PermissionDenied)
 }
 
-impl Place {
+impl VirtualIpPlace {
     /// Adds the address, or renews it.
     pub fn renew(self) -> io::Result<()> {
         let mut lifetime = AddressCacheInfo::default();

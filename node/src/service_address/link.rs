@@ -9,23 +9,23 @@ use muster_storage::{Mac, NodeId, State};
 use tokio::time::Instant;
 
 use super::address_conflicts::AddressConflicts;
-use super::kernel::Place;
+use super::kernel::VirtualIpPlace;
 use super::neighbor_socket::NeighborSocket;
 
 /// After the first time without an answer, a node asks all its neighbours. After the second, it hears none.
 const SILENCE: (Duration, Duration) = (Duration::from_millis(600), Duration::from_millis(1300));
 
 /// The link on which this node can hold the address.
-pub struct Link {
-    pub place: Place,
+pub struct VirtualIpLink {
+    pub place: VirtualIpPlace,
     pub socket: NeighborSocket,
     pub rivals: AddressConflicts,
     /// The neighbour that has answered last.
     neighbour: Option<(Mac, IpAddr, Instant)>,
 }
 
-impl Link {
-    pub fn open(place: Place) -> io::Result<Self> {
+impl VirtualIpLink {
+    pub fn open(place: VirtualIpPlace) -> io::Result<Self> {
         Ok(Self {
             place,
             socket: NeighborSocket::open(place.index, place.network.addr())?,

@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-use muster_storage::model::{Fact, LOCAL, Step, Timeline, Timestamp};
+use muster_storage::model::{Fact, LOCAL, Timeline, TimelineStep, Timestamp};
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
@@ -22,7 +22,7 @@ impl TraceId {
         cluster: Uuid,
         machine: Uuid,
         timeline: Option<&Timeline>,
-        step: &Step,
+        step: &TimelineStep,
         now: Timestamp,
     ) -> Self {
         let facts = timeline.map_or(&[][..], |timeline| timeline.facts.as_slice());
@@ -46,7 +46,7 @@ impl fmt::Display for TraceId {
 
 /// The part of a boot in which a step can happen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Part {
+enum BootPart {
     /// Before the kernel.
     Begin,
     /// From the kernel on, or from the boot of the local disk. A beginning after it belongs to a new boot.
@@ -55,40 +55,46 @@ enum Part {
     Any,
 }
 
-fn part(step: &Step) -> Part {
+fn part(step: &TimelineStep) -> BootPart {
     match step {
-        Step::Script { boots, .. } if boots == LOCAL => Part::End,
-        Step::ProxyOffered
-        | Step::Offered { .. }
-        | Step::Bound { .. }
-        | Step::Offered6 { .. }
-        | Step::Bound6 { .. }
-        | Step::Loader { .. }
-        | Step::Script { .. } => Part::Begin,
-        Step::Kernel { .. } | Step::Initrd { .. } | Step::Reported => Part::End,
-        Step::File { .. }
-        | Step::Install { .. }
-        | Step::ExternallyBound { .. }
-        | Step::OsBound6 { .. }
-        | Step::Used6 { .. }
-        | Step::Stalled => Part::Any,
+        TimelineStep::Script { boots, .. } if boots == LOCAL => BootPart::End,
+        TimelineStep::ProxyOffered
+        | TimelineStep::Offered { .. }
+        | TimelineStep::Bound { .. }
+        | TimelineStep::Offered6 { .. }
+        | TimelineStep::Bound6 { .. }
+        | TimelineStep::Loader { .. }
+        | TimelineStep::Script { .. } => BootPart::Begin,
+        TimelineStep::Kernel { .. } | TimelineStep::Initrd { .. } | TimelineStep::Reported => {
+            BootPart::End
+        }
+        TimelineStep::File { .. }
+        | TimelineStep::Install { .. }
+        | TimelineStep::ExternallyBound { .. }
+        | TimelineStep::OsBound6 { .. }
+        | TimelineStep::Used6 { .. }
+        | TimelineStep::Stalled => BootPart::Any,
     }
 }
 
 /// The last time that the boot before this one was seen. Steps of this boot do not change it. So it does
 /// not matter how many of them this node has heard of.
-fn ended_before(facts: &[Fact], step: &Step, now: Timestamp) -> Option<Timestamp> {
+fn ended_before(facts: &[Fact], step: &TimelineStep, now: Timestamp) -> Option<Timestamp> {
     let mut facts: Vec<&Fact> = facts
         .iter()
-        .filter(|fact| part(&fact.step) != Part::Any)
+        .filter(|fact| part(&fact.step) != BootPart::Any)
         .collect();
     // Nodes do not write facts in the order in which they happened.
     facts.sort_by_key(|fact| fact.at);
     let mut facts = facts.into_iter().rev();
     // Unless this step is a beginning, the last facts may be of this boot's own end.
-    let begins = step.is_dhcp_answer() || matches!(step, Step::Loader { .. } | Step::Script { .. });
+    let begins = step.is_dhcp_answer()
+        || matches!(
+            step,
+            TimelineStep::Loader { .. } | TimelineStep::Script { .. }
+        );
     let mut next = facts.next();
-    while next.is_some_and(|fact| !begins && part(&fact.step) == Part::End) {
+    while next.is_some_and(|fact| !begins && part(&fact.step) == BootPart::End) {
         next = facts.next();
     }
     // After the kernel has started, any pause belongs to the same boot.
@@ -96,7 +102,7 @@ fn ended_before(facts: &[Fact], step: &Step, now: Timestamp) -> Option<Timestamp
     while let Some(fact) = next {
         let seen = fact.until.unwrap_or(fact.at);
         let quiet = later.is_some_and(|later| later.0.saturating_sub(seen.0) >= QUIET_MILLIS);
-        if part(&fact.step) == Part::End || quiet {
+        if part(&fact.step) == BootPart::End || quiet {
             return Some(seen);
         }
         later = Some(fact.at);
@@ -113,26 +119,26 @@ mod tests {
     const CLUSTER: Uuid = Uuid::from_u128(1);
     const MACHINE: Uuid = Uuid::from_u128(2);
 
-    fn offered() -> Step {
-        Step::Offered {
+    fn offered() -> TimelineStep {
+        TimelineStep::Offered {
             address: [10, 0, 0, 5].into(),
         }
     }
 
-    fn bound() -> Step {
-        Step::Bound {
+    fn bound() -> TimelineStep {
+        TimelineStep::Bound {
             address: [10, 0, 0, 5].into(),
         }
     }
 
-    fn loader() -> Step {
-        Step::Loader {
+    fn loader() -> TimelineStep {
+        TimelineStep::Loader {
             name: "snponly.efi".to_owned(),
         }
     }
 
-    fn script(boots: &str) -> Step {
-        Step::Script {
+    fn script(boots: &str) -> TimelineStep {
+        TimelineStep::Script {
             boots: boots.to_owned(),
             revision: Default::default(),
             attempt: None,
@@ -140,25 +146,25 @@ mod tests {
         }
     }
 
-    fn kernel() -> Step {
-        Step::Kernel {
+    fn kernel() -> TimelineStep {
+        TimelineStep::Kernel {
             path: "k".to_owned(),
         }
     }
 
-    fn initrd() -> Step {
-        Step::Initrd {
+    fn initrd() -> TimelineStep {
+        TimelineStep::Initrd {
             path: "i".to_owned(),
         }
     }
 
-    fn file() -> Step {
-        Step::File {
+    fn file() -> TimelineStep {
+        TimelineStep::File {
             path: "f".to_owned(),
         }
     }
 
-    fn of(facts: &[(u64, Step)], step: &Step, now: u64) -> TraceId {
+    fn of(facts: &[(u64, TimelineStep)], step: &TimelineStep, now: u64) -> TraceId {
         let facts = facts.iter().map(|(at, step)| Fact {
             at: Timestamp(at * 1000),
             until: None,
@@ -180,8 +186,8 @@ mod tests {
     }
 
     /// Checks consecutive boots, each a list of (second, step).
-    fn boots(each: &[&[(u64, Step)]]) {
-        let mut before: Vec<(u64, Step)> = Vec::new();
+    fn boots(each: &[&[(u64, TimelineStep)]]) {
+        let mut before: Vec<(u64, TimelineStep)> = Vec::new();
         let mut names: Vec<TraceId> = Vec::new();
         for boot in each {
             let first = of(&before, &boot[0].1, boot[0].0);
@@ -190,7 +196,7 @@ mod tests {
             for known in 0..boot.len() {
                 for (place, (at, step)) in boot.iter().enumerate().skip(known) {
                     // A node knows a prefix of this boot's facts. At the end of a boot, it knows at least one.
-                    if known == 0 && place > 0 && part(step) != Part::Begin {
+                    if known == 0 && place > 0 && part(step) != BootPart::Begin {
                         continue;
                     }
                     let facts = [&before[..], &boot[..known]].concat();
@@ -219,7 +225,7 @@ mod tests {
                 (16, initrd()),
                 (20, file()),
                 // The installer takes its time.
-                (2000, Step::Reported),
+                (2000, TimelineStep::Reported),
             ],
             &[
                 (2010, offered()),
@@ -262,8 +268,8 @@ mod tests {
 
     #[test]
     fn it_is_no_matter_who_wrote_first() {
-        let told = [(15, kernel()), (20, Step::Reported), (16, initrd())];
-        let in_order = [(15, kernel()), (16, initrd()), (20, Step::Reported)];
+        let told = [(15, kernel()), (20, TimelineStep::Reported), (16, initrd())];
+        let in_order = [(15, kernel()), (16, initrd()), (20, TimelineStep::Reported)];
         let name = of(&in_order, &offered(), 60);
         assert_eq!(of(&told, &offered(), 60), name);
         assert_eq!(
@@ -275,7 +281,7 @@ mod tests {
 
     #[test]
     fn what_people_and_the_cluster_do_is_no_part_of_a_boot() {
-        let order = Step::Install {
+        let order = TimelineStep::Install {
             phase: InstallPhase::Armed,
             why: String::new(),
         };

@@ -4,7 +4,9 @@ use muster_storage::model::Sha256;
 use tokio::io::AsyncReadExt as _;
 
 use super::packet::Mode;
-use crate::boot::{Content, Problem, Requester, Source, Target, Tree, metrics, without_token};
+use crate::boot::{
+    BootPathTarget, Content, Problem, Requester, ResponseSource, Tree, metrics, without_token,
+};
 
 /// The longest file for `netascii`. It is converted in memory, because a client may ask for its size first, and each
 /// transfer keeps its copy.
@@ -12,7 +14,7 @@ const NETASCII_MAX: u64 = 256 << 10;
 
 /// Why a client does not get a file. It is told this.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Refusal {
+pub(super) enum TftpRefusal {
     #[error(transparent)]
     Tree(#[from] Problem),
     #[error("this file is not text; read it in mode octet (binary)")]
@@ -23,7 +25,7 @@ pub(super) enum Refusal {
     UnknownMode,
 }
 
-impl Refusal {
+impl TftpRefusal {
     pub fn is_not_found(&self) -> bool {
         matches!(self, Self::Tree(Problem::NotFound(_)))
     }
@@ -49,10 +51,10 @@ impl Refusal {
     }
 }
 
-pub(super) fn target(path: &str) -> Option<Target> {
+pub(super) fn target(path: &str) -> Option<BootPathTarget> {
     match path.split_once('?') {
-        Some((path, query)) => Target::parse(path, Some(query)),
-        None => Target::parse(path, None),
+        Some((path, query)) => BootPathTarget::parse(path, Some(query)),
+        None => BootPathTarget::parse(path, None),
     }
 }
 
@@ -62,7 +64,7 @@ pub(super) async fn find(
     client: Requester,
     path: &str,
     mode: Mode,
-) -> Result<Content, Refusal> {
+) -> Result<Content, TftpRefusal> {
     let found = in_mode(tree, client, path, mode).await;
     match &found {
         Ok(content) => {
@@ -79,32 +81,32 @@ async fn in_mode(
     client: Requester,
     path: &str,
     mode: Mode,
-) -> Result<Content, Refusal> {
+) -> Result<Content, TftpRefusal> {
     let nothing = || Problem::NotFound("there is nothing at this path".to_owned());
     let target = target(path).ok_or_else(nothing)?;
     match mode {
         Mode::Octet => Ok(tree.find(&target, client).await?),
         Mode::Netascii => as_netascii(tree, tree.find(&target, client).await?).await,
-        Mode::Unknown => Err(Refusal::UnknownMode),
+        Mode::Unknown => Err(TftpRefusal::UnknownMode),
     }
 }
 
 /// A file with a NUL is taken for binary, and refused: a client that stores its own line ends would damage it.
-async fn as_netascii(tree: &Tree, content: Content) -> Result<Content, Refusal> {
+async fn as_netascii(tree: &Tree, content: Content) -> Result<Content, TftpRefusal> {
     if content.length > NETASCII_MAX {
-        return Err(Refusal::TooLong);
+        return Err(TftpRefusal::TooLong);
     }
     let mut reader = content.clone().reader_from(tree.cluster(), 0).await?;
     let mut text = Vec::new();
     reader.read_to_end(&mut text).await.map_err(Problem::Disk)?;
     if text.contains(&0) {
-        return Err(Refusal::NotText);
+        return Err(TftpRefusal::NotText);
     }
     let converted = netascii(&text);
     Ok(Content {
         length: converted.len() as u64,
         etag: Sha256::of(&converted).to_string(),
-        source: Source::Text(converted.into()),
+        source: ResponseSource::Text(converted.into()),
         ..content
     })
 }

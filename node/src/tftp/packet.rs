@@ -17,7 +17,7 @@ const DHCP_END: u8 = 255;
 
 /// What a client sends.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Packet {
+pub enum TftpPacket {
     Read(Request),
     Write,
     Ack(u16),
@@ -44,7 +44,7 @@ pub struct Request {
     pub wants_size: bool,
 }
 
-impl Packet {
+impl TftpPacket {
     pub fn parse(bytes: &[u8]) -> Option<Self> {
         match bytes {
             [0, 1, rest @ ..] => Request::parse(rest).map(Self::Read),
@@ -133,8 +133,8 @@ mod tests {
     use super::*;
 
     fn request(packet: &[u8]) -> Request {
-        match Packet::parse(packet) {
-            Some(Packet::Read(request)) => request,
+        match TftpPacket::parse(packet) {
+            Some(TftpPacket::Read(request)) => request,
             other => panic!("{other:?}"),
         }
     }
@@ -153,7 +153,7 @@ mod tests {
             Some(&b"\0\x06blksize\x00900\0tsize\x007\0windowsize\x0064\0"[..])
         );
         for short in [&b""[..], b"\0\x01", b"\0\x01a", b"\0\x04\0"] {
-            assert_eq!(Packet::parse(short), None);
+            assert_eq!(TftpPacket::parse(short), None);
         }
     }
 

@@ -17,14 +17,14 @@ use tokio::time::{Instant, interval};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::block_limit::BlockLimit;
-use super::packet::{self, Packet, Request};
+use super::packet::{self, Request, TftpPacket};
 use super::socket_for;
 use super::transfer::{ACTIVE_MAX, Active};
 use crate::boot::{Tree, metrics};
 use crate::gossip::Gossip as _;
 use crate::service_address::ServiceAddresses;
 use quorum_check::QuorumCheck;
-use session::{Progress, Session, Start};
+use session::{Start, TftpSession, TransferProgress};
 
 /// How often the server looks whether this node has taken or lost the address.
 const LOOK: Duration = Duration::from_millis(50);
@@ -36,7 +36,7 @@ const FORGOTTEN: Duration = Duration::from_secs(40);
 const ACKS_MAX: usize = 16;
 
 /// A transfer that this node sends.
-struct Running {
+struct RunningTransfer {
     /// What the client has asked for, until it has acknowledged something.
     request: Option<Request>,
     acks: mpsc::Sender<u16>,
@@ -46,24 +46,24 @@ struct Running {
 /// A transfer of another node.
 struct Heard {
     node: NodeId,
-    progress: Progress,
+    progress: TransferProgress,
     at: Instant,
 }
 
 /// The server of one service address. It runs on every node, whether or not that holds the address.
-pub(super) struct Server {
+pub(super) struct SharedTftpServer {
     address: IpAddr,
     socket: Arc<UdpSocket>,
     tree: Tree,
     active: Active,
     block_limit: BlockLimit,
     quorum_check: QuorumCheck,
-    running: HashMap<SocketAddr, Running>,
+    running: HashMap<SocketAddr, RunningTransfer>,
     /// The transfers of other nodes.
     heard: HashMap<SocketAddr, Heard>,
 }
 
-impl Server {
+impl SharedTftpServer {
     pub fn bind(
         local: SocketAddr,
         tree: &Tree,
@@ -98,7 +98,7 @@ impl Server {
         loop {
             tokio::select! {
                 Ok((length, client)) = self.socket.recv_from(&mut buffer) => {
-                    if let Some(packet) = buffer.get(..length).and_then(Packet::parse) {
+                    if let Some(packet) = buffer.get(..length).and_then(TftpPacket::parse) {
                         self.take(client, packet);
                     }
                 }
@@ -134,7 +134,8 @@ impl Server {
     }
 
     fn hear(&mut self, node: NodeId, bytes: &[u8]) {
-        let Some(progress) = Progress::decode(bytes).filter(|it| it.server == self.address) else {
+        let Some(progress) = TransferProgress::decode(bytes).filter(|it| it.server == self.address)
+        else {
             return;
         };
         if progress.is_over {
@@ -151,9 +152,9 @@ impl Server {
         }
     }
 
-    fn take(&mut self, client: SocketAddr, packet: Packet) {
+    fn take(&mut self, client: SocketAddr, packet: TftpPacket) {
         match packet {
-            Packet::Read(mut request) => {
+            TftpPacket::Read(mut request) => {
                 self.block_limit.apply(&mut request, self.address, client);
                 let known = self.running.get(&client).filter(|it| !it.acks.is_closed());
                 if known.is_none_or(|it| it.request.as_ref() != Some(&request)) {
@@ -161,7 +162,7 @@ impl Server {
                     self.start(client, Some(request.clone()), Start::New(request));
                 }
             }
-            Packet::Ack(block) => {
+            TftpPacket::Ack(block) => {
                 self.resume(client);
                 if let Some(running) = self.running.get_mut(&client) {
                     running.request = None;
@@ -169,12 +170,12 @@ impl Server {
                     let _ = running.acks.try_send(block);
                 }
             }
-            Packet::Error => {
+            TftpPacket::Error => {
                 if self.running.remove(&client).is_some() | self.heard.remove(&client).is_some() {
-                    Progress::over(self.address, client).tell(self.tree.cluster());
+                    TransferProgress::over(self.address, client).tell(self.tree.cluster());
                 }
             }
-            Packet::Write => {
+            TftpPacket::Write => {
                 metrics::transferred("denied", 0);
                 self.refuse(
                     client,
@@ -205,14 +206,14 @@ impl Server {
             );
         };
         let (acks, arriving) = mpsc::channel(ACKS_MAX);
-        let session = Session::new(self, client, arriving);
+        let session = TftpSession::new(self, client, arriving);
         let task = tokio::spawn(async move {
             session.run(start).await;
             drop(slot);
         });
         self.running.insert(
             client,
-            Running {
+            RunningTransfer {
                 request,
                 acks,
                 _task: AbortOnDropHandle::new(task),

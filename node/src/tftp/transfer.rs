@@ -22,11 +22,11 @@ use tokio::time::timeout;
 use tokio_util::compat::{Compat, TokioAsyncReadCompatExt as _};
 
 use super::block_limit::BlockLimit;
-use super::file::{self, Refusal, target};
-use super::packet::{Mode, Packet};
+use super::file::{self, TftpRefusal, target};
+use super::packet::{Mode, TftpPacket};
 use crate::boot::recorder::OnceSent;
 use crate::boot::script::Language;
-use crate::boot::{Reader, Requester, Target, Tree, metrics};
+use crate::boot::{BootContentReader, BootPathTarget, Requester, Tree, metrics};
 use crate::spans::{Protocol, Visit};
 
 /// Most concurrent transfers. Each has a socket and a buffer.
@@ -50,14 +50,14 @@ pub(super) fn rewrite_request(
     client: SocketAddr,
     block_limit: &BlockLimit,
 ) -> Option<Vec<u8>> {
-    match Packet::parse(packet)? {
-        Packet::Read(mut request) => {
+    match TftpPacket::parse(packet)? {
+        TftpPacket::Read(mut request) => {
             block_limit.apply(&mut request, server, client);
             let (mode, path, options) = (request.mode.name(), &request.path, request.options(0));
             Some(format!("\0\x01{mode}:{path}\0octet\0{options}").into_bytes())
         }
-        Packet::Write => Some(b"\0\x02any\0octet\0".to_vec()),
-        Packet::Ack(_) | Packet::Error => None,
+        TftpPacket::Write => Some(b"\0\x02any\0octet\0".to_vec()),
+        TftpPacket::Ack(_) | TftpPacket::Error => None,
     }
 }
 
@@ -140,14 +140,14 @@ impl async_tftp::server::Handler for Handler {
 }
 
 /// The reader, the length, and the fact to record when all is read.
-type Opened = (Compat<Reader>, u64, Option<OnceSent>);
+type Opened = (Compat<BootContentReader>, u64, Option<OnceSent>);
 
 /// How much longer to wait for the size of a file. iPXE and pxelinux do not need the size of their
 /// scripts, and without a quorum many of them ask at a time.
 fn size_wait(path: &str, cluster: &muster_raft::Cluster) -> Duration {
     match target(path) {
-        Some(Target::Script { .. } | Target::Autoexec { .. }) => Duration::ZERO,
-        Some(Target::Config(config)) if config.language != Language::Grub => Duration::ZERO,
+        Some(BootPathTarget::Script { .. } | BootPathTarget::Autoexec { .. }) => Duration::ZERO,
+        Some(BootPathTarget::Config(config)) if config.language != Language::Grub => Duration::ZERO,
         // A script needs a read, and that of an install a write too.
         _ if cluster.has_quorum() => {
             let latency = cluster.latency();
@@ -164,20 +164,20 @@ async fn open(
     path: String,
     mode: Mode,
     size: oneshot::Sender<u64>,
-) -> Result<Opened, Refusal> {
+) -> Result<Opened, TftpRefusal> {
     let content = file::find(&tree, client, &path, mode).await?;
     let (length, fact) = (content.length, content.fact.clone());
     // The receiver is gone if the client gets its answer without the size.
     let _ = size.send(length);
     let reader = content.reader_from(tree.cluster(), 0).await;
-    let reader = reader.map_err(Refusal::Tree);
+    let reader = reader.map_err(TftpRefusal::Tree);
     let reader = reader.inspect_err(|refusal| refusal.note(client, &path))?;
     Ok((reader.compat(), length, fact))
 }
 
 /// Waits a moment for the file, and then up to `size_wait` for its size or its refusal.
 async fn wait_until_open(
-    mut opening: JoinHandle<Result<Opened, Refusal>>,
+    mut opening: JoinHandle<Result<Opened, TftpRefusal>>,
     size: oneshot::Receiver<u64>,
     size_wait: Duration,
 ) -> Result<(State, Option<u64>, Option<OnceSent>), packet::Error> {
@@ -195,7 +195,7 @@ async fn wait_until_open(
 }
 
 /// Maps the result of opening to the ERROR for the client.
-fn settle(opened: Result<Result<Opened, Refusal>, JoinError>) -> Result<Opened, packet::Error> {
+fn settle(opened: Result<Result<Opened, TftpRefusal>, JoinError>) -> Result<Opened, packet::Error> {
     match opened {
         Ok(Ok(opened)) => Ok(opened),
         Ok(Err(refusal)) if refusal.is_not_found() => Err(packet::Error::FileNotFound),
@@ -224,8 +224,8 @@ pub(super) struct Transfer {
 }
 
 enum State {
-    Opening(JoinHandle<Result<Opened, Refusal>>),
-    Reading(Compat<Reader>),
+    Opening(JoinHandle<Result<Opened, TftpRefusal>>),
+    Reading(Compat<BootContentReader>),
 }
 
 impl AsyncRead for Transfer {

@@ -21,7 +21,7 @@ impl ResourceState {
 }
 
 /// What an apply will do to a resource.
-pub struct Plan {
+pub struct ResourcePlan {
     /// Its attributes afterwards.
     pub state: Value,
     /// The attributes whose change destroys it and creates another one.
@@ -30,7 +30,7 @@ pub struct Plan {
     pub warnings: Vec<String>,
 }
 
-impl Plan {
+impl ResourcePlan {
     /// A plan that replaces the resource if one of the `fixed` attributes changes.
     pub fn new(prior: &Value, state: Value, fixed: &[&'static str]) -> Self {
         let changes = |name: &&'static str| !prior.is_null() && state.get(name) != prior.get(name);
@@ -44,7 +44,7 @@ impl Plan {
 }
 
 /// A plan that is to be carried out.
-pub struct Change {
+pub struct ResourceChange {
     pub prior: ResourceState,
     pub planned: Value,
     pub config: Value,

@@ -14,7 +14,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use muster_client::{Call, Client, Error};
+use muster_client::{ApiCall, ApiClient, ClientError};
 use muster_types::Code;
 use muster_types::claims::{
     CLAIM_MACHINES, Claim, ClaimedMachine, LIST_POOLED, NewClaim, PooledMachine, RELEASE_MACHINES,
@@ -22,15 +22,15 @@ use muster_types::claims::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::change::{Applied, Change, Plan, ResourceState};
-use crate::site::{self, Failure, PATIENCE, PAUSE, has_code};
+use crate::change::{Applied, ResourceChange, ResourcePlan, ResourceState};
+use crate::site::{self, PATIENCE, PAUSE, RequestFailure, has_code};
 use crate::value::Value;
 pub use checks::release_warnings;
 use claims::{Holding, claims_of, items, only_machine, query};
 pub use claims::{import, read};
 pub use plan::attributes;
 use plan::text;
-use progress::Progress;
+use progress::InstanceProgress;
 use timeouts::Wait;
 
 /// How long a create waits for the claim of its holder to end. A resource that gets another name is created and destroyed
@@ -56,10 +56,10 @@ impl Instances {
     /// The plan. There is no client while the login is unknown.
     pub async fn plan(
         &self,
-        client: Option<&Client>,
+        client: Option<&ApiClient>,
         prior: &ResourceState,
         config: &Value,
-    ) -> Result<Plan, String> {
+    ) -> Result<ResourcePlan, String> {
         self.check_holder_is_unique(prior, config)?;
         let still_fits = match client.filter(|_| plan::has_other_conditions(&prior.state, config)) {
             Some(client) => checks::machine_fits(client, &prior.state, config).await?,
@@ -97,7 +97,11 @@ impl Instances {
     }
 
     /// Claims the machine, changes its claim, or releases it.
-    pub async fn apply(&self, client: &Client, change: &Change) -> Result<Applied, String> {
+    pub async fn apply(
+        &self,
+        client: &ApiClient,
+        change: &ResourceChange,
+    ) -> Result<Applied, String> {
         if change.prior.state.is_null() {
             self.create(client, &change.planned).await
         } else if change.planned.is_null() {
@@ -107,7 +111,7 @@ impl Instances {
         }
     }
 
-    async fn update(&self, client: &Client, change: &Change) -> Result<Applied, String> {
+    async fn update(&self, client: &ApiClient, change: &ResourceChange) -> Result<Applied, String> {
         let (prior, planned) = (&change.prior.state, &change.planned);
         let mut applied = match planned.get("ttl") == prior.get("ttl") {
             true => Applied::to(ResourceState::of(planned.clone())),
@@ -134,7 +138,7 @@ impl Instances {
         Ok(applied)
     }
 
-    async fn create(&self, client: &Client, planned: &Value) -> Result<Applied, String> {
+    async fn create(&self, client: &ApiClient, planned: &Value) -> Result<Applied, String> {
         let deadline = Instant::now() + Wait::CREATE.of(planned)?;
         let claim_deadline = deadline.min(Instant::now() + Wait::CLAIM.of(planned)?);
         let order = NewClaim {
@@ -165,7 +169,7 @@ impl Instances {
 
     async fn claim(
         &self,
-        client: &Client,
+        client: &ApiClient,
         order: &NewClaim,
         deadline: Instant,
     ) -> Result<Claim, String> {
@@ -187,7 +191,7 @@ impl Instances {
                     self.pause(deadline, &why).await?;
                 }
                 Err(error) => {
-                    let failure = Failure::from(error);
+                    let failure = RequestFailure::from(error);
                     if !failure.may_pass {
                         return Err(failure.text);
                     }
@@ -204,7 +208,7 @@ impl Instances {
     /// Waits for the install, and keeps `machine` up to date.
     async fn until_ready(
         &self,
-        client: &Client,
+        client: &ApiClient,
         claim: &Claim,
         machine: &mut ClaimedMachine,
         deadline: Instant,
@@ -217,7 +221,7 @@ impl Instances {
                         *machine = now;
                         progress::of_claim(machine)
                     }
-                    _ => Progress::Failed(lost(machine)),
+                    _ => InstanceProgress::Failed(lost(machine)),
                 },
                 Err(failure) => unread(failure),
             };
@@ -225,7 +229,7 @@ impl Instances {
         Ok(())
     }
 
-    async fn destroy(&self, client: &Client, instance: &Value) -> Result<Applied, String> {
+    async fn destroy(&self, client: &ApiClient, instance: &Value) -> Result<Applied, String> {
         let (holder, uuid) = (text(instance, "holder"), text(instance, "uuid"));
         let deadline = Instant::now() + Wait::DELETE.of(instance)?;
         let mut gone = Applied::to(ResourceState::of(Value::Null));
@@ -255,7 +259,7 @@ impl Instances {
     /// Releases the machine of a claim, and returns the warnings about its other uses.
     async fn release(
         &self,
-        client: &Client,
+        client: &ApiClient,
         claim: &Claim,
         uuid: &str,
         deadline: Instant,
@@ -266,7 +270,7 @@ impl Instances {
             claim: Some(claim.id),
         };
         loop {
-            let call = Call::to(&RELEASE_MACHINES, &[]).body(&order);
+            let call = ApiCall::to(&RELEASE_MACHINES, &[]).body(&order);
             match client.ask(call).await {
                 Ok(released) => return Ok(released.warnings),
                 Err(error) if has_code(&error, Code::NotFound.word()) => return Ok(Vec::new()),
@@ -278,12 +282,12 @@ impl Instances {
     /// Waits for the release, so that a replacement can have the same machine.
     async fn until_free(
         &self,
-        client: &Client,
+        client: &ApiClient,
         holder: &str,
         uuid: &str,
         deadline: Instant,
     ) -> Result<(), String> {
-        let call: Call = Call::to(&LIST_POOLED, &[]).with(&query(holder)).cast();
+        let call: ApiCall = ApiCall::to(&LIST_POOLED, &[]).with(&query(holder)).cast();
         loop {
             let progress = match site::read_once(client, &call).await {
                 Ok(page) => {
@@ -299,11 +303,11 @@ impl Instances {
     }
 
     /// Whether to ask again. It says so after a pause.
-    async fn goes_on(&self, progress: Progress, deadline: Instant) -> Result<bool, String> {
+    async fn goes_on(&self, progress: InstanceProgress, deadline: Instant) -> Result<bool, String> {
         match progress {
-            Progress::Done => Ok(false),
-            Progress::Failed(why) => Err(why),
-            Progress::Pending(why) => self.pause(deadline, &why).await.map(|()| true),
+            InstanceProgress::Done => Ok(false),
+            InstanceProgress::Failed(why) => Err(why),
+            InstanceProgress::Pending(why) => self.pause(deadline, &why).await.map(|()| true),
         }
     }
 
@@ -329,11 +333,11 @@ fn is_replacement(prior: &ResourceState) -> bool {
 
 /// Sends a claim once. None if its holder has a claim that is not ours.
 async fn send_claim(
-    client: &Client,
+    client: &ApiClient,
     order: &NewClaim,
     is_dry_run: bool,
-) -> Result<Option<Claim>, Error> {
-    let call = Call::to(&CLAIM_MACHINES, &[]).body(order);
+) -> Result<Option<Claim>, ClientError> {
+    let call = ApiCall::to(&CLAIM_MACHINES, &[]).body(order);
     let call = if is_dry_run { call.dry_run() } else { call };
     match client.ask(call).await {
         Err(error) if has_code(&error, Code::Exists.word()) => Ok(None),
@@ -357,10 +361,10 @@ fn lost(machine: &ClaimedMachine) -> String {
 }
 
 /// A wait outlasts the death of a node, and an election.
-fn unread(failure: Failure) -> Progress {
+fn unread(failure: RequestFailure) -> InstanceProgress {
     match failure.may_pass {
-        true => Progress::Pending(failure.text),
-        false => Progress::Failed(failure.text),
+        true => InstanceProgress::Pending(failure.text),
+        false => InstanceProgress::Failed(failure.text),
     }
 }
 

@@ -4,7 +4,7 @@ mod plan;
 
 use std::collections::BTreeSet;
 
-use muster_client::{Call, Client};
+use muster_client::{ApiCall, ApiClient};
 use muster_model::ObjectKind;
 use muster_types::fields::BOOTENV_BY_JOB;
 use muster_types::headers::JSON_PATCH;
@@ -15,7 +15,7 @@ use muster_types::objects::{
 use muster_types::selector::quoted;
 use serde_json::{Map, Value as Json, json};
 
-use crate::change::{Applied, Change, Plan, ResourceState};
+use crate::change::{Applied, ResourceChange, ResourcePlan, ResourceState};
 use crate::site::{self, has_code, told};
 use crate::value::Value;
 pub use plan::Objects;
@@ -31,15 +31,15 @@ fn key_of(state: &Value) -> &str {
 }
 
 impl Objects {
-    async fn get(&self, client: &Client, key: &str) -> Result<Option<Json>, String> {
-        let call: Call = Call::to(&GET_OBJECT, &[self.kind.plural(), key]).cast();
+    async fn get(&self, client: &ApiClient, key: &str) -> Result<Option<Json>, String> {
+        let call: ApiCall = ApiCall::to(&GET_OBJECT, &[self.kind.plural(), key]).cast();
         Ok(site::read(client, &call).await?)
     }
 
     /// The object as it is now.
     pub async fn read(
         &self,
-        client: &Client,
+        client: &ApiClient,
         kept: &ResourceState,
     ) -> Result<ResourceState, String> {
         Ok(match self.get(client, key_of(&kept.state)).await? {
@@ -55,12 +55,12 @@ impl Objects {
     }
 
     /// An object that must exist.
-    pub async fn import(&self, client: &Client, key: &str) -> Result<ResourceState, String> {
+    pub async fn import(&self, client: &ApiClient, key: &str) -> Result<ResourceState, String> {
         let answer = self.existing(client, key).await?;
         Ok(self.refreshed(&ResourceState::of(Value::Null), answer))
     }
 
-    async fn existing(&self, client: &Client, key: &str) -> Result<Json, String> {
+    async fn existing(&self, client: &ApiClient, key: &str) -> Result<Json, String> {
         let missing = || {
             let (kind, all) = (self.kind, self.kind.plural());
             format!("{kind} `{key}` does not exist; `muster {all} list` shows those that do")
@@ -69,7 +69,7 @@ impl Objects {
     }
 
     /// The data source. Its key stays as it was written.
-    pub async fn look_up(&self, client: &Client, config: &Value) -> Result<Value, String> {
+    pub async fn look_up(&self, client: &ApiClient, config: &Value) -> Result<Value, String> {
         let field = self.kind.key_field();
         let key = config.get(field);
         let found = self.import(client, key.text().unwrap_or_default()).await?;
@@ -84,10 +84,10 @@ impl Objects {
     /// The plan. There is no client while the login is unknown.
     pub async fn plan(
         &self,
-        client: Option<&Client>,
+        client: Option<&ApiClient>,
         prior: &ResourceState,
         config: &Value,
-    ) -> Plan {
+    ) -> ResourcePlan {
         let mut same = self.respelt(prior, config);
         for name in self.doubtful(prior, config) {
             let fields = Map::from_iter([(name.clone(), config.get(&name).json())]);
@@ -104,7 +104,7 @@ impl Objects {
     /// Whether a dry run says that writing these fields would change nothing.
     async fn has_already(
         &self,
-        client: &Client,
+        client: &ApiClient,
         prior: &ResourceState,
         fields: Map<String, Json>,
     ) -> bool {
@@ -113,7 +113,11 @@ impl Objects {
     }
 
     /// Replaces whole fields, but params one by one. It leaves the others as they are.
-    fn patch(&self, prior: &ResourceState, mut fields: Map<String, Json>) -> Call<Item, PatchBody> {
+    fn patch(
+        &self,
+        prior: &ResourceState,
+        mut fields: Map<String, Json>,
+    ) -> ApiCall<Item, PatchBody> {
         let params = fields.remove(PARAMS);
         let mut operations = Vec::from_iter(
             fields
@@ -123,14 +127,18 @@ impl Objects {
         if let Some(params) = params {
             operations.extend(param_operations(&params, own_params(prior)));
         }
-        Call::to(&PATCH_OBJECT, &[self.kind.plural(), key_of(&prior.state)])
+        ApiCall::to(&PATCH_OBJECT, &[self.kind.plural(), key_of(&prior.state)])
             .body(&PatchBody(operations.into()))
             .header("content-type", JSON_PATCH)
     }
 
     /// Creates, changes or deletes the object.
-    pub async fn apply(&self, client: &Client, change: &Change) -> Result<Applied, String> {
-        let Change {
+    pub async fn apply(
+        &self,
+        client: &ApiClient,
+        change: &ResourceChange,
+    ) -> Result<Applied, String> {
+        let ResourceChange {
             prior,
             planned,
             config,
@@ -143,7 +151,8 @@ impl Objects {
         if self.is_renamed(&prior.state, planned)
             && let Some(Json::String(name)) = fields.remove("name")
         {
-            let call = Call::to(&RENAME_MACHINE, &[key_of(&prior.state)]).body(&NewName { name });
+            let call =
+                ApiCall::to(&RENAME_MACHINE, &[key_of(&prior.state)]).body(&NewName { name });
             warnings = client.ask(call).await.map_err(told)?.warnings;
         }
         let answer = match prior.state.is_null() {
@@ -161,16 +170,16 @@ impl Objects {
     }
 
     /// Whom the deletion of the object would hurt, by a dry run. If that fails, the deletion itself says why.
-    pub async fn deletion_warnings(&self, client: &Client, state: &Value) -> Vec<String> {
-        let call = Call::to(&DELETE_OBJECT, &[self.kind.plural(), key_of(state)]);
+    pub async fn deletion_warnings(&self, client: &ApiClient, state: &Value) -> Vec<String> {
+        let call = ApiCall::to(&DELETE_OBJECT, &[self.kind.plural(), key_of(state)]);
         let tried = client.ask(call.rehearsed()).await;
         tried.map(|report| report.hurts).unwrap_or_default()
     }
 
-    async fn delete(&self, client: &Client, state: &Value) -> Result<Applied, String> {
+    async fn delete(&self, client: &ApiClient, state: &Value) -> Result<Applied, String> {
         // The machine may have come into use since the plan, and the answer to a deletion is empty.
         let warnings = self.deletion_warnings(client, state).await;
-        let call = Call::to(&DELETE_OBJECT, &[self.kind.plural(), key_of(state)]);
+        let call = ApiCall::to(&DELETE_OBJECT, &[self.kind.plural(), key_of(state)]);
         match client.json(call).await {
             Err(error) if !has_code(&error, "not_found") => Err(told(error)),
             _ => Ok(Applied {
@@ -181,9 +190,9 @@ impl Objects {
     }
 
     /// An object that exists is not taken over, because a destroy would then delete what others have made.
-    async fn create(&self, client: &Client, fields: Map<String, Json>) -> Result<Json, String> {
+    async fn create(&self, client: &ApiClient, fields: Map<String, Json>) -> Result<Json, String> {
         let body = ObjectBody(Json::Object(fields));
-        let call = Call::to(&CREATE_OBJECT, &[self.kind.plural()]).body(&body);
+        let call = ApiCall::to(&CREATE_OBJECT, &[self.kind.plural()]).body(&body);
         match client.json(call).await {
             Err(error) if has_code(&error, "exists") => Err(format!(
                 "{error}\n\nTo manage the existing {} here, import it by its {}.",
@@ -216,12 +225,12 @@ fn param_operations(params: &Json, mut own: BTreeSet<String>) -> Vec<Json> {
 }
 
 /// Adds to a machine whether a job has set its bootenv. Both are read anew, so that they fit together.
-async fn add_origin_of_bootenv(client: &Client, machine: &mut Json) -> Result<(), String> {
+async fn add_origin_of_bootenv(client: &ApiClient, machine: &mut Json) -> Result<(), String> {
     let condition = format!(
         "name={}",
         quoted(machine["name"].as_str().unwrap_or_default())
     );
-    let search = Call::to(&SEARCH, &["machines"]).query("where", condition);
+    let search = ApiCall::to(&SEARCH, &["machines"]).query("where", condition);
     let search = search.query("fields", format!("bootenv,{BOOTENV_BY_JOB}"));
     let page = client.json(search).await.map_err(told)?;
     if let (Json::Object(fields), Json::Object(found)) = (machine, &page["items"][0]) {

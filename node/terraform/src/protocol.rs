@@ -53,12 +53,12 @@ impl Diagnostic {
 #[derive(Clone, PartialEq, Message)]
 pub struct Path {
     #[prost(message, repeated, tag = "1")]
-    pub steps: Vec<Step>,
+    pub steps: Vec<AttributeStep>,
 }
 
 /// The name of an attribute.
 #[derive(Clone, PartialEq, Message)]
-pub struct Step {
+pub struct AttributeStep {
     #[prost(string, tag = "1")]
     pub name: String,
 }

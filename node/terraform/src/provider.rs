@@ -2,16 +2,16 @@
 
 use std::cell::OnceCell;
 
-use muster_client::Client;
+use muster_client::ApiClient;
 use tokio_util::sync::CancellationToken;
 
-use crate::change::{Applied, Change, Plan, ResourceState};
+use crate::change::{Applied, ResourceChange, ResourcePlan, ResourceState};
 use crate::instance::{self, Instances};
 use crate::object::Objects;
 use crate::protocol::{
-    ApplyAnswer, Capabilities, ChangeRequest, ConfigureAnswer, ConfigureRequest, DataRequest,
-    Diagnostic, Empty, Encoded, ImportAnswer, ImportRequest, Imported, Path, PlanAnswer,
-    ReadAnswer, ReadRequest, Schemas, Step, UpgradeRequest,
+    ApplyAnswer, AttributeStep, Capabilities, ChangeRequest, ConfigureAnswer, ConfigureRequest,
+    DataRequest, Diagnostic, Empty, Encoded, ImportAnswer, ImportRequest, Imported, Path,
+    PlanAnswer, ReadAnswer, ReadRequest, Schemas, UpgradeRequest,
 };
 use crate::schema;
 use crate::site::{self, Connect, Login};
@@ -27,7 +27,7 @@ fn type_name(objects: &Objects) -> String {
 pub struct Provider {
     connect: Connect,
     /// Empty while the login is not known.
-    client: OnceCell<Client>,
+    client: OnceCell<ApiClient>,
     /// Cancelled by Ctrl-C.
     stopped: CancellationToken,
     instances: Instances,
@@ -47,7 +47,7 @@ impl Provider {
         }
     }
 
-    fn client(&self) -> Result<&Client, String> {
+    fn client(&self) -> Result<&ApiClient, String> {
         let unknown = "the block `provider` has values that are not known yet; apply what they come from first, with -target";
         self.client.get().ok_or_else(|| unknown.to_owned())
     }
@@ -192,7 +192,7 @@ impl Provider {
     /// `PlanResourceChange`.
     pub async fn plan(&self, request: ChangeRequest) -> PlanAnswer {
         let path = |name: &str| Path {
-            steps: vec![Step {
+            steps: vec![AttributeStep {
                 name: name.to_owned(),
             }],
         };
@@ -213,11 +213,11 @@ impl Provider {
         }
     }
 
-    async fn planned(&self, request: &ChangeRequest) -> Result<Plan, String> {
-        let Change { prior, config, .. } = change(request)?;
+    async fn planned(&self, request: &ChangeRequest) -> Result<ResourcePlan, String> {
+        let ResourceChange { prior, config, .. } = change(request)?;
         let client = self.client.get();
         let mut plan = match request.type_name.as_str() {
-            _ if config.is_null() => Plan::new(&prior.state, Value::Null, &[]),
+            _ if config.is_null() => ResourcePlan::new(&prior.state, Value::Null, &[]),
             INSTANCE => self.instances.plan(client, &prior, &config).await?,
             name => self.objects(name)?.plan(client, &prior, &config).await,
         };
@@ -264,8 +264,8 @@ impl Provider {
     }
 }
 
-fn change(request: &ChangeRequest) -> Result<Change, String> {
-    Ok(Change {
+fn change(request: &ChangeRequest) -> Result<ResourceChange, String> {
+    Ok(ResourceChange {
         prior: ResourceState {
             state: Value::decode(request.prior.as_ref())?,
             private: request.private.clone(),

@@ -44,7 +44,7 @@ const REQUEST_MAX: usize = 64 << 20;
 /// How often the provider looks whether OpenTofu was killed.
 const PARENT_CHECK: Duration = Duration::from_millis(100);
 
-struct Server {
+struct PluginServer {
     provider: Provider,
     tls: TlsAcceptor,
     ended: CancellationToken,
@@ -61,7 +61,7 @@ pub async fn serve(provider: Provider) -> Result<(), Box<dyn Error>> {
     let listener = UnixListener::bind(&path)?;
     let (tls, certificate) = new_identity()?;
     let ended = CancellationToken::new();
-    let server = Rc::new(Server {
+    let server = Rc::new(PluginServer {
         provider,
         tls,
         ended,
@@ -121,7 +121,7 @@ impl<F: Future + 'static> hyper::rt::Executor<F> for ThisThread {
 }
 
 /// Serves one connection. If it fails, OpenTofu says so.
-async fn converse(server: Rc<Server>, stream: UnixStream) {
+async fn converse(server: Rc<PluginServer>, stream: UnixStream) {
     let Ok(stream) = server.tls.accept(stream).await else {
         return;
     };
@@ -137,7 +137,7 @@ async fn converse(server: Rc<Server>, stream: UnixStream) {
         .await;
 }
 
-async fn route(server: &Server, request: Request<Incoming>) -> Response<Body> {
+async fn route(server: &PluginServer, request: Request<Incoming>) -> Response<Body> {
     let provider = &server.provider;
     let path = request.uri().path().to_owned();
     match path.strip_prefix("/tfplugin6.Provider/").unwrap_or(&path) {

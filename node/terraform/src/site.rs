@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use backon::{ConstantBuilder, Retryable as _};
-use muster_client::{Call, Client, Error};
+use muster_client::{ApiCall, ApiClient, ClientError};
 use muster_types::Code;
 use serde::Deserialize;
 use serde_json::Value as Json;
@@ -20,7 +20,7 @@ const ANSWER_WAIT: Duration = Duration::from_secs(5);
 pub const PAUSE: Duration = Duration::from_secs(1);
 
 /// Makes a client. The command line does that, because it knows the variables and the contexts.
-pub type Connect = fn(&Login) -> Result<Client, String>;
+pub type Connect = fn(&Login) -> Result<ApiClient, String>;
 
 /// What the block `provider` says. Each field means what the flag with its name means.
 #[derive(Default, Deserialize)]
@@ -64,28 +64,31 @@ pub fn attributes() -> Vec<Attribute> {
 }
 
 /// Why a request has failed.
-pub struct Failure {
+pub struct RequestFailure {
     pub text: String,
     /// Whether it may succeed later, as after an election.
     pub may_pass: bool,
 }
 
-impl From<Error> for Failure {
-    fn from(error: Error) -> Self {
+impl From<ClientError> for RequestFailure {
+    fn from(error: ClientError) -> Self {
         let may_pass = match &error {
-            Error::Problem { status, .. } => matches!(status, 429 | 502..=504),
-            Error::Unreachable { advice, .. } => !advice.lasting,
-            Error::Unknown { .. } => true,
-            Error::OlderNode(_) | Error::Unreadable(_) | Error::Setup(_) | Error::File { .. } => {
-                false
-            }
+            ClientError::Problem { status, .. } => matches!(status, 429 | 502..=504),
+            ClientError::Unreachable { advice, .. } => !advice.lasting,
+            ClientError::Unknown { .. } => true,
+            ClientError::OlderNode(_)
+            | ClientError::Unreadable(_)
+            | ClientError::Setup(_)
+            | ClientError::File { .. } => false,
         };
         let text = match &error {
-            Error::Problem { status: 401, .. } => format!(
+            ClientError::Problem { status: 401, .. } => format!(
                 "{error}; give the provider a `token`, set MUSTER_TOKEN, or run `muster login URL`"
             ),
             // The advice is written for the command line.
-            Error::Unreachable { .. } => error.to_string().replace("--endpoint", "`endpoints`"),
+            ClientError::Unreachable { .. } => {
+                error.to_string().replace("--endpoint", "`endpoints`")
+            }
             _ if has_code(&error, Code::Protected.word()) => without_override(&error.to_string()),
             _ => error.to_string(),
         };
@@ -103,25 +106,25 @@ fn without_override(refusal: &str) -> String {
     )
 }
 
-impl From<Failure> for String {
-    fn from(failure: Failure) -> Self {
+impl From<RequestFailure> for String {
+    fn from(failure: RequestFailure) -> Self {
         failure.text
     }
 }
 
 /// An error of the client, for people.
-pub fn told(error: Error) -> String {
-    Failure::from(error).text
+pub fn told(error: ClientError) -> String {
+    RequestFailure::from(error).text
 }
 
 /// Whether a node has refused with this code.
-pub fn has_code(error: &Error, wanted: &str) -> bool {
-    matches!(error, Error::Problem { code, .. } if code == wanted)
+pub fn has_code(error: &ClientError, wanted: &str) -> bool {
+    matches!(error, ClientError::Problem { code, .. } if code == wanted)
 }
 
 /// Reads something that may not exist. Only an answer that a quorum has confirmed counts, because a plan would create
 /// again what an old answer lacks.
-pub async fn read(client: &Client, call: &Call) -> Result<Option<Json>, Failure> {
+pub async fn read(client: &ApiClient, call: &ApiCall) -> Result<Option<Json>, RequestFailure> {
     let deadline = Instant::now() + PATIENCE;
     (|| read_once(client, call))
         .retry(ConstantBuilder::new().with_delay(PAUSE).without_max_times())
@@ -130,31 +133,31 @@ pub async fn read(client: &Client, call: &Call) -> Result<Option<Json>, Failure>
 }
 
 /// As [`read`], but asks each node at most once.
-pub async fn read_once(client: &Client, call: &Call) -> Result<Option<Json>, Failure> {
+pub async fn read_once(client: &ApiClient, call: &ApiCall) -> Result<Option<Json>, RequestFailure> {
     let mut texts: Vec<String> = Vec::new();
     let mut may_pass = false;
     // These clients are not shared, so each knows whether this very answer was stale.
     for node in client.each() {
         let answer = node.json(call.clone().once().patience(ANSWER_WAIT)).await;
         let failure = match answer {
-            _ if node.was_stale() => Failure {
+            _ if node.was_stale() => RequestFailure {
                 text: "a node has no quorum; start the nodes that are not live".to_owned(),
                 may_pass: true,
             },
             Ok(json) => return Ok(Some(json)),
             Err(error) if has_code(&error, "not_found") => return Ok(None),
             Err(
-                error @ Error::Problem {
+                error @ ClientError::Problem {
                     status: 401 | 403, ..
                 },
             ) => return Err(error.into()),
-            Err(error) => Failure::from(error),
+            Err(error) => RequestFailure::from(error),
         };
         may_pass |= failure.may_pass;
         texts.push(failure.text);
     }
     texts.dedup();
-    Err(Failure {
+    Err(RequestFailure {
         text: texts.join("\n"),
         may_pass,
     })

@@ -8,12 +8,12 @@ use muster_storage::model::{Arch, Install, Sha256};
 use serde_json::{Value, json};
 use sha2::Digest as _;
 
-use crate::support::{MAC, Site, UUID, until};
+use crate::support::{BootTestSite, MAC, UUID, until};
 
 const DASHED: &str = "52-54-00-00-00-50";
 
 /// A medium of the system `os`. Each of its files contains its own name.
-async fn medium(site: &Site, name: &str, arch: &str, boot: Value) {
+async fn medium(site: &BootTestSite, name: &str, arch: &str, boot: Value) {
     let mut files = json!({});
     for file in ["linux", "linux.bin", "initrd.gz", "BOOT.EFI", "GRUB.EFI"] {
         let path = format!("{name}/{file}");
@@ -36,8 +36,8 @@ fn pinned(path: &str) -> String {
 }
 
 /// Machine `m1`, which boots from its second card, with an install of `os` ordered.
-async fn site(params: Value) -> Site {
-    let site = Site::new().await;
+async fn site(params: Value) -> BootTestSite {
+    let site = BootTestSite::new().await;
     site.artifact("own.cpio", b"own").await;
     medium(&site, "os", "x86_64", usual()).await;
     for object in [
@@ -58,7 +58,7 @@ async fn site(params: Value) -> Site {
 }
 
 /// Checks that the text at a path has these parts, in this order.
-async fn check(site: &Site, path: &str, parts: &[&str]) -> String {
+async fn check(site: &BootTestSite, path: &str, parts: &[&str]) -> String {
     let text = site.get(path).await.ok_text();
     parts.iter().fold(text.as_str(), |rest, part| {
         let found = rest.split_once(part);
@@ -73,12 +73,12 @@ fn script_for(build: &str) -> String {
     format!("/for/{build}/boot.ipxe-01-{MAC}")
 }
 
-fn install(site: &Site) -> Install {
+fn install(site: &BootTestSite) -> Install {
     site.cluster
         .read(|state| state.install(UUID.parse().unwrap()).unwrap().clone())
 }
 
-fn arch(site: &Site) -> Option<Arch> {
+fn arch(site: &BootTestSite) -> Option<Arch> {
     site.cluster
         .read(|state| state.arch_of(state.machine("m1")))
 }
@@ -222,7 +222,7 @@ async fn only_the_machine_itself_says_its_architecture() {
 
 #[tokio::test]
 async fn an_unknown_machine_without_a_medium_is_remembered_until_there_is_one() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     medium(&site, "os", "x86_64", usual()).await;
     for object in [
         json!({"bootenv": {"name": "discovery", "system": "os"}}),
@@ -250,7 +250,7 @@ async fn an_unknown_machine_without_a_medium_is_remembered_until_there_is_one() 
 
 #[tokio::test]
 async fn unknown_machines_get_the_medium_of_their_architecture() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.apply(
         r#"{"bootenv": {"name": "live", "system": "os", "kernel_args": "from={{ medium.name }}"}}"#,
     )

@@ -4,8 +4,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::support::tftp::{Client, Packet, serve};
-use crate::support::{MAC, Site, UUID};
+use crate::support::tftp::{TftpAnswer, TftpTestClient, serve};
+use crate::support::{BootTestSite, MAC, UUID};
 use proptest::prelude::*;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpStream, UdpSocket};
@@ -78,7 +78,7 @@ fn escapes() -> Vec<String> {
 
 #[tokio::test]
 async fn no_path_leads_out_of_the_tree_by_http() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lab_machine().await;
     for path in escapes() {
         // As bytes: what firmware sends is encoded by nobody.
@@ -108,11 +108,11 @@ async fn no_path_leads_out_of_the_tree_by_http() {
 
 #[tokio::test]
 async fn no_path_leads_out_of_the_tree_by_tftp() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     site.lab_machine().await;
     for path in escapes() {
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         client.request(1, &path, "").await;
         // What is longer than a packet can be is nothing that is answered.
         if let Some(answer) = client
@@ -123,7 +123,7 @@ async fn no_path_leads_out_of_the_tree_by_tftp() {
             }))
             .await
         {
-            assert_eq!(answer, Packet::Error(1), "{path}");
+            assert_eq!(answer, TftpAnswer::Error(1), "{path}");
         } else {
             assert!(
                 path.len() > 500 || path.contains('\0'),
@@ -136,7 +136,7 @@ async fn no_path_leads_out_of_the_tree_by_tftp() {
 
 #[tokio::test]
 async fn symbolic_links_are_what_the_operator_put_there() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     // Only names at the top are files; a directory that is linked is none.
     std::os::unix::fs::symlink(site.dir.path().join("secret"), site.loaders().join("link"))
         .unwrap();
@@ -148,7 +148,7 @@ async fn symbolic_links_are_what_the_operator_put_there() {
 /// Requests that are none, or say more than they may: each gets an error or nothing.
 #[tokio::test]
 async fn odd_tftp_requests_hurt_nobody() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     let rrq = |rest: &[u8]| [b"\0\x01", rest].concat();
     let options = |count: usize| {
@@ -220,11 +220,11 @@ async fn odd_tftp_requests_hurt_nobody() {
 /// Transfers that are begun and left are as many as one client may have, and hold up nobody else.
 #[tokio::test]
 async fn transfers_that_are_left_open_hold_up_nobody() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     let mut left = Vec::new();
     for _ in 0..200 {
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         client
             .request(1, "undionly.kpxe", "blksize 8 windowsize 65535 tsize 0")
             .await;
@@ -247,7 +247,7 @@ async fn transfers_that_are_left_open_hold_up_nobody() {
 /// Heads that are too long, too many, contradict themselves, or are two requests in one.
 #[tokio::test]
 async fn odd_http_heads_hurt_nobody() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lab_machine().await;
     let report = format!("/machines/{UUID}/report");
     let get = |more: &str| format!("GET /undionly.kpxe HTTP/1.1\r\nHost: a\r\n{more}\r\n");
@@ -353,7 +353,7 @@ async fn odd_http_heads_hurt_nobody() {
 /// Two framings of one request: what follows the first is never taken for a request of its own.
 #[tokio::test]
 async fn nothing_is_smuggled_behind_a_body() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lab_machine().await;
     let report = format!("/machines/{UUID}/report");
     let hidden = format!("GET {report}?smuggled HTTP/1.1\r\nHost: a\r\n\r\n");
@@ -390,7 +390,7 @@ async fn nothing_is_smuggled_behind_a_body() {
 /// Clients that send a head one octet at a time, and never end, take nothing from others.
 #[tokio::test]
 async fn slow_heads_hold_up_nobody() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let mut slow = Vec::new();
     for _ in 0..64 {
         let mut stream = TcpStream::connect(site.address).await.unwrap();
@@ -409,7 +409,7 @@ async fn slow_heads_hold_up_nobody() {
 /// One address has its share of connections, and others have room.
 #[tokio::test]
 async fn one_client_cannot_have_all_connections() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let ask = async || {
         let mut stream = TcpStream::connect(site.address).await.unwrap();
         // That it was turned away may be seen here or in the answer.
@@ -436,7 +436,7 @@ async fn one_client_cannot_have_all_connections() {
 }
 
 /// What comes back for these octets until the server closes, or has nothing more to say.
-async fn raw(site: &Site, request: &[u8]) -> Vec<u8> {
+async fn raw(site: &BootTestSite, request: &[u8]) -> Vec<u8> {
     let stream = TcpStream::connect(site.address).await.unwrap();
     let (mut reading, mut writing) = stream.into_split();
     // A server may refuse before it has read everything.
@@ -463,7 +463,7 @@ fn contains(octets: &[u8], part: &[u8]) -> bool {
 }
 
 async fn assert_loader(server: SocketAddr) {
-    let mut client = Client::new(server).await;
+    let mut client = TftpTestClient::new(server).await;
     let read = client
         .read("undionly.kpxe", "blksize 1468", |_| false)
         .await;
@@ -479,29 +479,29 @@ proptest! {
     fn paths_mean_nothing_outside(
         path in "(artifacts|machines|pxelinux\\.cfg|grub|x)?(/|\\\\|%2f|\\.\\.|\\.|%2e|%00|%|grub\\.cfg|-01-|default|[a-fA-F0-9]{1,8}|\u{e9}|[ -~]){0,12}"
     ) {
-        use muster_node::boot::Target;
+        use muster_node::boot::BootPathTarget;
         let inside = |path: &str| {
             !path.is_empty()
                 && !path.starts_with('/')
                 && path.split('/').all(|it| !matches!(it, "" | "." | ".."))
                 && !path.contains(|c: char| c.is_control() || c == '\\')
         };
-        let target = Target::parse(&path, None);
+        let target = BootPathTarget::parse(&path, None);
         match &target {
-            Some(Target::Artifact { path, .. } | Target::File { path, .. }) => prop_assert!(inside(path)),
-            Some(Target::Loader { name }) => {
+            Some(BootPathTarget::Artifact { path, .. } | BootPathTarget::File { path, .. }) => prop_assert!(inside(path)),
+            Some(BootPathTarget::Loader { name }) => {
                 prop_assert!(inside(name) && !name.starts_with('.'));
             }
             _ => {}
         }
-        prop_assert_eq!(&target, &Target::parse(&format!("//{path}"), None));
-        prop_assert_eq!(&target, &Target::parse(&path.replace('/', "\\"), None));
+        prop_assert_eq!(&target, &BootPathTarget::parse(&format!("//{path}"), None));
+        prop_assert_eq!(&target, &BootPathTarget::parse(&path.replace('/', "\\"), None));
     }
 }
 
 #[tokio::test]
 async fn macs_and_names_that_are_none_are_harmless() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lease("127.0.0.1", MAC).await;
     for path in [
         "/boot.ipxe?mac=%00",

@@ -8,13 +8,13 @@ use muster_storage::Command;
 use serde_json::json;
 use tokio::net::TcpListener;
 
-use crate::support::{MAC, Site, UUID, tftp, write};
+use crate::support::{BootTestSite, MAC, UUID, tftp, write};
 
 const SECRET: &str = "open sesame";
 
 /// A site, and the path of its machine's files with the token.
-async fn site() -> (Site, String) {
-    let site = Site::new().await;
+async fn site() -> (BootTestSite, String) {
+    let site = BootTestSite::new().await;
     site.lab().await;
     for object in [
         json!({"template": {"name": "key", "contents": SECRET}}),
@@ -33,7 +33,7 @@ async fn site() -> (Site, String) {
 }
 
 /// Serves HTTPS at an address, and returns the URL.
-async fn serve(site: &Site, address: Ipv4Addr) -> String {
+async fn serve(site: &BootTestSite, address: Ipv4Addr) -> String {
     let listener = TcpListener::bind((address, 0)).await.unwrap();
     let url = format!("https://{}", listener.local_addr().unwrap());
     let tree = Tree::new(site.cluster.clone(), &site.loaders(), site.recorder.clone());
@@ -45,7 +45,7 @@ async fn serve(site: &Site, address: Ipv4Addr) -> String {
 const CURL: &str = "curl -s -m 30 --noproxy * --cacert ca.pem";
 const WGET: &str = "wget -qO- -t 1 -T 30 --no-proxy --ca-certificate=ca.pem";
 
-async fn output(site: &Site, line: &str) -> String {
+async fn output(site: &BootTestSite, line: &str) -> String {
     let mut words = line.split(' ');
     let mut command = std::process::Command::new(words.next().unwrap());
     command.args(words).current_dir(site.dir.path());
@@ -84,9 +84,12 @@ async fn a_secret_needs_https_the_token_and_the_address() {
         let text = output(&site, &format!("{CURL} {arguments}")).await;
         assert!(text.starts_with(answer), "{arguments}: {text}");
     }
-    let mut client = tftp::Client::new(tftp::serve(&site).await).await;
+    let mut client = tftp::TftpTestClient::new(tftp::serve(&site).await).await;
     client.request(1, &format!("{path}/key"), "").await;
-    assert!(matches!(client.receive().await, tftp::Packet::Error { .. }));
+    assert!(matches!(
+        client.receive().await,
+        tftp::TftpAnswer::Error { .. }
+    ));
 }
 
 #[tokio::test]

@@ -3,9 +3,9 @@
 mod final_file;
 mod named_initrds;
 
-use crate::support::{MAC, Site, UUID, propose_as, until};
+use crate::support::{BootTestSite, MAC, UUID, propose_as, until};
 use muster_storage::Command;
-use muster_storage::model::{Install, InstallPhase, ObjectKind, Step};
+use muster_storage::model::{Install, InstallPhase, ObjectKind, TimelineStep};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -14,8 +14,8 @@ fn machine() -> Uuid {
 }
 
 /// Machine `m1` on its disk, and bootenv `deb`, which installs.
-async fn site() -> Site {
-    let site = Site::new().await;
+async fn site() -> BootTestSite {
+    let site = BootTestSite::new().await;
     for path in ["deb/vmlinuz", "deb/initrd.img"] {
         site.artifact(path, path.as_bytes()).await;
     }
@@ -32,7 +32,7 @@ async fn site() -> Site {
     site
 }
 
-async fn order(site: &Site, attempts: u32) {
+async fn order(site: &BootTestSite, attempts: u32) {
     let command = Command::OrderInstall {
         machine: machine(),
         bootenv: "deb".into(),
@@ -41,11 +41,11 @@ async fn order(site: &Site, attempts: u32) {
     site.propose(command).await;
 }
 
-async fn script(site: &Site) -> String {
+async fn script(site: &BootTestSite) -> String {
     site.get(&format!("/boot.ipxe?mac={MAC}")).await.ok_text()
 }
 
-fn install(site: &Site) -> Install {
+fn install(site: &BootTestSite) -> Install {
     let found = |state: &muster_storage::State| state.install(machine()).cloned();
     site.cluster.read(found).unwrap()
 }
@@ -342,7 +342,7 @@ async fn what_a_machine_fetches_is_on_its_timeline() {
     site.get("/artifacts/deb/vmlinuz").await.ok_text();
     until("the kernel is noted", || {
         let mut facts = facts().into_iter();
-        facts.any(|fact| matches!(fact.step, Step::Kernel { .. }))
+        facts.any(|fact| matches!(fact.step, TimelineStep::Kernel { .. }))
     })
     .await;
     site.get(&format!("{REPORT}?token={token}")).await.ok_text();

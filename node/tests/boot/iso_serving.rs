@@ -4,24 +4,24 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
 
 use muster_storage::Command;
-use muster_storage::model::{Sha256, Step};
+use muster_storage::model::{Sha256, TimelineStep};
 use serde_json::json;
 use sha2::Digest as _;
 use tokio::io::AsyncReadExt as _;
 
-use crate::support::http::Connection;
+use crate::support::http::BootHttpConnection;
 use crate::support::iso::{Folder, WITH_UDF, XORRISO, position};
-use crate::support::{MAC, Site, UUID, tftp, until};
+use crate::support::{BootTestSite, MAC, UUID, tftp, until};
 
 const PACKAGE: &str = "pool/g++_1:2~rc^1 ü%.deb";
 const MARKUP: &str = "pool/<b>&\"#?/x";
 
 /// A site with the ISO `dvd` and the medium `net`, which has single files. Also the bytes of the ISO and their digest.
-async fn site() -> (Site, Vec<u8>, Sha256) {
+async fn site() -> (BootTestSite, Vec<u8>, Sha256) {
     let folder = Folder::with(&[".treeinfo", "EFI/grub.cfg", "kernel", PACKAGE, MARKUP]);
     folder.write("empty", "");
     folder.write("install.img", &stage());
-    let (site, image) = (Site::new().await, folder.bytes(XORRISO));
+    let (site, image) = (BootTestSite::new().await, folder.bytes(XORRISO));
     let sha256 = site.artifact("isos/dvd", &image).await;
     site.artifact("files/linux", b"linux").await;
     site.apply(r#"{"medium": {"name": "dvd", "iso": "isos/dvd"}}"#)
@@ -41,7 +41,7 @@ fn stage() -> String {
 async fn files_are_served_by_http_and_tftp() {
     let (site, image, sha256) = site().await;
     let server = tftp::serve(&site).await;
-    let mut connection = Connection::open(site.address).await;
+    let mut connection = BootHttpConnection::open(site.address).await;
     for (path, expected) in [
         ("/media/dvd/.treeinfo", &b".treeinfo"[..]),
         ("/media/dvd/install.img", stage().as_bytes()),
@@ -69,7 +69,7 @@ async fn files_are_served_by_http_and_tftp() {
             connection.send("GET", path, &[], b"").await.body == expected,
             "{path}"
         );
-        let mut client = tftp::Client::new(server).await;
+        let mut client = tftp::TftpTestClient::new(server).await;
         let read = client
             .read(path, "blksize 1468 windowsize 16", |_| false)
             .await;
@@ -81,7 +81,7 @@ async fn files_are_served_by_http_and_tftp() {
         "media/dvd/pool",
         "media/dvd/none",
     ] {
-        let mut client = tftp::Client::new(server).await;
+        let mut client = tftp::TftpTestClient::new(server).await;
         assert_eq!(client.read(path, "", |_| false).await, Err(1), "{path}");
     }
 }
@@ -256,11 +256,11 @@ async fn many_packages_are_one_step_of_an_install() {
     until("the last fact", || {
         facts()
             .iter()
-            .any(|it| matches!(it.step, Step::Kernel { .. }))
+            .any(|it| matches!(it.step, TimelineStep::Kernel { .. }))
     })
     .await;
     let files = facts().into_iter().filter_map(|fact| match fact.step {
-        Step::File { path } => Some((path, fact.times)),
+        TimelineStep::File { path } => Some((path, fact.times)),
         _ => None,
     });
     assert_eq!(Vec::from_iter(files), [("media/dvd/".to_owned(), 1)]);
@@ -273,7 +273,7 @@ const LARGE_SHA256: &str = "4d34a57bb3b3d3a37b8a591d61a051b5804766566ef273a55973
 
 /// Serves the large file from an ISO. The ISO is moved into the node's store under a made-up digest, because an upload
 /// would write all its zeros to the disk.
-async fn site_with_large_file(maker: &str) -> Site {
+async fn site_with_large_file(maker: &str) -> BootTestSite {
     let folder = Folder::with(&["next"]);
     folder.write("empty", "");
     let large = File::create(folder.path().join("large")).unwrap();
@@ -282,7 +282,7 @@ async fn site_with_large_file(maker: &str) -> Site {
     }
     let iso = folder.iso(maker);
     let (site, sha256, size) = (
-        Site::new().await,
+        BootTestSite::new().await,
         Sha256([5; 32]),
         iso.metadata().unwrap().len(),
     );
@@ -303,7 +303,7 @@ async fn site_with_large_file(maker: &str) -> Site {
 #[ignore = "needs the lab"]
 async fn a_file_of_5_gib_has_the_right_digest() {
     let site = site_with_large_file(XORRISO).await;
-    let mut connection = Connection::open(site.address).await;
+    let mut connection = BootHttpConnection::open(site.address).await;
     connection
         .begin("GET", "/media/dvd/large", &["Connection: close"], b"")
         .await;

@@ -2,7 +2,7 @@
 
 use std::io::{self, Read as _};
 
-use muster_iso::{Entry, Iso, ReadAt, Table};
+use muster_iso::{Iso, IsoEntry, ReadAt, Table};
 use rand::prelude::*;
 
 use crate::support::iso::{Folder, UDF, WITH_UDF, XORRISO, position};
@@ -75,7 +75,7 @@ fn every_format_gives_its_files() {
         }
         assert_eq!(text(&iso, "empty").unwrap(), "", "{maker}");
         assert_eq!(iso.find("Pool/P1").is_some(), ignores_case, "{maker}");
-        assert_eq!(iso.find("pool"), Some(Entry::Folder), "{maker}");
+        assert_eq!(iso.find("pool"), Some(IsoEntry::Folder), "{maker}");
         assert_eq!(iso.find("pool/p1/"), None, "{maker}");
     }
 }
@@ -169,7 +169,7 @@ fn damage_is_named() {
         refused(&changed(&image, at, bytes), expected);
     }
     let twice = table(&changed(&image, name, b"folder")).unwrap();
-    assert_eq!(twice.list("").unwrap(), [("folder", Entry::Folder)]);
+    assert_eq!(twice.list("").unwrap(), [("folder", IsoEntry::Folder)]);
     let deep = Folder::with(&[&("d/".repeat(65) + "file")]);
     refused(&deep.bytes(XORRISO), "more than 64 levels");
 }
@@ -189,7 +189,7 @@ fn no_damage_gives_a_panic_or_a_file_outside_the_image() {
             let at = used.choose(&mut random).unwrap() + random.random_range(0..4);
             let before = std::mem::replace(&mut image[at], random.random());
             for (_, entry) in table(&image).iter().flat_map(|it| it.list("").unwrap()) {
-                if let Entry::File(it) = entry {
+                if let IsoEntry::File(it) = entry {
                     assert!(
                         it.size == 0 || it.offset + it.size <= image.len() as u64,
                         "{maker}: {at}"

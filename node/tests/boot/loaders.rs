@@ -2,8 +2,8 @@
 //! cluster of one.
 
 use crate::support::quorum::Questions;
-use crate::support::tftp::{Client, Packet, serve};
-use crate::support::{MAC, Site, UUID};
+use crate::support::tftp::{TftpAnswer, TftpTestClient, serve};
+use crate::support::{BootTestSite, MAC, UUID};
 use serde_json::json;
 
 /// Machine `m1` with a kernel, an initrd and a lease of 127.0.0.1.
@@ -25,12 +25,12 @@ const NAMES: [&str; 12] = [
 
 #[tokio::test]
 async fn loaders_find_their_configuration_under_each_of_their_names() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     site.lab().await;
     for name in NAMES {
         let by_http = site.get(&format!("/{name}")).await.ok_text();
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         let by_tftp = client.read(name, "blksize 1408 tsize 0", |_| false).await;
         assert_eq!(by_tftp, Ok(by_http.clone().into_bytes()), "{name}");
         assert!(
@@ -47,7 +47,7 @@ async fn loaders_find_their_configuration_under_each_of_their_names() {
 
 #[tokio::test]
 async fn machines_that_nobody_knows_are_told_so_by_every_loader() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     for (name, expected) in [
         (
             "pxelinux.cfg/01-52-54-00-00-00-99",
@@ -75,7 +75,7 @@ async fn machines_that_nobody_knows_are_told_so_by_every_loader() {
 
 #[tokio::test]
 async fn ipxe_finds_its_script_beside_whatever_it_was_loaded_from() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lab().await;
     for path in [
         "/autoexec.ipxe",
@@ -94,7 +94,7 @@ async fn ipxe_finds_its_script_beside_whatever_it_was_loaded_from() {
 /// UEFI builds of iPXE since 2022 read it before any card is open.
 #[tokio::test]
 async fn ipxe_opens_its_card_before_it_reads_what_the_machine_boots() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lab().await;
     let script = site.get("/autoexec.ipxe").await.ok_text();
     let open = script.find("ifconf -c dhcp net${card} && goto again ||");
@@ -112,12 +112,12 @@ async fn ipxe_opens_its_card_before_it_reads_what_the_machine_boots() {
 /// Names that distributions gave a loader before, and give it now.
 #[tokio::test]
 async fn a_loader_is_found_by_its_other_name() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     std::fs::write(site.loaders().join("snponly-arm64.efi"), "arm64").unwrap();
     for name in ["ipxe-arm64.efi", "snponly-arm64.efi"] {
         assert_eq!(site.get(&format!("/{name}")).await.ok_text(), "arm64");
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         let read = client.read(name, "", |_| false).await;
         assert_eq!(read, Ok(b"arm64".to_vec()), "{name}");
     }
@@ -126,7 +126,7 @@ async fn a_loader_is_found_by_its_other_name() {
 
 #[tokio::test]
 async fn the_files_of_rhel_are_served_by_the_usual_names() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     std::fs::create_dir(site.loaders().join("arm64-efi")).unwrap();
     for (file, name) in [
@@ -137,7 +137,10 @@ async fn the_files_of_rhel_are_served_by_the_usual_names() {
         let _ = std::fs::remove_file(site.loaders().join(name));
         std::fs::write(site.loaders().join(file), file).unwrap();
         assert_eq!(site.get(&format!("/{name}")).await.ok_text(), file);
-        let read = Client::new(server).await.read(name, "", |_| false).await;
+        let read = TftpTestClient::new(server)
+            .await
+            .read(name, "", |_| false)
+            .await;
         assert_eq!(read, Ok(file.as_bytes().to_vec()), "{name}");
     }
 }
@@ -145,11 +148,11 @@ async fn the_files_of_rhel_are_served_by_the_usual_names() {
 /// iPXE that is told to load one with fewer drivers would take another for itself, for ever.
 #[tokio::test]
 async fn ipxe_is_given_no_other_build_than_it_asks_for() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     std::fs::write(site.loaders().join("ipxe-arm64.efi"), "arm64").unwrap();
     assert_eq!(site.get("/snponly-arm64.efi").await.status, 404);
-    let mut firmware = Client::new(server).await;
+    let mut firmware = TftpTestClient::new(server).await;
     let read = firmware.read("snponly-arm64.efi", "", |_| false).await;
     assert_eq!(read, Ok(b"arm64".to_vec()));
 }
@@ -161,7 +164,7 @@ async fn ipxe_runs_nothing_first_where_dhcp_names_what_it_loads() {
         r#""options": {"67": "http://10.77.0.9/menu.ipxe"}"#,
         r#""loaders": {"ipxe-x64": "grub/grubx64.efi"}"#,
     ] {
-        let site = Site::new().await;
+        let site = BootTestSite::new().await;
         site.lab().await;
         assert_eq!(site.get("/autoexec.ipxe").await.status, 200);
         let machine = format!(
@@ -172,7 +175,7 @@ async fn ipxe_runs_nothing_first_where_dhcp_names_what_it_loads() {
         assert_eq!(site.get("/boot.ipxe").await.status, 200);
     }
     // Who names iPXE itself means the firmware.
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lab().await;
     let machine = json!({"machine": {"name": "m1", "uuid": UUID, "macs": [MAC], "bootenv": "lab",
         "options": {"67": "snponly.efi"}}});
@@ -182,7 +185,7 @@ async fn ipxe_runs_nothing_first_where_dhcp_names_what_it_loads() {
 
 #[tokio::test]
 async fn artifacts_are_loaders_too() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     site.artifact("bios/ldlinux.c32", b"module").await;
     site.artifact("grubnetx64.efi.signed", b"grub").await;
@@ -195,7 +198,7 @@ async fn artifacts_are_loaders_too() {
     ] {
         let answer = site.get(&format!("/{name}")).await;
         assert_eq!(answer.ok_text(), expected, "{name}");
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         let read = client.read(name, "", |_| false).await;
         assert_eq!(read, Ok(expected.as_bytes().to_vec()), "{name}");
     }
@@ -205,7 +208,7 @@ async fn artifacts_are_loaders_too() {
 /// UEFI asks for the head, then for the file, and takes what it knows the type of.
 #[tokio::test]
 async fn uefi_is_told_what_it_loads() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     for name in ["x.efi", "x.efi.signed", "x.iso", "x.img", "uki"] {
         site.artifact(&format!("uefi/{name}"), b"octets").await;
     }
@@ -236,7 +239,7 @@ async fn uefi_is_told_what_it_loads() {
 /// A machine that boots its disk: what it asks for, how it is set, and whether it is given.
 #[tokio::test]
 async fn firmware_is_sent_to_the_disk_by_finding_nothing() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     site.lease("127.0.0.1", MAC).await;
     let machine = |bootenv: &str, local_boot: &str| {
@@ -270,12 +273,12 @@ async fn firmware_is_sent_to_the_disk_by_finding_nothing() {
         let agent = ["User-Agent: UefiHttpBoot/1.0"];
         let head = site.send("HEAD", "/undionly.kpxe", &agent, b"").await;
         assert_eq!(head.status, if http { 200 } else { 404 }, "{row}");
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         client.request(1, "undionly.kpxe", "").await;
         let answered = client.receive().await;
         let expected = match pxe {
-            true => Packet::Data(1, b"loader".to_vec()),
-            false => Packet::Error(1),
+            true => TftpAnswer::Data(1, b"loader".to_vec()),
+            false => TftpAnswer::Error(1),
         };
         assert_eq!(answered, expected, "{row}");
         if pxe {
@@ -286,7 +289,7 @@ async fn firmware_is_sent_to_the_disk_by_finding_nothing() {
 
 #[tokio::test]
 async fn each_loader_is_told_how_to_boot_the_disk() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     for (how, ipxe, pxelinux, grub) in [
         (
             "auto",
@@ -321,7 +324,7 @@ async fn each_loader_is_told_how_to_boot_the_disk() {
 /// What is never there costs no time, also where nobody can be asked.
 #[tokio::test]
 async fn what_loaders_look_for_in_vain_is_refused_at_once() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let questions = Questions::count_from_now(&site).await;
     for path in [
         "/revocations_sku.efi",
@@ -341,7 +344,7 @@ async fn what_loaders_look_for_in_vain_is_refused_at_once() {
 /// iPXE in a ROM loads the one that was chosen, which must not load itself again.
 #[tokio::test]
 async fn fuller_ipxe_is_chained_once() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lab().await;
     site.apply(
         r#"{"subnet": {"name": "loopback", "cidr": "127.0.0.0/8", "pools": ["127.0.0.1-127.0.0.9"],

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process;
 
-use crate::support::{MAC, Site, UUID};
+use crate::support::{BootTestSite, MAC, UUID};
 use muster_raft::Purpose;
 use muster_storage::command::{Bind, ClaimCommand, ClaimOrder, DhcpClient};
 use muster_storage::model::{MachineClaim, NodeId, ObjectKind, Octets};
@@ -16,8 +16,8 @@ const OTHER: &str = "52:54:00:00:00:51";
 const SEED: &str = "var/lib/cloud/seed/nocloud/user-data";
 
 /// Machine `m1`, which boots `live`; its param `pw` is a secret.
-async fn site() -> Site {
-    let site = Site::new().await;
+async fn site() -> BootTestSite {
+    let site = BootTestSite::new().await;
     site.artifact("live/vmlinuz", b"kernel").await;
     let keyring = site.cluster.keyring().unwrap();
     let sealed = keyring.seal(Purpose::Params, br#""hunter2""#, "machine m1 param pw");
@@ -45,7 +45,7 @@ async fn site() -> Site {
 }
 
 /// The token in what the machine boots, asked for from 127.0.0.1.
-async fn token(site: &Site) -> Option<String> {
+async fn token(site: &BootTestSite) -> Option<String> {
     let script = site.get(&format!("/boot.ipxe?mac={MAC}")).await.ok_text();
     let found = script.split("token=").nth(1)?;
     Some(found.split_whitespace().next().unwrap().to_owned())
@@ -79,7 +79,7 @@ async fn a_machine_is_not_told_a_name_that_no_host_can_have() {
 
 #[tokio::test]
 async fn a_machine_gets_no_name_of_another_and_keeps_the_params_of_the_site() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.artifact("live/vmlinuz", b"kernel").await;
     for object in [
         json!({"bootenv": {"name": "plain", "kernel": "live/vmlinuz", "kernel_args": "token={{ machine.token }}"}}),

@@ -3,14 +3,14 @@
 use muster_storage::Command;
 use muster_storage::model::{ExternalLease, NodeId};
 
-use crate::support::{MAC, Site, UUID, until};
+use crate::support::{BootTestSite, MAC, UUID, until};
 
 const PROXY: &str = r#"{"subnet": {"name": "loopback", "cidr": "127.0.0.0/8", "mode": "proxy"}}"#;
 const WRONG_ADDRESS: &str = "127.0.0.1 is not an address of this machine";
 
 /// Machine `m1` has a pending install, and a lease for another address.
-async fn site() -> Site {
-    let site = Site::new().await;
+async fn site() -> BootTestSite {
+    let site = BootTestSite::new().await;
     site.artifact("vmlinuz", b"kernel").await;
     site.apply(r#"{"bootenv": {"name": "deb", "kernel": "vmlinuz", "installs": true}}"#)
         .await;
@@ -28,7 +28,7 @@ async fn site() -> Site {
     site
 }
 
-async fn installs(site: &Site) -> bool {
+async fn installs(site: &BootTestSite) -> bool {
     let script = site.get(&format!("/boot.ipxe?mac={MAC}")).await.ok_text();
     script.contains("kernel --name vmlinuz")
 }

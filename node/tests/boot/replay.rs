@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::support::tftp::serve;
-use crate::support::{Site, pcap, write};
+use crate::support::{BootTestSite, pcap, write};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::time::timeout;
@@ -20,8 +20,8 @@ const CAPTURES: [&str; 8] = [
 ];
 
 /// The machine of the captures, which boots the files that their server had at the top.
-async fn site() -> Site {
-    let site = Site::new().await;
+async fn site() -> BootTestSite {
+    let site = BootTestSite::new().await;
     for name in ["snponly.efi", "pxelinux.0"] {
         write(&site.loaders(), name, "loader");
     }

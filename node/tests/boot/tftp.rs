@@ -5,8 +5,8 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use crate::support::quorum::Questions;
-use crate::support::tftp::{Client, Packet, serve};
-use crate::support::{MAC, Site, UUID};
+use crate::support::tftp::{TftpAnswer, TftpTestClient, serve};
+use crate::support::{BootTestSite, MAC, UUID};
 use muster_node::tftp;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, Settings};
@@ -21,7 +21,7 @@ const NONE: fn(usize) -> bool = |_| false;
 
 #[tokio::test]
 async fn paths_are_those_of_http() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     site.lab_machine().await;
     let pinned = site.artifact("lab/vmlinuz", b"kernel").await;
@@ -40,12 +40,12 @@ async fn paths_are_those_of_http() {
             "hello m1 color blue\n",
         ),
     ] {
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         let read = client.read(path, "", NONE).await;
         assert_eq!(read, Ok(expected.as_bytes().to_vec()), "{path}");
     }
     for path in ["boot.ipxe", "/autoexec.ipxe"] {
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         let script = client.read(path, "blksize 1432 tsize 0", NONE).await;
         let script = String::from_utf8(script.unwrap()).unwrap();
         assert!(script.contains("bootenv of machine `m1`"), "{script}");
@@ -54,7 +54,7 @@ async fn paths_are_those_of_http() {
 
 #[tokio::test]
 async fn what_is_not_there_is_refused_at_once() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     let report = format!("/machines/{UUID}/report");
     let questions = Questions::count_from_now(&site).await;
@@ -71,31 +71,31 @@ async fn what_is_not_there_is_refused_at_once() {
         "subdir",
         report.as_str(),
     ] {
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         client.request(1, path, "tsize 0 blksize 1468").await;
-        assert_eq!(client.receive().await, Packet::Error(1), "{path}");
+        assert_eq!(client.receive().await, TftpAnswer::Error(1), "{path}");
         assert!(!questions.any(), "{path}");
     }
-    let mut client = Client::new(server).await;
+    let mut client = TftpTestClient::new(server).await;
     assert_eq!(client.read("artifacts/maybe-new", "", NONE).await, Err(1));
     assert!(questions.any(), "questions are not counted");
 }
 
 #[tokio::test]
 async fn nothing_is_written() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
-    let mut client = Client::new(server).await;
+    let mut client = TftpTestClient::new(server).await;
     client.request(2, "undionly.kpxe", "").await;
-    assert_eq!(client.receive().await, Packet::Error(2));
-    let mut client = Client::new(server).await;
+    assert_eq!(client.receive().await, TftpAnswer::Error(2));
+    let mut client = TftpTestClient::new(server).await;
     let read = client.read("undionly.kpxe", "", NONE).await;
     assert_eq!(read, Ok(b"loader".to_vec()));
 }
 
 #[tokio::test]
 async fn options_are_taken_within_bounds() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     for (asked, granted) in [
         ("blksize 1468 tsize 0", "blksize 1468 tsize 6"),
@@ -107,9 +107,9 @@ async fn options_are_taken_within_bounds() {
         ("blksize 512 timeout 255", "blksize 512"),
         ("unknown 1 blksize 600", "blksize 600"),
     ] {
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         client.request(1, "undionly.kpxe", asked).await;
-        let Packet::Options(options) = client.receive().await else {
+        let TftpAnswer::Options(options) = client.receive().await else {
             panic!("no options for {asked}");
         };
         let words: Vec<String> = options
@@ -118,14 +118,17 @@ async fn options_are_taken_within_bounds() {
             .collect();
         assert_eq!(words.join(" "), granted, "{asked}");
         client.acknowledge(0).await;
-        assert_eq!(client.receive().await, Packet::Data(1, b"loader".to_vec()));
+        assert_eq!(
+            client.receive().await,
+            TftpAnswer::Data(1, b"loader".to_vec())
+        );
         client.acknowledge(1).await;
     }
 }
 
 #[tokio::test]
 async fn the_mtu_of_the_site_holds_a_default_block_and_fits_ethernet() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     for (mtu, is_valid) in [(575, false), (576, true), (1500, true), (1501, false)] {
         let object = Object::Settings(Box::new(Settings {
             tftp_mtu: Some(mtu),
@@ -140,13 +143,13 @@ async fn the_mtu_of_the_site_holds_a_default_block_and_fits_ethernet() {
 
 #[tokio::test]
 async fn every_length_arrives_whole() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     for length in [0, 1, 511, 512, 513, 1024, 5000, 300_000] {
         let bytes = pattern(length);
         site.artifact("file", &bytes).await;
         for options in ["", "blksize 1468", "blksize 1468 windowsize 4 tsize 0"] {
-            let mut client = Client::new(server).await;
+            let mut client = TftpTestClient::new(server).await;
             let read = client.read("artifacts/file", options, NONE).await;
             assert!(
                 read == Ok(bytes.clone()),
@@ -158,11 +161,11 @@ async fn every_length_arrives_whole() {
 
 #[tokio::test]
 async fn block_numbers_may_roll_over() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     let bytes = pattern(600_000);
     site.artifact("file", &bytes).await;
-    let mut client = Client::new(server).await;
+    let mut client = TftpTestClient::new(server).await;
     let options = "blksize 8 windowsize 16";
     let read = client.read("artifacts/file", options, NONE).await;
     assert!(read == Ok(bytes));
@@ -170,12 +173,12 @@ async fn block_numbers_may_roll_over() {
 
 #[tokio::test]
 async fn lost_packets_are_sent_again() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     let bytes = pattern(30_000);
     site.artifact("file", &bytes).await;
     for options in ["blksize 1468", "blksize 1468 windowsize 8"] {
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         let lost = |number| number == 0 || number % 11 == 5;
         let read = client.read("artifacts/file", options, lost).await;
         assert!(read == Ok(bytes.clone()), "{options}");
@@ -185,16 +188,16 @@ async fn lost_packets_are_sent_again() {
 /// OVMF asks for the size, refuses the transfer, and asks again from its next port.
 #[tokio::test]
 async fn size_probe_does_not_hinder_the_transfer() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     let bytes = pattern(170_000);
     site.artifact("file", &bytes).await;
-    let mut probe = Client::new(server).await;
+    let mut probe = TftpTestClient::new(server).await;
     let options = "tsize 0 blksize 1468 windowsize 4";
     probe.request(1, "artifacts/file", options).await;
-    assert!(matches!(probe.receive().await, Packet::Options(_)));
+    assert!(matches!(probe.receive().await, TftpAnswer::Options(_)));
     probe.abort().await;
-    let mut client = Client::new(server).await;
+    let mut client = TftpTestClient::new(server).await;
     let read = client
         .read("artifacts/file", "blksize 1468 windowsize 4", NONE)
         .await;
@@ -204,17 +207,17 @@ async fn size_probe_does_not_hinder_the_transfer() {
 /// A client that was reset may ask from the port that it had before.
 #[tokio::test]
 async fn client_that_fell_silent_may_come_back_on_its_port() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     site.artifact("file", &pattern(5000)).await;
-    let mut client = Client::new(server).await;
+    let mut client = TftpTestClient::new(server).await;
     client.request(1, "artifacts/file", "blksize 1468").await;
-    assert!(matches!(client.receive().await, Packet::Options(_)));
+    assert!(matches!(client.receive().await, TftpAnswer::Options(_)));
     let silent = Instant::now();
     loop {
         client.request(1, "undionly.kpxe", "").await;
         let answer = client.receive_within(Duration::from_millis(500)).await;
-        if answer == Some(Packet::Data(1, b"loader".to_vec())) {
+        if answer == Some(TftpAnswer::Data(1, b"loader".to_vec())) {
             break;
         }
         // OVMF asks six times within 28 s.
@@ -225,14 +228,14 @@ async fn client_that_fell_silent_may_come_back_on_its_port() {
 
 #[tokio::test]
 async fn many_clients_are_served_at_a_time() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     let bytes = pattern(100_000);
     site.artifact("file", &bytes).await;
     let transfers = (0..24).map(|_| {
         let bytes = bytes.clone();
         tokio::spawn(async move {
-            let mut client = Client::new(server).await;
+            let mut client = TftpTestClient::new(server).await;
             let read = client.read("artifacts/file", "blksize 1432", NONE).await;
             assert!(read == Ok(bytes));
         })
@@ -244,16 +247,16 @@ async fn many_clients_are_served_at_a_time() {
 
 #[tokio::test]
 async fn one_client_cannot_take_all_places() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     site.artifact("file", &pattern(5000)).await;
     let mut silent = Vec::new();
     let mut refused = 0;
     for _ in 0..40 {
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         client.request(1, "artifacts/file", "").await;
         match client.receive().await {
-            Packet::Error(0) => refused += 1,
+            TftpAnswer::Error(0) => refused += 1,
             _ => silent.push(client),
         }
     }
@@ -263,9 +266,9 @@ async fn one_client_cannot_take_all_places() {
 
 #[tokio::test]
 async fn port_that_is_taken_is_an_error() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let taken = UdpSocket::bind("127.0.0.1:0").await.unwrap();
-    let options = tftp::Options {
+    let options = tftp::TftpServiceOptions {
         service_addresses: Default::default(),
         isos: site.isos.clone(),
         tftp_port: taken.local_addr().unwrap().port(),
@@ -275,14 +278,14 @@ async fn port_that_is_taken_is_an_error() {
         recorder: site.recorder.clone(),
     };
     let served = tftp::serve(site.cluster.clone(), options, site.stop.clone()).await;
-    assert!(matches!(served, Err(tftp::Error::Listen { .. })));
+    assert!(matches!(served, Err(tftp::TftpServiceError::Listen { .. })));
 }
 
 /// The clients that people have; `deploy/build/setup.sh` installs them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs tftp and atftp"]
 async fn real_clients_read_files() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let server = serve(&site).await;
     let bytes = pattern(300_001);
     site.artifact("lab/file", &bytes).await;
@@ -367,13 +370,13 @@ proptest! {
     fn garbage_never_stops_the_service(datagrams in prop::collection::vec(datagram(), 1..60)) {
         let runtime = tokio::runtime::Runtime::new().unwrap();
         runtime.block_on(async {
-            let site = Site::new().await;
+            let site = BootTestSite::new().await;
             let server = serve(&site).await;
             let socket = UdpSocket::bind("127.0.0.2:0").await.unwrap();
             for datagram in &datagrams {
                 socket.send_to(datagram, server).await.unwrap();
             }
-            let mut client = Client::new(server).await;
+            let mut client = TftpTestClient::new(server).await;
             let read = client.read("undionly.kpxe", "blksize 1468", NONE).await;
             assert_eq!(read, Ok(b"loader".to_vec()));
         });

@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use nix::sched::{CloneFlags, unshare};
 use serde_json::{Value, json};
 
-use crate::support::Site;
-use crate::support::tftp::{Client, Packet, serve, wait_for_answer};
+use crate::support::BootTestSite;
+use crate::support::tftp::{TftpAnswer, TftpTestClient, serve, wait_for_answer};
 
 const OWN_ADDRESSES: [&str; 2] = ["10.77.0.11/24", "fd77::11/64"];
 const VIRTUAL_IPS: [&str; 2] = ["10.77.0.10/24", "fd77::10/64"];
@@ -22,16 +22,16 @@ fn ip(arguments: &str) {
     assert!(status.unwrap().success(), "ip {arguments}");
 }
 
-async fn set_tftp_mtu(site: &Site, mtu: Value) {
+async fn set_tftp_mtu(site: &BootTestSite, mtu: Value) {
     let settings = json!({"settings": {"service_addresses": [VIRTUAL_IPS[0]], "tftp_mtu": mtu}});
     site.apply(&settings.to_string()).await;
 }
 
 /// A node that holds the virtual IPs, and all addresses at which it serves TFTP.
-async fn senders() -> (Site, Vec<SocketAddr>) {
+async fn senders() -> (BootTestSite, Vec<SocketAddr>) {
     unshare(CloneFlags::CLONE_NEWNET).expect("root, to make a network namespace");
     ip("link set lo up");
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     set_tftp_mtu(&site, Value::Null).await;
     let subnet = json!({"name": "six", "cidr": "fd77::/64", "service_address": "fd77::10"});
     site.apply(&json!({"subnet6": subnet}).to_string()).await;
@@ -50,11 +50,11 @@ async fn senders() -> (Site, Vec<SocketAddr>) {
 }
 
 /// The value that the server grants for one of the options.
-async fn granted(client: &mut Client, path: &str, options: &str, name: &str) -> usize {
+async fn granted(client: &mut TftpTestClient, path: &str, options: &str, name: &str) -> usize {
     client.request(1, path, options).await;
     let answer = client.receive().await;
     client.abort().await;
-    let Packet::Options(options) = answer else {
+    let TftpAnswer::Options(options) = answer else {
         panic!("{answer:?} for {path} at {}", client.server);
     };
     let (_, value) = options.iter().find(|option| option.0 == name).unwrap();
@@ -63,7 +63,10 @@ async fn granted(client: &mut Client, path: &str, options: &str, name: &str) -> 
 
 /// The length of the IP packets that carry full blocks, if a client asks for this block size.
 async fn packet_length(server: SocketAddr, asked: usize) -> usize {
-    let (mut client, options) = (Client::new(server).await, format!("blksize {asked}"));
+    let (mut client, options) = (
+        TftpTestClient::new(server).await,
+        format!("blksize {asked}"),
+    );
     let block = granted(&mut client, "undionly.kpxe", &options, "blksize").await;
     let ip_header = if server.is_ipv4() { 20 } else { 40 };
     ip_header + 8 + 4 + block
@@ -74,9 +77,12 @@ async fn packet_length(server: SocketAddr, asked: usize) -> usize {
 async fn only_a_virtual_ip_answers_from_the_port_of_the_request() {
     let (_site, servers) = senders().await;
     for (index, server) in servers.into_iter().enumerate() {
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         client.request(1, "undionly.kpxe", "").await;
-        assert_eq!(client.receive().await, Packet::Data(1, b"loader".to_vec()));
+        assert_eq!(
+            client.receive().await,
+            TftpAnswer::Data(1, b"loader".to_vec())
+        );
         let sender = client.transfer.unwrap();
         assert_eq!(sender.ip(), server.ip());
         assert_eq!(sender == server, index >= OWN_ADDRESSES.len(), "{server}");
@@ -94,12 +100,12 @@ async fn transfers_that_the_client_has_ended_take_no_place() {
         // Like firmware, these clients do not report a closed port.
         let mut probes = Vec::new();
         for _ in 0..120 {
-            let mut probe = Client::new(server).await;
+            let mut probe = TftpTestClient::new(server).await;
             let size = granted(&mut probe, "artifacts/module", "tsize 0", "tsize").await;
             assert_eq!(size, module.len(), "{server}");
             probes.push(probe);
         }
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         let read = client.read("artifacts/module", "", NO_LOSS).await;
         assert!(read == Ok(module.clone()), "{server}");
     }
@@ -112,13 +118,13 @@ async fn after_an_error_the_same_port_may_ask_again_at_once() {
     let (site, servers) = senders().await;
     site.artifact("module", &[7; 5000]).await;
     for server in servers {
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         for _ in 0..60 {
             let size = granted(&mut client, "artifacts/module", "tsize 0", "tsize").await;
             assert_eq!(size, 5000, "{server}");
             client.request(1, "artifacts/module", "").await;
             let first = client.receive().await;
-            assert_eq!(first, Packet::Data(1, vec![7; 512]), "{server}");
+            assert_eq!(first, TftpAnswer::Data(1, vec![7; 512]), "{server}");
             client.abort().await;
         }
     }
@@ -135,7 +141,10 @@ async fn blocks_fit_the_interface_and_an_ethernet_frame() {
         for server in &servers {
             let length = packet_length(*server, asked).await;
             assert_eq!(length, expected, "{server} with MTU {mtu}");
-            let (mut client, options) = (Client::new(*server).await, format!("blksize {asked}"));
+            let (mut client, options) = (
+                TftpTestClient::new(*server).await,
+                format!("blksize {asked}"),
+            );
             let read = client.read("artifacts/file", &options, NO_LOSS).await;
             assert!(read == Ok(file.clone()), "{server} with MTU {mtu}");
         }
@@ -157,7 +166,7 @@ async fn a_setting_lowers_the_blocks_for_a_tunnel_on_the_way() {
     ip("link set lo mtu 1300");
     for server in servers {
         assert_eq!(packet_length(server, 1468).await, 1300, "{server}");
-        let mut client = Client::new(server).await;
+        let mut client = TftpTestClient::new(server).await;
         let block = granted(&mut client, "undionly.kpxe", "blksize 600", "blksize").await;
         assert_eq!(block, 600, "{server}");
     }
@@ -178,7 +187,7 @@ async fn text_is_converted_for_netascii() {
             ("NetASCII", &converted),
             ("octet", &text),
         ] {
-            let mut client = Client::new(server).await;
+            let mut client = TftpTestClient::new(server).await;
             client.mode = mode;
             let size = granted(&mut client, "artifacts/text", "tsize 0", "tsize").await;
             assert_eq!(size, expected.len(), "{mode} at {server}");
@@ -201,11 +210,11 @@ async fn what_cannot_be_sent_in_a_mode_is_refused_with_advice() {
             ("mail", "undionly.kpxe"),
             ("image", "undionly.kpxe"),
         ] {
-            let mut client = Client::new(server).await;
+            let mut client = TftpTestClient::new(server).await;
             client.mode = mode;
             client.request(1, path, "").await;
             let case = format!("{path} as {mode} at {server}");
-            assert_eq!(client.receive().await, Packet::Error(0), "{case}");
+            assert_eq!(client.receive().await, TftpAnswer::Error(0), "{case}");
             let message = &client.error_message;
             assert!(message.contains("mode octet"), "{case}: {message}");
         }

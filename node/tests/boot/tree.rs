@@ -3,11 +3,11 @@
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, State};
 
-use crate::support::{Answer, MAC, Site, UUID, http, until};
+use crate::support::{BootHttpAnswer, BootTestSite, MAC, UUID, http, until};
 
 #[tokio::test]
 async fn known_machine_boots_its_bootenv() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let kernel = site.artifact("lab/vmlinuz", b"kernel").await;
     let initrd = site.artifact("lab/initrd.img", b"initrd").await;
     site.lab_machine().await;
@@ -32,7 +32,7 @@ async fn known_machine_boots_its_bootenv() {
 
 #[tokio::test]
 async fn unknown_machine_is_told_what_to_do() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let script = site.get("/boot.ipxe?mac=52-54-00-00-00-99").await.ok_text();
     assert!(script.starts_with("#!ipxe\n"), "{script}");
     assert!(
@@ -49,7 +49,7 @@ async fn unknown_machine_is_told_what_to_do() {
 
 #[tokio::test]
 async fn client_without_a_name_is_asked_for_it() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     for path in ["/boot.ipxe", "/autoexec.ipxe", "/boot.ipxe?mac=nonsense"] {
         let script = site.get(path).await.ok_text();
         let expected = format!("{}/boot.ipxe?mac=${{netX/mac}} ||", site.url);
@@ -59,7 +59,7 @@ async fn client_without_a_name_is_asked_for_it() {
 
 #[tokio::test]
 async fn client_is_known_by_its_lease() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lease("127.0.0.1", MAC).await;
     site.lab_machine().await;
     let script = site.get("/autoexec.ipxe").await.ok_text();
@@ -68,7 +68,7 @@ async fn client_is_known_by_its_lease() {
 
 #[tokio::test]
 async fn machine_that_boots_its_disk_needs_no_network() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.apply(&format!(
         r#"{{"machine": {{"name": "m1", "macs": ["{MAC}"]}}}}"#
     ))
@@ -83,7 +83,7 @@ async fn machine_that_boots_its_disk_needs_no_network() {
 
 #[tokio::test]
 async fn what_is_missing_holds_the_machine_with_the_reason() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lab_machine().await;
     let script = site.get(&format!("/boot.ipxe?mac={MAC}")).await.ok_text();
     assert!(
@@ -106,7 +106,7 @@ async fn what_is_missing_holds_the_machine_with_the_reason() {
 /// What loaders would hand over differently, or cut, holds the machine.
 #[tokio::test]
 async fn arguments_that_no_kernel_would_get_as_they_are_hold_the_machine() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lab().await;
     let long = "y".repeat(2000);
     for (arguments, reason) in [
@@ -138,7 +138,7 @@ async fn arguments_that_no_kernel_would_get_as_they_are_hold_the_machine() {
 
 #[tokio::test]
 async fn files_are_rendered_for_their_machine() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lab_machine().await;
     let answer = site.get(&format!("/machines/{UUID}/hello.cfg")).await;
     assert_eq!(answer.ok_text(), "hello m1 color blue\n");
@@ -160,7 +160,7 @@ async fn files_are_rendered_for_their_machine() {
 /// Of which revisions it was made, by its script or the headers of a file.
 #[tokio::test]
 async fn what_a_machine_is_given_says_of_what_it_is_made() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.artifact("lab/vmlinuz", b"kernel").await;
     site.artifact("lab/initrd.img", b"initrd").await;
     site.lab_machine().await;
@@ -222,7 +222,7 @@ async fn what_a_machine_is_given_says_of_what_it_is_made() {
 
 #[tokio::test]
 async fn artifacts_have_exact_lengths_and_ranges() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let bytes: Vec<u8> = (0..1_000_000u32).map(|n| (n % 251) as u8).collect();
     let sha256 = site.artifact("big/file", &bytes).await;
     let path = "/artifacts/big/file";
@@ -260,7 +260,7 @@ async fn artifacts_have_exact_lengths_and_ranges() {
 
 #[tokio::test]
 async fn pinned_artifact_is_those_bytes_or_nothing() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let first = site.artifact("kernel", b"first").await;
     let second = site.artifact("kernel", b"second").await;
     assert_eq!(site.get("/artifacts/kernel").await.ok_text(), "second");
@@ -289,7 +289,7 @@ async fn pinned_artifact_is_those_bytes_or_nothing() {
 
 #[tokio::test]
 async fn report_is_answered_when_it_is_committed() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lab_machine().await;
     let path = format!("/machines/{UUID}/report");
     let answer = site.send("POST", &path, &[], b"up \xff").await;
@@ -312,7 +312,7 @@ async fn report_is_answered_when_it_is_committed() {
 
 #[tokio::test]
 async fn loaders_are_served_and_nothing_beside_them() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let head = site.send("HEAD", "/undionly.kpxe", &[], b"").await;
     assert_eq!((head.status, head.header("content-length")), (200, "6"));
     assert_eq!(site.get("/undionly.kpxe").await.ok_text(), "loader");
@@ -335,10 +335,10 @@ async fn loaders_are_served_and_nothing_beside_them() {
 
 #[tokio::test]
 async fn connection_is_kept_for_the_next_request() {
-    let site = Site::new().await;
-    let mut connection = http::Connection::open(site.address).await;
+    let site = BootTestSite::new().await;
+    let mut connection = http::BootHttpConnection::open(site.address).await;
     for _ in 0..3 {
-        let answer: Answer = connection.send("GET", "/undionly.kpxe", &[], b"").await;
+        let answer: BootHttpAnswer = connection.send("GET", "/undionly.kpxe", &[], b"").await;
         assert_eq!(answer.ok_text(), "loader");
     }
 }
@@ -346,7 +346,7 @@ async fn connection_is_kept_for_the_next_request() {
 #[tokio::test]
 async fn garbage_costs_only_its_own_connection() {
     use tokio::io::AsyncWriteExt as _;
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     for garbage in [
         &b"\x00\xff\x16\x03\x01"[..],
         b"GET\r\n\r\n",
@@ -362,10 +362,10 @@ async fn garbage_costs_only_its_own_connection() {
 
 #[tokio::test]
 async fn stopping_lets_a_transfer_end() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let bytes = vec![7; 20_000_000];
     site.artifact("big", &bytes).await;
-    let mut connection = http::Connection::open(site.address).await;
+    let mut connection = http::BootHttpConnection::open(site.address).await;
     connection.begin("GET", "/artifacts/big", &[], b"").await;
     connection.begun().await;
     site.stop.cancel();
@@ -377,7 +377,7 @@ async fn stopping_lets_a_transfer_end() {
 #[tokio::test]
 async fn requests_sent_at_once_are_answered_in_their_order() {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     // Longer than what a chunk stands for, and not a multiple of it.
     let long: Vec<u8> = (0..1_500_001u32).map(|n| (n % 251) as u8).collect();
     site.artifact("long", &long).await;
@@ -434,12 +434,12 @@ async fn requests_sent_at_once_are_answered_in_their_order() {
 #[tokio::test]
 async fn a_file_that_is_cut_short_costs_only_its_own_connection() {
     use tokio::io::AsyncReadExt as _;
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let path = site.loaders().join("image");
     let image = std::fs::File::create(&path).unwrap();
     // More than all buffers on the way hold; a hole, so it costs nothing.
     image.set_len(256 << 20).unwrap();
-    let mut connection = http::Connection::open(site.address).await;
+    let mut connection = http::BootHttpConnection::open(site.address).await;
     connection.begin("GET", "/image", &[], b"").await;
     connection.begun().await;
     image.set_len(1 << 20).unwrap();
@@ -458,7 +458,7 @@ async fn machines_that_pull_one_file_at_once_each_get_their_share() {
     use std::sync::atomic::{AtomicUsize, Ordering};
     use tokio::io::AsyncReadExt as _;
     const SIZE: usize = 8 << 20;
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let file = vec![7; SIZE];
     site.artifact("initrd.img", &file).await;
     let got: Arc<Vec<AtomicUsize>> = Arc::new((0..MACHINES).map(|_| AtomicUsize::new(0)).collect());
@@ -470,7 +470,7 @@ async fn machines_that_pull_one_file_at_once_each_get_their_share() {
         // What waits in the kernel is not had.
         socket.set_recv_buffer_size(32 * 1024).unwrap();
         let stream = socket.connect(site.address).await.unwrap();
-        let mut connection = http::Connection(tokio::io::BufStream::new(stream));
+        let mut connection = http::BootHttpConnection(tokio::io::BufStream::new(stream));
         let all_begun = Arc::clone(&all_begun);
         let (got, first, mut done) = (Arc::clone(&got), first.clone(), done.clone());
         connection
@@ -523,7 +523,7 @@ async fn machines_that_pull_one_file_at_once_each_get_their_share() {
 /// A node with several networks is named by its address in the client's.
 #[tokio::test]
 async fn nodes_are_named_where_the_client_reaches_them() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     site.lab().await;
     site.apply(r#"{"template": {"name": "hello.cfg", "contents": "{{ machine.urls | first }}"}}"#)
         .await;
@@ -552,7 +552,7 @@ async fn nodes_are_named_where_the_client_reaches_them() {
 /// What somebody fetches who asked for another's script is no step of that machine.
 #[tokio::test]
 async fn what_others_fetch_is_no_step_of_a_machine() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     for path in ["lab/vmlinuz", "lab/initrd.img"] {
         site.artifact(path, b"octets").await;
     }

@@ -1,6 +1,6 @@
 //! The iPXE ISO that a BMC mounts.
 
-use crate::support::{MAC, Site, UUID};
+use crate::support::{BootTestSite, MAC, UUID};
 
 const ARTIFACT: &str = "virtual-media.iso";
 const SECTOR: usize = 2048;
@@ -18,8 +18,8 @@ fn path() -> String {
     format!("/iso/{UUID}.iso")
 }
 
-async fn site() -> Site {
-    let site = Site::new().await;
+async fn site() -> BootTestSite {
+    let site = BootTestSite::new().await;
     site.lab().await;
     site.artifact(ARTIFACT, template("a").as_bytes()).await;
     site
@@ -96,7 +96,7 @@ async fn a_new_template_is_served_at_once() {
 
 #[tokio::test]
 async fn a_request_for_a_missing_iso_is_told_what_is_wrong() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     let is_refused = async |words: &str| {
         let answer = site.get(&path()).await;
         let text = String::from_utf8(answer.body).unwrap();

@@ -4,11 +4,11 @@ use serde_json::{Value, json};
 
 use crate::folders::{VALUES, merged, systems};
 use crate::params::example_certificate;
-use crate::site::{MACHINE, Site, machine};
+use crate::site::{ContentTestSite, MACHINE, machine};
 use crate::user_data::run_with_cloud_init;
 
 /// Requests an install with the template `hook`. Returns why that is refused without force.
-fn install(site: &Site, os: &str, params: Value, hook: &str) -> Option<String> {
+fn install(site: &ContentTestSite, os: &str, params: Value, hook: &str) -> Option<String> {
     site.replace(machine(&VALUES.base));
     site.operator()
         .apply(&json!({"kind": "template", "name": "hook", "contents": hook}).to_string());
@@ -16,7 +16,7 @@ fn install(site: &Site, os: &str, params: Value, hook: &str) -> Option<String> {
     site.assign(system, &machine(&merged(&VALUES.base, &params)))
 }
 
-fn read_by_cloud_init(site: &Site, template: &str) -> Value {
+fn read_by_cloud_init(site: &ContentTestSite, template: &str) -> Value {
     let program = "import json, sys; from cloudinit import util; print(json.dumps(util.load_yaml(sys.stdin.read())))";
     run_with_cloud_init("trixie", program, &site.render(template).unwrap())
 }
@@ -24,7 +24,7 @@ fn read_by_cloud_init(site: &Site, template: &str) -> Value {
 #[test]
 #[ignore = "needs the lab"]
 fn a_hook_that_cannot_work_is_refused_with_its_param_and_line() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let kickstart = "part / --ondisk=MUSTER_DISK1 --label=hush";
     for (os, param, hook, expected) in [
         (
@@ -109,7 +109,7 @@ fn a_hook_that_cannot_work_is_refused_with_its_param_and_line() {
 #[test]
 #[ignore = "needs the lab"]
 fn cloud_init_reads_both_what_a_hook_adds_and_what_muster_sets() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let params = json!({"packages-hook": "hook", "mirror": {"ubuntu-24.04": "http://mirror.example.org/linux"}});
     let hook = "apt: {sources: {own: {source: x} } }\npackages: [git]\nearly-commands: [early]\nlate-commands: [late]\nuser-data: {runcmd: [first]}";
     assert_eq!(install(&site, "ubuntu-24.04", params.clone(), hook), None);
@@ -147,7 +147,7 @@ fn cloud_init_reads_both_what_a_hook_adds_and_what_muster_sets() {
 #[test]
 #[ignore = "needs the lab"]
 fn the_scripts_of_a_hook_run_after_the_confirmation_and_with_the_ca() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let params = json!({"answers-hook": "hook", "ca-certificates": format!("# Site\r\n{}", example_certificate())});
     let hook = "%pre\nown-pre\n%end\n%post\nown-post\n%end";
     assert_eq!(install(&site, "rocky-9", params.clone(), hook), None);
@@ -172,7 +172,7 @@ fn the_scripts_of_a_hook_run_after_the_confirmation_and_with_the_ca() {
 #[test]
 #[ignore = "needs the lab"]
 fn further_answers_of_an_image_keep_the_ssh_keys() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let params = json!({"answers-hook": "hook", "packages": ["tmux"]});
     let hook = "users: [{name: guest}]\npackages: [git]";
     assert_eq!(install(&site, "image", params, hook), None);
@@ -185,7 +185,7 @@ fn further_answers_of_an_image_keep_the_ssh_keys() {
 #[test]
 #[ignore = "needs the lab"]
 fn a_hook_of_an_image_can_use_all_levels_of_render() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let calling = |level: u8| format!("{{{{ render(template='level{level}') }}}}");
     let texts = [calling(3), calling(4), calling(5), "# deepest".to_owned()];
     for (contents, level) in texts.iter().zip(2..) {
@@ -201,7 +201,7 @@ fn a_hook_of_an_image_can_use_all_levels_of_render() {
 #[test]
 #[ignore = "needs the lab"]
 fn a_hook_for_one_family_does_not_reach_the_others() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     for (os, template, has_hook) in [
         ("rocky-9", "el/ks.cfg", true),
         ("ubuntu-24.04", "ubuntu/user-data", false),
@@ -226,7 +226,7 @@ fn a_hook_for_one_family_does_not_reach_the_others() {
 #[test]
 #[ignore = "needs the lab"]
 fn an_own_kickstart_that_never_reports_gets_a_warning() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     site.replace(machine(&VALUES.base));
     for (contents, warns) in [
         ("%post\ntrue\n%end", true),

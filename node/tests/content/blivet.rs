@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use crate::folders::{VALUES, merged, repository, systems};
 use crate::process::said;
-use crate::site::{Site, machine};
+use crate::site::{ContentTestSite, machine};
 
 const PASSPHRASE: &str = "seven-green-herons";
 
@@ -55,7 +55,7 @@ impl Guest {
 
     /// Packs the %pre of a kickstart for these params, with the scripts that run it.
     fn prepare(&self, params: &Value) {
-        let site = Site::start();
+        let site = ContentTestSite::start();
         let system = systems().find(|system| system.name == "rocky-10").unwrap();
         assert_eq!(
             site.assign(system, &machine(&merged(&VALUES.base, params))),

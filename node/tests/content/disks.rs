@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::folders::folder;
-use crate::site::{Site, machine};
+use crate::site::{ContentTestSite, machine};
 
 /// What every machine here has, and what is no place for a system.
 const OTHERS: &str = "
@@ -28,7 +28,7 @@ const SEVERAL: &str = r"
     ln -s ../../sdc $root/dev/disk/by-id/ata-twin; : >$root/dev/sdb1";
 
 /// The names of the chosen disks, or the report of failure.
-fn choose(site: &Site, disks: &str, wanted: &str) -> Result<String, String> {
+fn choose(site: &ContentTestSite, disks: &str, wanted: &str) -> Result<String, String> {
     let wanted: Option<Value> =
         serde_saphyr::from_str_with_options(wanted, serde_saphyr::serde_yaml!()).unwrap();
     let dir = TempDir::new().unwrap();
@@ -63,7 +63,12 @@ fn reported_hardware(dir: &TempDir) -> Hardware {
     serde_json::from_slice(&output.unwrap().stdout).unwrap()
 }
 
-fn run_script(site: &Site, dir: &TempDir, disks: &str, params: &Value) -> Result<String, String> {
+fn run_script(
+    site: &ContentTestSite,
+    dir: &TempDir,
+    disks: &str,
+    params: &Value,
+) -> Result<String, String> {
     site.replace(machine(params));
     let functions = ["common/report.sh", "common/disks.sh"].map(|name| site.render(name).unwrap());
     fs::write(
@@ -99,7 +104,7 @@ fn run_script(site: &Site, dir: &TempDir, disks: &str, params: &Value) -> Result
 #[test]
 #[ignore = "needs the lab"]
 fn a_disk_is_taken_only_if_there_is_no_doubt() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     for (disks, wanted, expected) in [
         ("", "null", None),
         (ONE, "null", Some("vda")),
@@ -174,7 +179,7 @@ const KEPT_DATA: &str = "disk sdb 480; disk sdc 960; mkdir $root/sys/block/sdc/s
 #[test]
 #[ignore = "needs the lab"]
 fn an_install_without_a_layout_erases_no_kept_disk() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let run = |params: Value| run_script(&site, &TempDir::new().unwrap(), KEPT_DATA, &params);
     assert_eq!(run(json!({"install-disk": "/dev/sdb"})).unwrap(), "sdb");
     for wanted in [json!({"size": "largest"}), json!(["/dev/sdb", "/dev/sdc"])] {
@@ -200,7 +205,7 @@ const SAME_WWN: &str = "for name in sdb sdc; do disk $name 480 serial=$name wwid
 #[test]
 #[ignore = "needs the lab"]
 fn raid_members_and_paths_are_not_taken_for_plain_disks() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     for (disks, wanted, words) in [
         (INTEL_RAID, "null", "model= (firmware RAID member)"),
         (INTEL_RAID, "serial: A", "sdb is a member of a firmware"),

@@ -3,12 +3,12 @@
 use serde_json::json;
 
 use crate::folders::{VALUES, merged};
-use crate::site::{MACHINE, Site, machine};
+use crate::site::{ContentTestSite, MACHINE, machine};
 
 #[test]
 #[ignore = "needs the lab"]
 fn a_hook_that_contains_a_secret_gets_a_warning() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let operator = site.operator();
     operator.apply("kind: param\nname: key\nsecure: true\n");
     let secret = "198.51.100.7/24";

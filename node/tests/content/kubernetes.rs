@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use crate::folders::{CATALOG, folder, merged};
 use crate::process::said;
 use crate::shellcheck;
-use crate::site::{Site, machine};
+use crate::site::{ContentTestSite, machine};
 
 /// A text that would break a script in which it was not quoted.
 const ODD: &str = "it's \" ` ( #";
@@ -54,8 +54,8 @@ fn example_params() -> Value {
 }
 
 /// A site with the artifacts and templates that the params above name.
-fn site_with_files() -> Site {
-    let site = Site::start();
+fn site_with_files() -> ContentTestSite {
+    let site = ContentTestSite::start();
     let file = site.home.path().join("file");
     fs::write(&file, "file").unwrap();
     for path in [
@@ -85,7 +85,7 @@ fn site_with_files() -> Site {
     site
 }
 
-fn set_params(site: &Site, params: &Value) {
+fn set_params(site: &ContentTestSite, params: &Value) {
     let labels = json!({"labels": {"kubernetes": "prod", "kubernetes-role": "control-plane"}});
     site.replace(merged(&machine(params), &labels));
 }
@@ -112,7 +112,7 @@ fn host(number: u8, record: &str, answer: &str) -> Value {
 }
 
 /// The script of a task in a job with these machines.
-fn script(site: &Site, task: &Task, machines: &[Value]) -> String {
+fn script(site: &ContentTestSite, task: &Task, machines: &[Value]) -> String {
     let variables = json!({
         "job": {"id": 7, "machines": machines},
         "groups": {"cluster": machines, "control_planes": machines},
@@ -173,7 +173,7 @@ fn run_in(dir: &Path, script: &str) -> Output {
 }
 
 /// Runs `kubernetes-check`, which only computes. Returns the founder, or why the job stops.
-fn check(site: &Site, params: &Value, machines: &[Value]) -> Result<String, String> {
+fn check(site: &ContentTestSite, params: &Value, machines: &[Value]) -> Result<String, String> {
     let usual = merged(&least_params(), &json!({"kubernetes-may-found": true}));
     set_params(site, &merged(&usual, params));
     let mut tasks = kubernetes().tasks.iter();
@@ -198,7 +198,7 @@ fn all_new_but(number: u8, record: &str, answer: &str) -> Vec<Value> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_cluster_is_founded_only_without_a_record_and_with_all_answers() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let none = json!({});
     let claimed = json!({"kubernetes-founder": "u2"});
     let founded = json!({"kubernetes-founder": "u2", "kubernetes-founded": FOUNDED});
@@ -267,15 +267,15 @@ const TWO_CLUSTERS: &str = "\
     kubernetes-backup-passphrase: twelve characters
 ";
 
-fn site_with_two_clusters() -> Site {
-    let site = Site::start();
+fn site_with_two_clusters() -> ContentTestSite {
+    let site = ContentTestSite::start();
     site.add_agent();
     site.operator().apply(TWO_CLUSTERS);
     site
 }
 
 /// What the dry run of `kubernetes-LINE` says, or why the job is refused.
-fn request(site: &Site, line: &str) -> Result<String, String> {
+fn request(site: &ContentTestSite, line: &str) -> Result<String, String> {
     let line = format!("run kubernetes-{line} --dry-run");
     let output = site.operator().run(&Vec::from_iter(line.split(' ')));
     match output.status.success() {
@@ -321,7 +321,7 @@ fn a_workflow_serves_every_cluster_of_its_job_or_is_refused() {
 #[test]
 #[ignore = "slow"]
 fn a_cluster_is_served_once_in_each_round() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     set_params(&site, &least_params());
     for (cluster, outputs, is_due) in [
         ("prod", json!({}), true),

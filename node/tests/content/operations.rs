@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use crate::folders::{CATALOG, folder, merged};
 use crate::process::said;
 use crate::shellcheck;
-use crate::site::{Site, machine};
+use crate::site::{ContentTestSite, machine};
 
 /// A text that would break a script in which it was not quoted.
 const ODD: &str = "it's \" ` $( \\ #";
@@ -21,7 +21,7 @@ fn operations() -> &'static Content {
 }
 
 /// The script of a task, as the machine would get it in a job with these disks.
-fn script(site: &Site, task: &str, params: &Value, disks: &[&str]) -> String {
+fn script(site: &ContentTestSite, task: &str, params: &Value, disks: &[&str]) -> String {
     site.replace(machine(params));
     let mut tasks = operations().tasks.iter();
     let text = &tasks.find(|it| it.name == task).expect(task).script;
@@ -63,14 +63,14 @@ impl Ran {
     }
 }
 
-fn erase(site: &Site, method: &str, disks: &[&str]) -> String {
+fn erase(site: &ContentTestSite, method: &str, disks: &[&str]) -> String {
     script(site, "erase", &json!({"erase-method": method}), disks)
 }
 
 #[test]
 #[ignore = "needs the lab"]
 fn all_tasks_pass_shellcheck_with_examples_and_odd_texts() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let needed =
         json!({"erase-method": "clear", "ansible-repository": "https://git.example.org/a"});
     let examples = operations().declares.iter().map(|it| {
@@ -107,7 +107,7 @@ fn all_tasks_pass_shellcheck_with_examples_and_odd_texts() {
 #[test]
 #[ignore = "needs the lab"]
 fn nothing_is_erased_if_one_disk_is_in_doubt() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let script = erase(&site, "purge", &["A", "B"]);
     for (setup, why) in [
         ("used sdb 12 serial=BB", "No disk has the serial B"),
@@ -136,7 +136,7 @@ fn nothing_is_erased_if_one_disk_is_in_doubt() {
 #[test]
 #[ignore = "needs the lab"]
 fn an_erase_without_disks_succeeds_only_if_the_machine_has_none() {
-    let script = erase(&Site::start(), "clear", &[]);
+    let script = erase(&ContentTestSite::start(), "clear", &[]);
     let with_stick = Ran::on("used sda 12 serial=A removable=1", &script);
     assert!(with_stick.is_done, "{}", with_stick.log);
     let with_disk = Ran::on("used sda 12 serial=A", &script);
@@ -151,7 +151,7 @@ fn an_erase_without_disks_succeeds_only_if_the_machine_has_none() {
 #[test]
 #[ignore = "needs the lab"]
 fn a_disk_is_found_by_its_serial_as_templates_get_it() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let setup = "used sda 12 serial=OTHER; used sdb 12 \"serial=it's\"";
     let ran = Ran::on(setup, &erase(&site, "clear", &["it_s"]));
     assert!(ran.is_done, "{}", ran.log);
@@ -166,7 +166,7 @@ fn a_disk_is_found_by_its_serial_as_templates_get_it() {
 #[test]
 #[ignore = "needs the lab"]
 fn clear_removes_signatures_from_the_listed_disks_only() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     // A partition from 16 to 32 MiB with a signature at each end, and a label of Ceph in a logical volume.
     let setup = "used sda 12 serial=OTHER; used sdb 1100 \"serial=it's\"
         partition sdb sdb1 32768 32768; put sdb $((16 << 20)) $(((32 << 20) - 8192)) $((1025 << 20))";
@@ -187,7 +187,7 @@ fn clear_removes_signatures_from_the_listed_disks_only() {
 #[test]
 #[ignore = "needs the lab"]
 fn purge_leaves_no_data_or_fails() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let script = erase(&site, "purge", &["A"]);
     for (disk, behaviour, is_done, words) in [
         ("nvme0n1", "usual", true, "NVMe format (ses=2), read back"),
@@ -226,7 +226,7 @@ fn purge_leaves_no_data_or_fails() {
 #[test]
 #[ignore = "needs the lab"]
 fn the_password_of_a_controller_is_only_in_the_secret_output() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let ran = Ran::on("", &script(&site, "bmc-setup", &json!({}), &[]));
     assert!(ran.is_done, "{}", ran.log);
     let bmc: Value = serde_json::from_str(&ran.file("step/secrets/bmc")).unwrap();
@@ -244,7 +244,7 @@ fn the_password_of_a_controller_is_only_in_the_secret_output() {
 #[test]
 #[ignore = "needs the lab"]
 fn a_password_that_was_set_is_kept_whatever_the_controller_refuses_then() {
-    let script = script(&Site::start(), "bmc-setup", &json!({}), &[]);
+    let script = script(&ContentTestSite::start(), "bmc-setup", &json!({}), &[]);
     let ran = Ran::on("is stubborn", &script);
     assert!(ran.is_done, "{}", ran.log);
     assert!(ran.file("step/secrets/bmc").contains("Mu-7"));
@@ -257,7 +257,7 @@ fn a_password_that_was_set_is_kept_whatever_the_controller_refuses_then() {
 #[test]
 #[ignore = "needs the lab"]
 fn nvme_format_keeps_the_layout_of_the_blocks() {
-    let script = erase(&Site::start(), "purge", &["A"]);
+    let script = erase(&ContentTestSite::start(), "purge", &["A"]);
     let commands = Ran::on("used nvme0n1 12 serial=A", &script).file("commands");
     let format = "format /dev/nvme0n1 --ses=2 --lbaf=3 --ms=1 --pi=1 --pil=1 ";
     assert!(commands.contains(format), "{commands}");
@@ -266,7 +266,12 @@ fn nvme_format_keeps_the_layout_of_the_blocks() {
 #[test]
 #[ignore = "needs the lab"]
 fn an_update_waits_for_the_lock_and_reboots_only_for_a_newer_kernel() {
-    let script = script(&Site::start(), "update-packages", &json!({}), &[]);
+    let script = script(
+        &ContentTestSite::start(),
+        "update-packages",
+        &json!({}),
+        &[],
+    );
     for (older, newer) in [
         ("5.14.0-427.el9.x86_64", "5.14.0-427.13.1.el9_4.x86_64"),
         ("5.14.0-427.13.1.el9_4.x86_64", "5.14.0-503.el9.x86_64"),
@@ -294,7 +299,7 @@ fn no_package_manager_is_stopped() {
 #[test]
 #[ignore = "needs the lab"]
 fn burn_in_names_what_is_faulty() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let script = script(&site, "burn-in", &json!({}), &[]);
     for (behaviour, is_done, words) in [
         ("usual", true, "no fault in 60 min"),
@@ -322,7 +327,7 @@ fn retire_never_leads_back_to_the_disk() {
 #[test]
 #[ignore = "needs the lab"]
 fn operations_can_be_installed_without_the_rescue_system() {
-    let site = Site::empty();
+    let site = ContentTestSite::empty();
     let operator = site.operator();
     operator.done(&["content", "install", "operations"]);
     operator.done(&["workflows", "get", "retire"]);
@@ -340,7 +345,7 @@ fn ansible_pull_runs_the_playbook_of_a_branch() {
     let play = "[{hosts: localhost, gather_facts: false, tasks: [{debug: {msg: pulled}}]}]";
     fs::write(repository.join("web.yml"), play).unwrap();
     let params = json!({"ansible-repository": repository, "ansible-checkout": "stable", "ansible-playbook": "web.yml"});
-    let script = script(&Site::start(), "ansible-pull", &params, &[]);
+    let script = script(&ContentTestSite::start(), "ansible-pull", &params, &[]);
     let commit = "git init -qb stable; git add .; git -c user.name=test -c user.email=test@example.org commit -qm play";
     let mut shell = Command::new("sh");
     shell

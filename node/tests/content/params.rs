@@ -8,7 +8,7 @@ use crate::assert_none;
 use crate::folders::{CATALOG, VALUES, merged, systems};
 use crate::process::said;
 use crate::renderings::{ALL, Purpose, Rendering};
-use crate::site::{MACHINE, Site, machine};
+use crate::site::{ContentTestSite, MACHINE, machine};
 
 fn strings(value: &Value) -> Vec<&str> {
     match value {
@@ -111,7 +111,7 @@ fn an_odd_key_arrives_as_it_is() {
 #[test]
 #[ignore = "needs the lab"]
 fn a_wrong_value_names_the_param_and_the_machine() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let file = site.home.path().join("machine.yaml");
     for param in &CATALOG.get("common").unwrap().declares {
         let name = param.name.as_str();
@@ -142,7 +142,7 @@ fn a_wrong_value_names_the_param_and_the_machine() {
 #[test]
 #[ignore = "needs the lab"]
 fn an_order_without_a_login_is_refused_with_the_command_that_mends_it() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let home = site.home.path();
     fs::create_dir(home.join(".ssh")).unwrap();
     fs::write(
@@ -171,7 +171,7 @@ fn an_order_without_a_login_is_refused_with_the_command_that_mends_it() {
 #[test]
 #[ignore = "needs the lab"]
 fn a_mirror_may_be_the_url_of_a_repository() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     for (name, given, template, expected) in [
         (
             "rocky-9",
@@ -209,7 +209,7 @@ fn a_mirror_may_be_the_url_of_a_repository() {
 #[test]
 #[ignore = "needs the lab"]
 fn a_late_script_runs_as_it_is_meant() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let template = json!({"kind": "template", "name": "dos", "contents": "{# ours #}\r\n#!/bin/bash\r\necho a\r\n"});
     site.operator().apply(&template.to_string());
     site.replace(machine(&json!({"install-late": "dos"})));
@@ -227,7 +227,7 @@ fn a_late_script_runs_as_it_is_meant() {
 #[test]
 #[ignore = "needs the lab"]
 fn an_install_with_the_agent_needs_the_agent_and_carries_the_token() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let wanted = machine(&merged(&VALUES.base, &json!({"install-agent": true})));
     for system in systems().filter(|system| system.installs_a_shell()) {
         let refusal = site.assign(system, &wanted).expect(system.name);
@@ -248,7 +248,7 @@ fn an_install_with_the_agent_needs_the_agent_and_carries_the_token() {
 #[test]
 #[ignore = "needs the lab"]
 fn no_proxy_exempts_hosts_domains_and_networks() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     for (entries, host, is_exempt) in [
         (json!(["example.org"]), "example.org", true),
         (json!("other, *.Example.org"), "a.example.org", true),
@@ -273,7 +273,7 @@ fn no_proxy_exempts_hosts_domains_and_networks() {
 #[test]
 #[ignore = "needs the lab"]
 fn a_long_no_proxy_list_is_rendered_within_the_limits() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let hosts = (0..1500).map(|number| format!("host{number}.example.org"));
     let entries = Vec::from_iter(hosts.chain((0..250).map(|number| format!("10.{number}.0.0/16"))));
     site.replace(machine(
@@ -300,7 +300,7 @@ pub fn example_certificate() -> &'static str {
 #[test]
 #[ignore = "needs the lab"]
 fn a_refused_value_is_explained_without_its_secret() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let certificate = example_certificate();
     let key = "-----BEGIN PRIVATE KEY-----\nhush\n-----END PRIVATE KEY-----\n";
     let file = site.home.path().join("machine.yaml");

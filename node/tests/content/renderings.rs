@@ -9,7 +9,7 @@ use muster_storage::model::Param;
 use serde_json::{Value, json};
 
 use crate::folders::{System, VALUES, merged, systems, yaml};
-use crate::site::{Site, machine};
+use crate::site::{ContentTestSite, machine};
 
 pub static ALL: LazyLock<Vec<Rendering>> = LazyLock::new(|| {
     let renderer = Renderer::start();
@@ -82,14 +82,14 @@ fn templates(system: System) -> impl Iterator<Item = (&'static str, &'static Str
 }
 
 struct Renderer {
-    site: Site,
+    site: ContentTestSite,
     /// What differs from run to run, and what stands for it.
     changing: Vec<(String, &'static str)>,
 }
 
 impl Renderer {
     fn start() -> Self {
-        let site = Site::start();
+        let site = ContentTestSite::start();
         site.add_agent();
         site.replace(machine(&VALUES.base));
         let changing = [

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::folders::{VALUES, merged, systems};
 use crate::process::said;
-use crate::site::{MAC, MACHINE, Site, machine};
+use crate::site::{ContentTestSite, MAC, MACHINE, machine};
 
 fn printed(command: &mut Command) -> String {
     let output = command.output().unwrap();
@@ -17,7 +17,7 @@ fn printed(command: &mut Command) -> String {
 }
 
 /// Asks for the boot script as the machine does, which opens an attempt. Returns its token.
-fn boot(site: &Site) -> String {
+fn boot(site: &ContentTestSite) -> String {
     let url = site.evaluate("{{ node.url }}") + "/boot.ipxe?mac=" + MAC;
     let script = printed(Command::new("curl").args(["-fsS", "--noproxy", "*", &url]));
     let (_, rest) = script.split_once("/t/").expect(&script);
@@ -27,7 +27,7 @@ fn boot(site: &Site) -> String {
 #[test]
 #[ignore = "needs the lab"]
 fn secrets_and_reports_reach_the_node_that_lives() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let found = systems().find_map(|system| {
         let file = system
             .bootenv

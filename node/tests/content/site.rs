@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use muster_client::{Call, Client, Payload, Target};
+use muster_client::{ApiCall, ApiClient, ClientTarget, Payload};
 use muster_storage::model::Medium;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::folders::{System, VALUES, folder, merged, systems, yaml};
-use crate::process::{Node, Operator, serve, started};
+use crate::process::{NodeProcess, Operator, serve, started};
 
 pub const MACHINE: &str = "m1";
 pub const MAC: &str = "52:54:00:00:00:01";
@@ -20,9 +20,9 @@ pub const MAC: &str = "52:54:00:00:00:01";
 /// The artifact that stands for every file of every medium.
 const MADE_UP: &str = "made-up";
 
-pub struct Site {
-    _node: Node,
-    client: Client,
+pub struct ContentTestSite {
+    _node: NodeProcess,
+    client: ApiClient,
     runtime: Runtime,
     data: PathBuf,
     pub home: TempDir,
@@ -32,16 +32,16 @@ pub fn machine(params: &Value) -> Value {
     json!({"name": MACHINE, "macs": [MAC, "52:54:00:00:00:02"], "params": params})
 }
 
-impl Site {
+impl ContentTestSite {
     /// A node without content.
     pub fn empty() -> Self {
         let _ = muster_raft::crypto().install_default();
         let home = TempDir::new().unwrap();
         let data = home.path().join("node");
-        let socket = Target::Socket(data.join("muster.sock"));
+        let socket = ClientTarget::Socket(data.join("muster.sock"));
         Self {
             _node: started(serve(&data).arg("--found"), &data),
-            client: Client::new(socket, None, Duration::from_secs(60)).unwrap(),
+            client: ApiClient::new(socket, None, Duration::from_secs(60)).unwrap(),
             runtime: Builder::new_current_thread().enable_all().build().unwrap(),
             data,
             home,
@@ -109,7 +109,7 @@ impl Site {
     }
 
     /// The text of the answer, or of the refusal.
-    fn send(&self, call: Call) -> Result<String, String> {
+    fn send(&self, call: ApiCall) -> Result<String, String> {
         self.runtime.block_on(async {
             let response = self.client.send(call).await.map_err(|it| it.to_string())?;
             Ok(response.text().await.unwrap())
@@ -117,14 +117,17 @@ impl Site {
     }
 
     fn put(&self, kind: &str, object: Value) {
-        let call = Call::new(Method::PUT, &[kind, object["name"].as_str().unwrap()]);
+        let call = ApiCall::new(Method::PUT, &[kind, object["name"].as_str().unwrap()]);
         self.send(call.query("force", "true").payload(Payload::Json(object)))
             .unwrap();
     }
 
     /// Replaces the machine, and ends its install if it has one.
     pub fn replace(&self, machine: Value) {
-        let _ = self.send(Call::new(Method::DELETE, &["machines", MACHINE, "install"]));
+        let _ = self.send(ApiCall::new(
+            Method::DELETE,
+            &["machines", MACHINE, "install"],
+        ));
         self.put("machines", machine);
     }
 
@@ -137,7 +140,7 @@ impl Site {
         }
         self.replace(merged(machine, &json!({"bootenv": "local"})));
         let order = || {
-            Call::new(Method::POST, &["machines", MACHINE, "install"])
+            ApiCall::new(Method::POST, &["machines", MACHINE, "install"])
                 .payload(Payload::Json(bootenv.clone()))
         };
         let refusal = self.send(order()).err()?;
@@ -146,7 +149,7 @@ impl Site {
     }
 
     pub fn render(&self, template: &str) -> Result<String, String> {
-        let call = Call::new(Method::GET, &["machines", MACHINE, "render"]);
+        let call = ApiCall::new(Method::GET, &["machines", MACHINE, "render"]);
         Ok(self
             .send(call.query("template", template))?
             .replace("<token>", "TOKEN"))
@@ -155,13 +158,13 @@ impl Site {
     /// Renders a text that is no template of the site.
     pub fn evaluate(&self, text: &str) -> String {
         let call =
-            Call::new(Method::POST, &["machines", MACHINE, "render"]).query("template", "draft");
+            ApiCall::new(Method::POST, &["machines", MACHINE, "render"]).query("template", "draft");
         self.send(call.payload(Payload::Json(json!({"contents": text}))))
             .unwrap()
     }
 
     pub fn explain(&self) -> Value {
-        let call = Call::new(Method::GET, &["boot", "explain"]).query("machine", MACHINE);
+        let call = ApiCall::new(Method::GET, &["boot", "explain"]).query("machine", MACHINE);
         serde_json::from_str(&self.send(call).unwrap().replace("<token>", "TOKEN")).unwrap()
     }
 }

@@ -3,12 +3,12 @@
 use serde_json::json;
 
 use crate::folders::{merged, systems};
-use crate::site::{Site, machine};
+use crate::site::{ContentTestSite, machine};
 
 #[test]
 #[ignore = "needs the lab"]
 fn user_data_takes_the_place_of_the_sites_config() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let talos = systems().find(|system| system.name == "talos").unwrap();
     let assign = |data: &str| {
         let params = merged(&talos.base_params(), &json!({"user-data": data}));
@@ -49,7 +49,7 @@ podSubnets: [100.64.0.0/16]
 #[test]
 #[ignore = "needs the lab"]
 fn the_documents_of_1_14_get_the_disk_and_name_what_avoids_the_proxy() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let talos = systems().find(|system| system.name == "talos").unwrap();
     for (disk, selector) in [
         (json!("/dev/vda"), r#"disk.dev_path == \"/dev/vda\""#),
@@ -83,7 +83,7 @@ fn the_documents_of_1_14_get_the_disk_and_name_what_avoids_the_proxy() {
 #[test]
 #[ignore = "needs the lab"]
 fn a_wwn_of_its_own_takes_the_place_of_a_sata_disks_serial() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let disks = json!([
         {"name": "sda", "serial": "SATA", "wwn": "5001"},
         {"name": "sdb", "serial": "TWIN", "wwn": "5002"},

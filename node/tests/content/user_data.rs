@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::folders::{System, VALUES, folder, merged, systems};
 use crate::process::said;
-use crate::site::{Site, machine};
+use crate::site::{ContentTestSite, machine};
 
 const MULTIPART: &str = include_str!("../../../chaos-tests/fixtures/user-data.mime");
 
@@ -23,7 +23,7 @@ fn with_user_data(data: &str) -> Value {
 }
 
 /// The merged config and the scripts, from the cloud-init of a Debian release.
-fn first_boot(site: &Site, system: System, release: &str, data: &str) -> Value {
+fn first_boot(site: &ContentTestSite, system: System, release: &str, data: &str) -> Value {
     assert_eq!(site.assign(system, &with_user_data(data)), None);
     let rendered = site.render(&template_of(system).unwrap()).unwrap();
     run_with_cloud_init(release, include_str!("first_boot.py"), &rendered)
@@ -50,7 +50,7 @@ pub fn run_with_cloud_init(release: &str, program: &str, rendered: &str) -> Valu
 #[test]
 #[ignore = "needs the lab"]
 fn the_values_of_the_user_win_and_those_of_muster_are_added() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     for system in systems().filter(|system| template_of(*system).is_some()) {
         for release in ["bookworm", "trixie"] {
             println!("{} with {release}", system.name);
@@ -82,7 +82,7 @@ fn the_values_of_the_user_win_and_those_of_muster_are_added() {
 #[test]
 #[ignore = "needs the lab"]
 fn user_data_that_is_not_a_string_is_reported() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     let params = merged(&VALUES.base, &json!({"user-data": {"packages": ["nginx"]}}));
     for system in systems().filter(|system| system.bootenv.installs) {
         site.assign(system, &machine(&params));
@@ -95,7 +95,7 @@ fn user_data_that_is_not_a_string_is_reported() {
 #[test]
 #[ignore = "needs the lab"]
 fn no_os_ignores_user_data_silently() {
-    let site = Site::start();
+    let site = ContentTestSite::start();
     for system in systems().filter(|system| system.bootenv.installs) {
         let refusal = site.assign(system, &with_user_data("packages: [nginx]"));
         if let Some(template) = template_of(system) {

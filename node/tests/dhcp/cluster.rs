@@ -2,7 +2,7 @@
 //! is not said without a quorum.
 use crate::world::*;
 use dhcproto::v4::MessageType;
-use muster_node::dhcp::decide::{Action, Reason};
+use muster_node::dhcp::decide::{DhcpAction, Reason};
 use muster_storage::Command;
 use muster_storage::state::Claim;
 
@@ -11,18 +11,18 @@ use muster_storage::state::Claim;
 #[test]
 fn an_offer_stands_and_keeps_others_away() {
     let mut world = World::new();
-    let first = world.reply(&Packet::discover(MAC)).yiaddr;
+    let first = world.reply(&TestPacket::discover(MAC)).yiaddr;
     world.claimed.push(first);
-    let second = world.reply(&Packet::discover(MAC)).yiaddr;
+    let second = world.reply(&TestPacket::discover(MAC)).yiaddr;
     assert_ne!(second, first);
     world.claimed.clear();
     world.offered = Some(second);
-    assert_eq!(world.reply(&Packet::discover(MAC)).yiaddr, second);
+    assert_eq!(world.reply(&TestPacket::discover(MAC)).yiaddr, second);
     let asked = ip("10.77.0.150");
-    let packet = Packet::discover(MAC).option(50, &asked.octets());
+    let packet = TestPacket::discover(MAC).option(50, &asked.octets());
     assert_eq!(world.reply(&packet).yiaddr, asked);
     world.claimed.push(second);
-    assert_eq!(world.reply(&Packet::discover(MAC)).yiaddr, first);
+    assert_eq!(world.reply(&TestPacket::discover(MAC)).yiaddr, first);
     let own = world.lease(MAC);
     assert_eq!(world.reply(&packet).yiaddr, own);
 }
@@ -35,15 +35,21 @@ fn what_falls_to_peers_is_left_to_them_first() {
     world.lease(OTHER);
     world.claim = Claim::Peer;
     let left = Some(Reason::LeftToPeer);
-    assert_eq!(silent(&world.decide(&Packet::discover(MAC))), left);
+    assert_eq!(silent(&world.decide(&TestPacket::discover(MAC))), left);
     assert_eq!(
-        world.reply(&Packet::discover(OTHER)).kind,
+        world.reply(&TestPacket::discover(OTHER)).kind,
         MessageType::Offer
     );
     world.insist = true;
-    assert_eq!(world.reply(&Packet::discover(MAC)).kind, MessageType::Offer);
+    assert_eq!(
+        world.reply(&TestPacket::discover(MAC)).kind,
+        MessageType::Offer
+    );
     (world.claim, world.insist) = (Claim::Own, false);
-    assert_eq!(world.reply(&Packet::discover(MAC)).kind, MessageType::Offer);
+    assert_eq!(
+        world.reply(&TestPacket::discover(MAC)).kind,
+        MessageType::Offer
+    );
 }
 
 /// When all that is free is on offer, a new client waits until it asks again: of two that are offered
@@ -53,11 +59,11 @@ fn what_is_on_offer_is_offered_to_no_other_at_first() {
     let mut world = World::new();
     world.lease(OTHER);
     world.claim = Claim::Offered;
-    let discover = Packet::discover(MAC);
+    let discover = TestPacket::discover(MAC);
     assert_eq!(silent(&world.decide(&discover)), Some(Reason::LeftToPeer));
     world.insist = true;
     assert_eq!(silent(&world.decide(&discover)), Some(Reason::AllOffered));
-    let owed = world.reply(&Packet::discover(OTHER));
+    let owed = world.reply(&TestPacket::discover(OTHER));
     assert_eq!(owed.kind, MessageType::Offer);
     world.again = true;
     assert_eq!(world.reply(&discover).kind, MessageType::Offer);
@@ -70,7 +76,7 @@ fn a_removed_members_identifier_is_honoured_for_a_while() {
     let address = world.lease(MAC);
     let peer = world.state.member_named("b").unwrap().id;
     world.apply(Command::RemoveMember { node: peer });
-    let select = Packet::select(MAC, address).option(54, &PEER.octets());
+    let select = TestPacket::select(MAC, address).option(54, &PEER.octets());
     assert_eq!(world.reply(&select).server_id, PEER);
     world.pass(3 * 3600);
     assert_eq!(silent(&world.decide(&select)), Some(Reason::ForeignServer));
@@ -90,17 +96,17 @@ fn a_renewal_keeps_its_server_while_that_lives() {
     let mut moving = world.state.member(peer).unwrap().clone();
     moving.identifiers.insert(0, ip("10.77.0.8"));
     world.apply(Command::UpdateMember(Box::new(moving)));
-    for packet in [Packet::rebind(MAC, own), Packet::reboot(MAC, own)] {
+    for packet in [TestPacket::rebind(MAC, own), TestPacket::reboot(MAC, own)] {
         assert_eq!(world.reply(&packet).server_id, PEER);
     }
-    let chosen = Packet::renew(MAC, own);
+    let chosen = TestPacket::renew(MAC, own);
     assert_eq!(
         world.reply(&chosen).server_id,
         NODE,
         "by unicast to this one"
     );
     world.dead = Some(peer);
-    for packet in [Packet::rebind(MAC, own), Packet::reboot(MAC, own)] {
+    for packet in [TestPacket::rebind(MAC, own), TestPacket::reboot(MAC, own)] {
         assert_eq!(world.reply(&packet).server_id, NODE);
     }
 }
@@ -113,11 +119,11 @@ fn without_a_quorum() {
     let own = world.lease(MAC);
     world.quorum = false;
     let confirm = [
-        Packet::select(MAC, own),
-        Packet::reboot(MAC, own),
-        Packet::renew(MAC, own),
-        Packet::rebind(MAC, own),
-        Packet::discover(MAC),
+        TestPacket::select(MAC, own),
+        TestPacket::reboot(MAC, own),
+        TestPacket::renew(MAC, own),
+        TestPacket::rebind(MAC, own),
+        TestPacket::discover(MAC),
     ];
     // Committed until 7200 s after the bind.
     for (passed, promised) in [(0, 3600), (3500, 3600), (100, 3590), (3000, 590)] {
@@ -135,11 +141,11 @@ fn without_a_quorum() {
     let own = world.lease(MAC);
     world.quorum = false;
     let silence = [
-        Packet::discover(OTHER),
-        Packet::select(OTHER, ip("10.77.0.120")),
-        Packet::select(MAC, ip("10.77.0.7")),
-        Packet::reboot(MAC, ip("192.0.2.7")),
-        Packet::renew(OTHER, own),
+        TestPacket::discover(OTHER),
+        TestPacket::select(OTHER, ip("10.77.0.120")),
+        TestPacket::select(MAC, ip("10.77.0.7")),
+        TestPacket::reboot(MAC, ip("192.0.2.7")),
+        TestPacket::renew(OTHER, own),
         release(MAC, own),
         decline(MAC, own),
     ];
@@ -160,20 +166,20 @@ fn without_a_quorum_what_promises_nothing_new_is_served() {
     let own = world.lease(MAC);
     world.reserve("10.77.0.50", OTHER);
     world.quorum = false;
-    let inform = Packet::new(MessageType::Inform, OTHER)
+    let inform = TestPacket::new(MessageType::Inform, OTHER)
         .ciaddr(ip("10.77.0.7"))
         .unicast(ip("10.77.0.7"));
     let reply = world.reply(&inform);
     assert_eq!((reply.kind, reply.lease_secs), (MessageType::Ack, None));
-    let mut short = Packet::renew(MAC, own).option(51, &600u32.to_be_bytes());
+    let mut short = TestPacket::renew(MAC, own).option(51, &600u32.to_be_bytes());
     assert_eq!(world.reply(&short).lease_secs, Some(600));
-    let rapid = |mac| Packet::discover(mac).option(80, &[]);
+    let rapid = |mac| TestPacket::discover(mac).option(80, &[]);
     let reply = world.reply(&rapid(MAC));
     assert_eq!(reply.yiaddr, own, "what is committed");
     for packet in [
         rapid(OTHER),
-        Packet::discover(OTHER),
-        Packet::select(OTHER, ip("10.77.0.50")),
+        TestPacket::discover(OTHER),
+        TestPacket::select(OTHER, ip("10.77.0.50")),
     ] {
         assert_eq!(world.answer(&packet), Err(Reason::NoQuorum), "{packet:?}");
     }
@@ -181,7 +187,7 @@ fn without_a_quorum_what_promises_nothing_new_is_served() {
     let margin = u64::from(world.state.settings().lease_margin_secs);
     let left = world.bound(own).unwrap().expires_at.secs_since(world.now);
     world.pass(left - margin - 60);
-    short = Packet::renew(MAC, own);
+    short = TestPacket::renew(MAC, own);
     assert_eq!(world.reply(&short).lease_secs, Some(60));
     world.pass(1);
     assert_eq!(world.answer(&short), Err(Reason::NoQuorum));
@@ -189,7 +195,7 @@ fn without_a_quorum_what_promises_nothing_new_is_served() {
     world.quorum = true;
     world.pass(59 + margin);
     world.apply(Command::Expire);
-    let newcomer = Packet::select([0x52, 0x54, 0, 0, 0, 0x52], own);
+    let newcomer = TestPacket::select([0x52, 0x54, 0, 0, 0, 0x52], own);
     assert_eq!(world.reply(&newcomer).kind, MessageType::Nak);
     world.pass(margin);
     world.apply(Command::Expire);
@@ -204,10 +210,10 @@ fn after_a_start_the_first_answers_are_checked() {
     let own = world.lease(MAC);
     world.caught_up = false;
     for (packet, answer) in [
-        (Packet::renew(MAC, own), MessageType::Ack),
-        (Packet::discover(OTHER), MessageType::Offer),
+        (TestPacket::renew(MAC, own), MessageType::Ack),
+        (TestPacket::discover(OTHER), MessageType::Offer),
     ] {
-        assert_eq!(world.decide(&packet), Action::Confirm);
+        assert_eq!(world.decide(&packet), DhcpAction::Confirm);
         assert_eq!(world.reply(&packet).kind, answer);
     }
 }
@@ -218,14 +224,14 @@ fn silence_for_want_of_knowledge_comes_after_catching_up() {
     let world = World::new();
     let address = ip("10.77.0.120");
     for packet in [
-        Packet::reboot(MAC, address),
-        Packet::reboot(MAC, ip("192.0.2.7")),
-        Packet::renew(MAC, address),
-        Packet::rebind(MAC, address),
+        TestPacket::reboot(MAC, address),
+        TestPacket::reboot(MAC, ip("192.0.2.7")),
+        TestPacket::renew(MAC, address),
+        TestPacket::rebind(MAC, address),
         release(MAC, address),
         decline(MAC, address),
     ] {
-        assert_eq!(world.decide(&packet), Action::Confirm, "{packet:?}");
+        assert_eq!(world.decide(&packet), DhcpAction::Confirm, "{packet:?}");
     }
 }
 
@@ -236,9 +242,9 @@ fn a_renewal_that_loses_is_told() {
     let own = world.lease(MAC);
     world.pass(3 * 3600);
     world.apply(Command::Expire);
-    let taken = Packet::select(OTHER, own);
-    let renewal = Packet::rebind(MAC, own);
-    let Action::Propose(command) = world.decide(&renewal) else {
+    let taken = TestPacket::select(OTHER, own);
+    let renewal = TestPacket::rebind(MAC, own);
+    let DhcpAction::Propose(command) = world.decide(&renewal) else {
         panic!("the address is free still");
     };
     world.reply(&taken);

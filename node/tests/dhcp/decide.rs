@@ -2,7 +2,7 @@
 use crate::world::*;
 use dhcproto::v4::MessageType;
 use ipnet::Ipv4Net;
-use muster_node::dhcp::decide::{Action, Reason, conclude};
+use muster_node::dhcp::decide::{DhcpAction, Reason, conclude};
 use muster_storage::Command;
 use muster_storage::model::{LeaseState, Match, Object, Subnet, SubnetMode};
 
@@ -12,7 +12,7 @@ use muster_storage::model::{LeaseState, Match, Object, Subnet, SubnetMode};
 fn discover_offers_in_the_order_of_the_rfc() {
     let mut world = World::new();
     let asked = ip("10.77.0.150");
-    let packet = Packet::discover(MAC).option(50, &asked.octets());
+    let packet = TestPacket::discover(MAC).option(50, &asked.octets());
     assert_eq!(world.reply(&packet).yiaddr, asked, "requested");
     let own = world.lease(MAC);
     assert_eq!(world.reply(&packet).yiaddr, own, "current binding");
@@ -20,7 +20,7 @@ fn discover_offers_in_the_order_of_the_rfc() {
     assert_eq!(world.reply(&packet).yiaddr, own, "previous binding");
     world.reserve("10.77.0.50", MAC);
     assert_eq!(world.reply(&packet).yiaddr, ip("10.77.0.50"), "reservation");
-    let stranger = Packet::discover(OTHER).option(50, &ip("10.77.0.50").octets());
+    let stranger = TestPacket::discover(OTHER).option(50, &ip("10.77.0.50").octets());
     assert_ne!(world.reply(&stranger).yiaddr, ip("10.77.0.50"));
 }
 
@@ -29,8 +29,8 @@ fn discover_offers_in_the_order_of_the_rfc() {
 fn discover_is_stable_and_writes_nothing() {
     let mut world = World::new();
     let digest = world.state.digest();
-    let first = world.reply(&Packet::discover(MAC));
-    let second = world.reply(&Packet::discover(MAC));
+    let first = world.reply(&TestPacket::discover(MAC));
+    let second = world.reply(&TestPacket::discover(MAC));
     assert_eq!(first, second);
     assert_eq!(first.server_id, NODE);
     assert_eq!(first.lease_secs, Some(3600));
@@ -41,11 +41,11 @@ fn discover_is_stable_and_writes_nothing() {
 #[test]
 fn selecting() {
     let mut world = World::new();
-    let address = world.reply(&Packet::discover(MAC)).yiaddr;
-    let select = Packet::select(MAC, address);
+    let address = world.reply(&TestPacket::discover(MAC)).yiaddr;
+    let select = TestPacket::select(MAC, address);
     assert!(matches!(
         world.decide(&select),
-        Action::Propose(Command::Bind(_))
+        DhcpAction::Propose(Command::Bind(_))
     ));
     let ack = world.reply(&select);
     assert_eq!(
@@ -53,7 +53,7 @@ fn selecting() {
         (MessageType::Ack, address, NODE, Some(3600))
     );
     // A copy, and a second DORA soon after, are confirmed without a write.
-    assert!(matches!(world.decide(&select), Action::Reply(reply) if *reply == ack));
+    assert!(matches!(world.decide(&select), DhcpAction::Reply(reply) if *reply == ack));
     // Another's identifier is another's client.
     let foreign = select.clone().option(54, &[192, 0, 2, 1]);
     assert_eq!(silent(&world.decide(&foreign)), Some(Reason::ForeignServer));
@@ -68,18 +68,18 @@ fn selecting() {
 fn selecting_what_is_taken_is_refused_and_what_is_foreign_is_silence() {
     let mut world = World::new();
     let taken = world.lease(MAC);
-    let nak = world.reply(&Packet::select(OTHER, taken));
+    let nak = world.reply(&TestPacket::select(OTHER, taken));
     assert_eq!((nak.kind, nak.server_id), (MessageType::Nak, NODE));
     // A node that lags may have offered what was given back and is kept.
-    let release = Packet::new(MessageType::Release, MAC)
+    let release = TestPacket::new(MessageType::Release, MAC)
         .ciaddr(taken)
         .unicast(taken);
     world.answer(&release).unwrap();
-    let nak = world.reply(&Packet::select(OTHER, taken));
+    let nak = world.reply(&TestPacket::select(OTHER, taken));
     assert_eq!((nak.kind, nak.server_id), (MessageType::Nak, NODE));
     for address in [ip("10.77.0.5"), ip("192.0.2.7")] {
         assert_eq!(
-            world.answer(&Packet::select(OTHER, address)),
+            world.answer(&TestPacket::select(OTHER, address)),
             Err(Reason::Refused),
             "{address}"
         );
@@ -91,8 +91,8 @@ fn selecting_what_is_taken_is_refused_and_what_is_foreign_is_silence() {
 #[test]
 fn an_offered_address_that_was_found_in_use() {
     let mut world = World::new();
-    let address = world.reply(&Packet::discover(MAC)).yiaddr;
-    let select = Packet::select(MAC, address);
+    let address = world.reply(&TestPacket::discover(MAC)).yiaddr;
+    let select = TestPacket::select(MAC, address);
     let quarantine = Command::Quarantine {
         client: Box::new(select.request().client),
         address,
@@ -100,12 +100,12 @@ fn an_offered_address_that_was_found_in_use() {
     };
     world.apply(quarantine).result.unwrap();
     assert_eq!(world.reply(&select).kind, MessageType::Nak);
-    let others = Packet::select(OTHER, address);
+    let others = TestPacket::select(OTHER, address);
     assert_eq!(world.reply(&others).kind, MessageType::Nak);
-    assert_ne!(world.reply(&Packet::discover(MAC)).yiaddr, address);
-    let elsewhere = Packet::reboot(MAC, ip("10.77.0.7"));
+    assert_ne!(world.reply(&TestPacket::discover(MAC)).yiaddr, address);
+    let elsewhere = TestPacket::reboot(MAC, ip("10.77.0.7"));
     assert_eq!(world.answer(&elsewhere), Err(Reason::UnknownClient));
-    let here = Packet::reboot(MAC, address);
+    let here = TestPacket::reboot(MAC, address);
     assert_eq!(world.reply(&here).kind, MessageType::Nak);
 }
 
@@ -114,20 +114,20 @@ fn an_offered_address_that_was_found_in_use() {
 fn init_reboot() {
     let mut world = World::new();
     let own = world.lease(MAC);
-    let right = world.decide(&Packet::reboot(MAC, own));
-    assert!(matches!(right, Action::Reply(reply) if reply.kind == MessageType::Ack));
+    let right = world.decide(&TestPacket::reboot(MAC, own));
+    assert!(matches!(right, DhcpAction::Reply(reply) if reply.kind == MessageType::Ack));
     for wrong in [ip("10.77.0.7"), ip("192.0.2.7")] {
-        let packet = Packet::reboot(MAC, wrong);
-        assert_eq!(world.decide(&packet), Action::Confirm, "{wrong}");
+        let packet = TestPacket::reboot(MAC, wrong);
+        assert_eq!(world.decide(&packet), DhcpAction::Confirm, "{wrong}");
         let nak = world.reply(&packet);
         assert_eq!((nak.kind, nak.yiaddr), (MessageType::Nak, ip("0.0.0.0")));
     }
     // Unknown client: silence, but for an address that cannot be right on this link.
-    let unknown = Packet::reboot(OTHER, own);
-    assert_eq!(world.decide(&unknown), Action::Confirm);
+    let unknown = TestPacket::reboot(OTHER, own);
+    assert_eq!(world.decide(&unknown), DhcpAction::Confirm);
     assert_eq!(world.answer(&unknown), Err(Reason::UnknownClient));
-    let astray = Packet::reboot(OTHER, ip("192.0.2.7"));
-    assert_eq!(world.decide(&astray), Action::Confirm);
+    let astray = TestPacket::reboot(OTHER, ip("192.0.2.7"));
+    assert_eq!(world.decide(&astray), DhcpAction::Confirm);
     assert_eq!(world.reply(&astray).kind, MessageType::Nak);
 }
 
@@ -139,35 +139,37 @@ fn init_reboot_through_a_relay() {
     let own = world.lease(MAC);
     let far = ip("192.0.2.1");
     let selects = [5, 4, 10, 77, 0, 0];
-    let rows: [(&str, Packet, Result<MessageType, Reason>); 6] = [
+    let rows: [(&str, TestPacket, Result<MessageType, Reason>); 6] = [
         (
             "right",
-            Packet::reboot(MAC, own).giaddr(RELAY),
+            TestPacket::reboot(MAC, own).giaddr(RELAY),
             Ok(MessageType::Ack),
         ),
         (
             "known, wrong address",
-            Packet::reboot(MAC, ip("10.77.0.7")).giaddr(RELAY),
+            TestPacket::reboot(MAC, ip("10.77.0.7")).giaddr(RELAY),
             Ok(MessageType::Nak),
         ),
         (
             "unknown, wrong network",
-            Packet::reboot(OTHER, far).giaddr(RELAY),
+            TestPacket::reboot(OTHER, far).giaddr(RELAY),
             Ok(MessageType::Nak),
         ),
         (
             "unknown, right network",
-            Packet::reboot(OTHER, ip("10.77.0.7")).giaddr(RELAY),
+            TestPacket::reboot(OTHER, ip("10.77.0.7")).giaddr(RELAY),
             Err(Reason::UnknownClient),
         ),
         (
             "right, by link selection",
-            Packet::reboot(MAC, own).giaddr(far).option(82, &selects),
+            TestPacket::reboot(MAC, own)
+                .giaddr(far)
+                .option(82, &selects),
             Ok(MessageType::Ack),
         ),
         (
             "a network that is not served",
-            Packet::reboot(MAC, own).giaddr(far),
+            TestPacket::reboot(MAC, own).giaddr(far),
             Err(Reason::UnknownSubnet),
         ),
     ];
@@ -186,7 +188,7 @@ fn init_reboot_after_expiry() {
     world.apply(Command::Expire);
     assert_eq!(world.bound(own).unwrap().state, LeaseState::Expired);
     assert_eq!(
-        world.reply(&Packet::reboot(MAC, own)).kind,
+        world.reply(&TestPacket::reboot(MAC, own)).kind,
         MessageType::Ack
     );
     assert_eq!(world.bound(own).unwrap().state, LeaseState::Bound);
@@ -198,7 +200,7 @@ fn a_new_reservation_ends_the_old_address() {
     let mut world = World::new();
     let own = world.lease(MAC);
     world.reserve("10.77.0.50", MAC);
-    for packet in [Packet::reboot(MAC, own), Packet::renew(MAC, own)] {
+    for packet in [TestPacket::reboot(MAC, own), TestPacket::renew(MAC, own)] {
         assert_eq!(world.reply(&packet).kind, MessageType::Nak);
     }
     assert_eq!(world.lease(MAC), ip("10.77.0.50"));
@@ -207,12 +209,12 @@ fn a_new_reservation_ends_the_old_address() {
 /// §4.3.2, RENEWING and REBINDING.
 #[test]
 fn renewing_and_rebinding() {
-    for ask in [Packet::renew, Packet::rebind] {
+    for ask in [TestPacket::renew, TestPacket::rebind] {
         let mut world = World::new();
         let own = world.lease(MAC);
         world.pass(1800);
         assert!(
-            matches!(world.decide(&ask(MAC, own)), Action::Reply(reply)
+            matches!(world.decide(&ask(MAC, own)), DhcpAction::Reply(reply)
                 if reply.kind == MessageType::Ack && reply.lease_secs == Some(3600)),
             "early: confirmed from the committed lease"
         );
@@ -220,7 +222,7 @@ fn renewing_and_rebinding() {
         assert!(
             matches!(
                 world.decide(&ask(MAC, own)),
-                Action::Propose(Command::Bind(_))
+                DhcpAction::Propose(Command::Bind(_))
             ),
             "late: a write"
         );
@@ -267,7 +269,7 @@ fn release_frees_for_the_holder() {
     assert_eq!(world.bound(own).unwrap().state, LeaseState::Bound);
     assert_eq!(world.answer(&release(MAC, own)), Ok(None));
     assert_eq!(world.bound(own).unwrap().state, LeaseState::Released);
-    assert_eq!(world.reply(&Packet::discover(MAC)).yiaddr, own);
+    assert_eq!(world.reply(&TestPacket::discover(MAC)).yiaddr, own);
 }
 
 /// §4.3.5: parameters, no lease, nothing written.
@@ -276,14 +278,14 @@ fn inform() {
     let mut world = World::new();
     let digest = world.state.digest();
     let own = ip("10.77.0.20");
-    let packet = Packet::new(MessageType::Inform, MAC).ciaddr(own);
+    let packet = TestPacket::new(MessageType::Inform, MAC).ciaddr(own);
     let ack = world.reply(&packet);
     assert_eq!(
         (ack.kind, ack.yiaddr, ack.lease_secs),
         (MessageType::Ack, ip("0.0.0.0"), None)
     );
     assert_eq!(world.state.digest(), digest);
-    let nowhere = Packet::new(MessageType::Inform, MAC);
+    let nowhere = TestPacket::new(MessageType::Inform, MAC);
     assert_eq!(world.answer(&nowhere), Err(Reason::Incomplete));
 }
 
@@ -299,7 +301,7 @@ fn inform_without_ciaddr_from_another_network() {
         routers: vec![ip(far)],
         ..subnet()
     })));
-    let inform = Packet::new(MessageType::Inform, MAC).unicast(ip("10.78.0.20"));
+    let inform = TestPacket::new(MessageType::Inform, MAC).unicast(ip("10.78.0.20"));
     assert_eq!(world.reply(&inform).parameters[&3], ip(far).octets());
 }
 
@@ -308,16 +310,16 @@ fn inform_without_ciaddr_from_another_network() {
 fn what_is_incomplete_or_not_for_servers_is_silence() {
     let mut world = World::new();
     assert_eq!(
-        world.answer(&Packet::new(MessageType::Request, MAC)),
+        world.answer(&TestPacket::new(MessageType::Request, MAC)),
         Err(Reason::Incomplete)
     );
     assert_eq!(
-        world.answer(&Packet::new(MessageType::Release, MAC)),
+        world.answer(&TestPacket::new(MessageType::Release, MAC)),
         Err(Reason::Incomplete)
     );
     for kind in [MessageType::Offer, MessageType::Ack, MessageType::Nak] {
         assert_eq!(
-            world.answer(&Packet::new(kind, MAC)),
+            world.answer(&TestPacket::new(kind, MAC)),
             Err(Reason::Unsupported)
         );
     }
@@ -326,11 +328,11 @@ fn what_is_incomplete_or_not_for_servers_is_silence() {
 #[test]
 fn a_link_without_a_subnet_or_a_registered_identifier_is_silence() {
     let mut world = World::new();
-    let astray = Packet::discover(MAC).giaddr(ip("192.0.2.1"));
+    let astray = TestPacket::discover(MAC).giaddr(ip("192.0.2.1"));
     assert_eq!(world.answer(&astray), Err(Reason::UnknownSubnet));
     world.identifier = None;
     assert_eq!(
-        world.answer(&Packet::discover(MAC)),
+        world.answer(&TestPacket::discover(MAC)),
         Err(Reason::NoIdentifier)
     );
 }
@@ -338,37 +340,37 @@ fn a_link_without_a_subnet_or_a_registered_identifier_is_silence() {
 #[test]
 fn modes() {
     let mut world = World::with(|subnet| subnet.mode = SubnetMode::Off);
-    assert_eq!(world.answer(&Packet::discover(MAC)), Err(Reason::Off));
+    assert_eq!(world.answer(&TestPacket::discover(MAC)), Err(Reason::Off));
 
     let mut world = World::with(|subnet| subnet.mode = SubnetMode::ReservedOnly);
     world.reserve("10.77.0.50", MAC);
     assert_eq!(world.lease(MAC), ip("10.77.0.50"));
     assert_eq!(
-        world.answer(&Packet::discover(OTHER)),
+        world.answer(&TestPacket::discover(OTHER)),
         Err(Reason::NoReservation)
     );
     assert_eq!(
-        world.answer(&Packet::reboot(OTHER, ip("192.0.2.7"))),
+        world.answer(&TestPacket::reboot(OTHER, ip("192.0.2.7"))),
         Err(Reason::UnknownClient),
         "another server's client is not told no"
     );
 
     let mut world = World::with(|subnet| subnet.mode = SubnetMode::Proxy);
     assert_eq!(
-        world.answer(&Packet::discover(MAC)),
+        world.answer(&TestPacket::discover(MAC)),
         Err(Reason::NotForProxy)
     );
-    let offer = world.reply(&Packet::discover(MAC).pxe(7));
+    let offer = world.reply(&TestPacket::discover(MAC).pxe(7));
     assert_eq!(
         (offer.kind, offer.yiaddr, offer.lease_secs),
         (MessageType::Offer, ip("0.0.0.0"), None)
     );
     assert_eq!(offer.boot.unwrap().file, "snponly.efi");
     assert_eq!(
-        world.answer(&Packet::select(MAC, ip("10.77.0.100")).pxe(7)),
+        world.answer(&TestPacket::select(MAC, ip("10.77.0.100")).pxe(7)),
         Err(Reason::NotForProxy)
     );
-    let mut ask = Packet::new(MessageType::Request, MAC)
+    let mut ask = TestPacket::new(MessageType::Request, MAC)
         .pxe(7)
         .ciaddr(ip("10.77.0.120"));
     ask.arrival.boot_server = true;
@@ -381,7 +383,7 @@ fn modes() {
 #[test]
 fn one_machine_keeps_one_address_through_its_boot() {
     let mut world = World::new();
-    let rom = Packet::discover(MAC)
+    let rom = TestPacket::discover(MAC)
         .pxe(0)
         .option(61, &[0, 1, 2, 3, 4, 5, 6]);
     let address = world.reply(&rom).yiaddr;
@@ -396,16 +398,16 @@ fn one_machine_keeps_one_address_through_its_boot() {
         &[1, 0x52, 0x54, 0, 0, 0, 0x50][..],
         &[255, 0, 0, 0, 1, 0, 3, 9, 9],
     ] {
-        let offer = world.reply(&Packet::discover(MAC).option(61, id));
+        let offer = world.reply(&TestPacket::discover(MAC).option(61, id));
         assert_eq!(offer.yiaddr, address, "{id:?}");
     }
     // An ordinary client's two identifiers are two clients.
-    let one = world.reply(&Packet::discover(OTHER).option(61, &[0, 1]));
-    let two = world.reply(&Packet::discover(OTHER).option(61, &[0, 2]));
+    let one = world.reply(&TestPacket::discover(OTHER).option(61, &[0, 1]));
+    let two = world.reply(&TestPacket::discover(OTHER).option(61, &[0, 2]));
     assert_ne!(one.yiaddr, two.yiaddr);
     let mut world = World::with(|subnet| subnet.matching = Match::Mac);
-    let one = world.reply(&Packet::discover(OTHER).option(61, &[0, 1]));
-    let two = world.reply(&Packet::discover(OTHER).option(61, &[0, 2]));
+    let one = world.reply(&TestPacket::discover(OTHER).option(61, &[0, 1]));
+    let two = world.reply(&TestPacket::discover(OTHER).option(61, &[0, 2]));
     assert_eq!(one.yiaddr, two.yiaddr);
 }
 
@@ -427,20 +429,23 @@ fn reservations_by_uuid_and_by_port() {
     );
     let mut machine_id = vec![0, 0x33, 0x22, 0x11, 0, 0x55, 0x44, 0x77, 0x66];
     machine_id.extend([0x88, 0x99, 0xaa, 0xbb, 0xcc, 0xdd, 0xee, 0xff]);
-    let rom = |packet: Packet| packet.pxe(7).option(97, &machine_id);
+    let rom = |packet: TestPacket| packet.pxe(7).option(97, &machine_id);
     let own = ip("10.77.0.50");
-    assert_eq!(world.reply(&rom(Packet::discover(MAC))).yiaddr, own);
-    assert_eq!(world.reply(&rom(Packet::select(MAC, own))).yiaddr, own);
+    assert_eq!(world.reply(&rom(TestPacket::discover(MAC))).yiaddr, own);
+    assert_eq!(world.reply(&rom(TestPacket::select(MAC, own))).yiaddr, own);
     // The operating system does not send it.
     assert_eq!(world.lease(MAC), own);
 
-    let port = |packet: Packet| packet.giaddr(RELAY).option(82, b"\x01\x03Gi1");
+    let port = |packet: TestPacket| packet.giaddr(RELAY).option(82, b"\x01\x03Gi1");
     let own = ip("10.77.0.51");
-    assert_eq!(world.reply(&port(Packet::discover(OTHER))).yiaddr, own);
-    assert_eq!(world.reply(&port(Packet::select(OTHER, own))).yiaddr, own);
+    assert_eq!(world.reply(&port(TestPacket::discover(OTHER))).yiaddr, own);
+    assert_eq!(
+        world.reply(&port(TestPacket::select(OTHER, own))).yiaddr,
+        own
+    );
     // RENEWING, by unicast past the relay; late enough to be written.
     world.pass(6000);
-    let ack = world.reply(&Packet::renew(OTHER, own));
+    let ack = world.reply(&TestPacket::renew(OTHER, own));
     assert_eq!((ack.kind, ack.yiaddr), (MessageType::Ack, own));
 }
 
@@ -449,7 +454,7 @@ fn reservations_by_uuid_and_by_port() {
 fn asked_lease_times() {
     let mut world = World::new();
     for (asked, granted) in [(600u32, 600), (86_400, 3600), (1, 60)] {
-        let packet = Packet::discover(MAC).option(51, &asked.to_be_bytes());
+        let packet = TestPacket::discover(MAC).option(51, &asked.to_be_bytes());
         assert_eq!(world.reply(&packet).lease_secs, Some(granted), "{asked}");
     }
 }
@@ -458,33 +463,33 @@ fn asked_lease_times() {
 /// it; a copy costs no second write; without a quorum, and without the option, all is as ever.
 #[test]
 fn rapid_commit() {
-    let rapid = |mac| Packet::discover(mac).option(80, &[]);
+    let rapid = |mac| TestPacket::discover(mac).option(80, &[]);
     let mut world = World::with(|subnet| subnet.rapid_commit = true);
     let ack = world.reply(&rapid(MAC));
     assert_eq!((ack.kind, ack.lease_secs), (MessageType::Ack, Some(3600)));
     assert_eq!(world.bound(ack.yiaddr).unwrap().state, LeaseState::Bound);
     let read = Read::of(&ack, &rapid(MAC));
     assert_eq!(read.get(80), Some(&[][..]));
-    assert!(matches!(world.decide(&rapid(MAC)), Action::Reply(again) if *again == ack));
+    assert!(matches!(world.decide(&rapid(MAC)), DhcpAction::Reply(again) if *again == ack));
     assert_eq!(
-        Read::of(&ack, &Packet::select(MAC, ack.yiaddr)).get(80),
+        Read::of(&ack, &TestPacket::select(MAC, ack.yiaddr)).get(80),
         None
     );
     assert_eq!(
-        world.reply(&Packet::discover(OTHER)).kind,
+        world.reply(&TestPacket::discover(OTHER)).kind,
         MessageType::Offer
     );
     world.quorum = false;
     assert_eq!(world.answer(&rapid(OTHER)), Err(Reason::NoQuorum));
     // One that loses in `apply` is silence; the client's next DISCOVER gets another address.
     world.quorum = true;
-    let Action::Propose(late) = world.decide(&rapid(OTHER)) else {
+    let DhcpAction::Propose(late) = world.decide(&rapid(OTHER)) else {
         panic!("a write");
     };
     let Command::Bind(bind) = &late else {
         panic!("{late:?}")
     };
-    let first = Packet::select([2, 0, 0, 0, 0, 9], bind.address);
+    let first = TestPacket::select([2, 0, 0, 0, 0, 9], bind.address);
     assert_eq!(world.reply(&first).kind, MessageType::Ack);
     let lost = world.apply(late);
     let silence = world.view(true, |view| {
@@ -508,12 +513,12 @@ fn link_selection() {
     let mut world = World::new();
     let far = ip("192.0.2.1");
     let selected =
-        |option: u8, value: &[u8]| Packet::discover(MAC).giaddr(far).option(option, value);
+        |option: u8, value: &[u8]| TestPacket::discover(MAC).giaddr(far).option(option, value);
     let by_relay = selected(82, &[5, 4, 10, 77, 0, 0]);
     assert_eq!(world.reply(&by_relay).kind, MessageType::Offer);
     let by_client = selected(118, &[10, 77, 0, 0]);
     assert_eq!(world.reply(&by_client).kind, MessageType::Offer);
-    let unknown = Packet::discover(MAC)
+    let unknown = TestPacket::discover(MAC)
         .giaddr(RELAY)
         .option(82, &[5, 4, 203, 0, 113, 1]);
     assert_eq!(world.answer(&unknown), Err(Reason::UnknownSubnet));
@@ -523,10 +528,10 @@ fn link_selection() {
 #[test]
 fn server_identifier_override() {
     let mut world = World::new();
-    let relayed = |packet: Packet| packet.giaddr(RELAY).option(82, &[11, 4, 10, 77, 0, 254]);
-    let offer = world.reply(&relayed(Packet::discover(MAC)));
+    let relayed = |packet: TestPacket| packet.giaddr(RELAY).option(82, &[11, 4, 10, 77, 0, 254]);
+    let offer = world.reply(&relayed(TestPacket::discover(MAC)));
     assert_eq!(offer.server_id, RELAY);
-    let select = Packet::select(MAC, offer.yiaddr).option(54, &RELAY.octets());
+    let select = TestPacket::select(MAC, offer.yiaddr).option(54, &RELAY.octets());
     let ack = world.reply(&relayed(select.clone()));
     assert_eq!((ack.kind, ack.server_id), (MessageType::Ack, RELAY));
     assert_eq!(
@@ -541,7 +546,7 @@ fn server_identifier_override() {
 #[test]
 fn two_subnets_share_a_link() {
     let annex = ip("10.78.0.1");
-    let both = |mut packet: Packet| {
+    let both = |mut packet: TestPacket| {
         packet.arrival.link = [annex, NODE].into();
         packet
     };
@@ -554,7 +559,7 @@ fn two_subnets_share_a_link() {
         ..subnet()
     })));
     world.reserve("10.77.0.50", OTHER);
-    let offer = world.reply(&both(Packet::discover(MAC)));
+    let offer = world.reply(&both(TestPacket::discover(MAC)));
     assert!(
         "10.78.0.0/24"
             .parse::<Ipv4Net>()
@@ -562,21 +567,22 @@ fn two_subnets_share_a_link() {
             .contains(&offer.yiaddr)
     );
     assert_eq!(offer.parameters[&3], annex.octets());
-    let reserved = world.reply(&both(Packet::discover(OTHER)));
+    let reserved = world.reply(&both(TestPacket::discover(OTHER)));
     assert_eq!(reserved.yiaddr, ip("10.77.0.50"));
     assert_ne!(offer.parameters[&3], reserved.parameters[&3]);
 
     let ack = world
-        .answer(&both(Packet::select(MAC, offer.yiaddr)))
+        .answer(&both(TestPacket::select(MAC, offer.yiaddr)))
         .unwrap()
         .unwrap();
     assert_eq!((ack.kind, ack.yiaddr), (MessageType::Ack, offer.yiaddr));
     assert_eq!(ack.parameters[&3], annex.octets());
-    let again = world.reply(&both(Packet::reboot(MAC, offer.yiaddr)));
+    let again = world.reply(&both(TestPacket::reboot(MAC, offer.yiaddr)));
     assert_eq!(again.kind, MessageType::Ack);
     // Known, but not with this address; and nobody's network.
     for wrong in ["10.77.0.50", "192.0.2.7"] {
-        let Action::Reply(nak) = world.decide_confirmed(&both(Packet::reboot(MAC, ip(wrong))))
+        let DhcpAction::Reply(nak) =
+            world.decide_confirmed(&both(TestPacket::reboot(MAC, ip(wrong))))
         else {
             panic!("no answer for {wrong}");
         };

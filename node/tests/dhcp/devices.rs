@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::world::{MAC, OTHER, Packet, Read, World};
+use crate::world::{MAC, OTHER, Read, TestPacket, World};
 
 #[test]
 fn a_device_gets_boot_data_only_from_a_class_that_names_it() {
@@ -48,7 +48,7 @@ fn a_device_gets_boot_data_only_from_a_class_that_names_it() {
         (OTHER, 60, "d-i", "0.0.0.0", "", ""),
         (MAC, 60, "MSFT 5.0", "0.0.0.0", "", ""),
     ] {
-        let packet = Packet::discover(mac)
+        let packet = TestPacket::discover(mac)
             .option(code, class.as_bytes())
             .option(55, &[1, 66, 67]);
         let read = Read::of(&world.reply(&packet), &packet);

@@ -1,10 +1,10 @@
 //! What subnets have for taking over from another server: `exact_boot_data`, and classes by the features of iPXE.
 
-use muster_node::dhcp::compare::Case;
+use muster_node::dhcp::compare::CapturedClient;
 use muster_storage::model::Octets;
 use muster_types::dhcp::Exchange;
 
-use crate::world::{MAC, NODE, OTHER, Packet, Read, World, ip};
+use crate::world::{MAC, NODE, OTHER, Read, TestPacket, World, ip};
 
 const LAB: &str = "kind: subnet, name: lab, cidr: 10.77.0.0/24, pools: [10.77.0.100-10.77.0.199]";
 
@@ -17,12 +17,12 @@ fn lab(is_exact: bool, fields: &str) -> World {
     ))
 }
 
-fn offer(world: &mut World, packet: &Packet) -> Read {
+fn offer(world: &mut World, packet: &TestPacket) -> Read {
     Read::of(&world.reply(packet), packet)
 }
 
-fn phone() -> Packet {
-    Packet::discover(MAC).option(55, &[1, 3, 66])
+fn phone() -> TestPacket {
+    TestPacket::discover(MAC).option(55, &[1, 3, 66])
 }
 
 #[test]
@@ -32,7 +32,7 @@ fn next_server_and_option_66_stand_in_for_each_other_unless_boot_data_is_exact()
         "options: {'66': 10.77.0.9, '67': a.0}",
     );
     let both = "next_server: 10.77.0.9, options: {'67': a.0}";
-    let pxe = || Packet::discover(MAC).pxe(0);
+    let pxe = || TestPacket::discover(MAC).pxe(0);
     for (is_exact, fields, packet, next_server, option) in [
         (false, server, phone(), "10.77.0.9", Some("10.77.0.9")),
         (true, server, phone(), "10.77.0.9", None),
@@ -55,7 +55,7 @@ fn next_server_and_option_66_stand_in_for_each_other_unless_boot_data_is_exact()
 
 #[test]
 fn ipxe_gets_a_build_of_ipxe_only_if_boot_data_is_exact() {
-    let ipxe = Packet::discover(MAC).ipxe();
+    let ipxe = TestPacket::discover(MAC).ipxe();
     let file = |is_exact| offer(&mut lab(is_exact, "options: {'67': ipxe.efi}"), &ipxe).file();
     assert_eq!(file(true), "ipxe.efi");
     assert!(file(false).contains("/boot.ipxe"));
@@ -65,17 +65,17 @@ fn ipxe_gets_a_build_of_ipxe_only_if_boot_data_is_exact() {
 fn a_machine_that_has_moved_to_muster_gets_no_menu_of_the_old_server() {
     let mut world = lab(true, &format!("options: {{'67': ''}}, {MENU}"));
     world.write("- {kind: machine, name: m1, macs: ['52:54:00:00:00:50'], next_server: muster}");
-    let rom = offer(&mut world, &Packet::discover(MAC).pxe(0));
+    let rom = offer(&mut world, &TestPacket::discover(MAC).pxe(0));
     assert_eq!(rom.file(), "undionly.kpxe");
     assert_eq!(rom.get(43), Some(&[6, 1, 8, 255][..]));
-    let ipxe = |mac| Packet::discover(mac).ipxe().option(55, &[43, 67]);
+    let ipxe = |mac| TestPacket::discover(mac).ipxe().option(55, &[43, 67]);
     assert_eq!(offer(&mut world, &ipxe(MAC)).get(43), None);
     assert!(offer(&mut world, &ipxe(OTHER)).get(43).is_some());
 }
 
 #[test]
 fn a_proxy_sends_a_menu_without_a_file_only_if_boot_data_is_exact() {
-    let rom = Packet::discover(MAC).pxe(0);
+    let rom = TestPacket::discover(MAC).pxe(0);
     let fields = format!("mode: proxy, options: {{'67': ''}}, {MENU}");
     assert!(lab(false, &fields).answer(&rom).is_err());
     let read = offer(&mut lab(true, &fields), &rom);
@@ -90,13 +90,15 @@ fn a_class_is_for_a_feature_of_ipxe() {
         "classes: [{name: web, match: {ipxe_features: [19]}, pools: [10.77.0.200-10.77.0.200]}]";
     let mut world = lab(false, classes);
     // 19 is only a value here.
-    let without = Packet::discover(OTHER).ipxe().option(175, &[21, 1, 19]);
+    let without = TestPacket::discover(OTHER).ipxe().option(175, &[21, 1, 19]);
     assert_ne!(world.reply(&without).yiaddr, ip("10.77.0.200"));
-    let with_http = |packet: Packet| packet.ipxe().option(175, &[21, 1, 1, 19, 1, 1]);
-    let address = world.reply(&with_http(Packet::discover(MAC))).yiaddr;
+    let with_http = |packet: TestPacket| packet.ipxe().option(175, &[21, 1, 1, 19, 1, 1]);
+    let address = world.reply(&with_http(TestPacket::discover(MAC))).yiaddr;
     assert_eq!(address, ip("10.77.0.200"));
     assert_eq!(
-        world.reply(&with_http(Packet::select(MAC, address))).yiaddr,
+        world
+            .reply(&with_http(TestPacket::select(MAC, address)))
+            .yiaddr,
         address
     );
 }
@@ -109,7 +111,7 @@ fn a_comparison_shows_option_66_that_only_muster_gives_to_a_phone() {
         reply: Some(Octets(offer(&mut lab(true, fields), &phone()).bytes)),
         link: None,
     };
-    let case = Case::read(&exchange).unwrap();
+    let case = CapturedClient::read(&exchange).unwrap();
     for (is_exact, expected) in [
         (true, vec![]),
         (false, vec!["option 66 (tftp-server-name)"]),

@@ -1,21 +1,21 @@
 //! Which DHCP servers that clients choose are told of.
-use crate::world::{MAC, NODE, OTHER, PEER, Packet, RELAY, World, ip};
+use crate::world::{MAC, NODE, OTHER, PEER, RELAY, TestPacket, World, ip};
 use dhcproto::v4::MessageType;
 use muster_node::dhcp::foreign::intruder;
 use muster_storage::model::{Subnet, SubnetMode};
 
-type Change = fn(&mut Subnet);
+type SubnetEdit = fn(&mut Subnet);
 
 const FOREIGN: [u8; 4] = [10, 77, 0, 9];
 
-fn seen(world: &World, packet: &Packet) -> Option<(String, [u8; 4])> {
+fn seen(world: &World, packet: &TestPacket) -> Option<(String, [u8; 4])> {
     let request = packet.request();
     let (subnet, server) = intruder(&world.state, &request, world.now)?;
     Some((subnet.name.clone(), server.octets()))
 }
 
-fn takes(server: &[u8; 4]) -> Packet {
-    Packet::select(MAC, ip("10.77.0.120")).option(54, server)
+fn takes(server: &[u8; 4]) -> TestPacket {
+    TestPacket::select(MAC, ip("10.77.0.120")).option(54, server)
 }
 
 #[test]
@@ -27,7 +27,7 @@ fn an_intruder_is_who_is_chosen_and_should_not_be_there() {
     let reserved = |subnet: &mut Subnet| subnet.mode = SubnetMode::ReservedOnly;
     let named = |subnet: &mut Subnet| subnet.foreign_servers = vec![FOREIGN.into()];
     let other = |subnet: &mut Subnet| subnet.foreign_servers = vec![ip("10.77.0.8")];
-    let settings: [(&str, Change, _); 6] = [
+    let settings: [(&str, SubnetEdit, _); 6] = [
         ("full", nothing, intruder.clone()),
         ("reserved-only", reserved, intruder.clone()),
         ("another is expected", other, intruder.clone()),
@@ -53,10 +53,10 @@ fn an_intruder_is_who_is_chosen_and_should_not_be_there() {
             "the relay's word",
             takes(&FOREIGN).giaddr(RELAY).option(82, &override_),
         ),
-        ("no choice", Packet::reboot(MAC, ip("10.77.0.120"))),
+        ("no choice", TestPacket::reboot(MAC, ip("10.77.0.120"))),
         (
             "a release",
-            Packet::new(MessageType::Release, OTHER).option(54, &FOREIGN),
+            TestPacket::new(MessageType::Release, OTHER).option(54, &FOREIGN),
         ),
         ("no subnet", takes(&FOREIGN).giaddr(ip("192.0.2.1"))),
     ];

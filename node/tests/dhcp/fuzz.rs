@@ -11,8 +11,8 @@ use std::path::Path;
 
 use crate::world::*;
 use dhcproto::v4::MessageType;
-use muster_node::dhcp::decide::{Action, conclude, decide};
-use muster_node::dhcp::reply::Reply;
+use muster_node::dhcp::decide::{DhcpAction, conclude, decide};
+use muster_node::dhcp::reply::DhcpReply;
 use muster_node::dhcp::request::{Arrival, Request};
 use muster_storage::model::{ClientKey, LeaseState};
 use rand::rngs::StdRng;
@@ -151,7 +151,7 @@ fn arrival(random: &mut StdRng) -> Arrival {
 }
 
 /// What every reply keeps to, whatever it answers.
-fn check(reply: &Reply, request: &Request) {
+fn check(reply: &DhcpReply, request: &Request) {
     let bytes = reply.encode(request);
     let limit = usize::from(request.max_size.unwrap_or(576)).clamp(576, 1500) - 28;
     // The relay's option is for the relay, which takes it out.
@@ -201,18 +201,18 @@ fn take(world: &mut World, bytes: &[u8], arrival: Arrival) -> Option<(ClientKey,
         })
     };
     let mut action = look(world, false);
-    if let Action::Reply(reply) = &action {
+    if let DhcpAction::Reply(reply) = &action {
         assert_ne!(reply.kind, MessageType::Nak, "a NAK before catching up");
     }
-    if action == Action::Confirm {
+    if action == DhcpAction::Confirm {
         action = look(world, true);
     }
     let reply = match action {
-        Action::Reply(reply) => *reply,
-        Action::Silent(_) => return None,
-        Action::Confirm => panic!("asked to confirm what is confirmed"),
-        Action::TakeOver(_) => panic!("a takeover in a subnet that has not asked for it"),
-        Action::Propose(command) => {
+        DhcpAction::Reply(reply) => *reply,
+        DhcpAction::Silent(_) => return None,
+        DhcpAction::Confirm => panic!("asked to confirm what is confirmed"),
+        DhcpAction::TakeOver(_) => panic!("a takeover in a subnet that has not asked for it"),
+        DhcpAction::Propose(command) => {
             assert!(world.quorum, "a write without a quorum");
             let outcome = world.apply(command);
             world.state.take_rows().expect("rows that can be stored");

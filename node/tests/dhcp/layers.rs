@@ -2,27 +2,27 @@
 
 use muster_node::dhcp::decide::Reason;
 
-use crate::world::{MAC, OTHER, Packet, Read, World, ip};
+use crate::world::{MAC, OTHER, Read, TestPacket, World, ip};
 
 const LAB: &str = "kind: subnet, name: lab, cidr: 10.77.0.0/24, pools: [10.77.0.100-10.77.0.199]";
 const PHONE: [u8; 6] = [0, 4, 0xf2, 0, 0, 1];
 
-fn offer(world: &mut World, packet: &Packet) -> Read {
+fn offer(world: &mut World, packet: &TestPacket) -> Read {
     Read::of(&world.reply(packet), packet)
 }
 
-fn text(world: &mut World, packet: &Packet, code: u8) -> Option<String> {
+fn text(world: &mut World, packet: &TestPacket, code: u8) -> Option<String> {
     Some(String::from_utf8(offer(world, packet).get(code)?.to_vec()).unwrap())
 }
 
 /// The boot server and the file.
-fn boot(world: &mut World, packet: &Packet) -> String {
+fn boot(world: &mut World, packet: &TestPacket) -> String {
     let read = offer(world, packet);
     format!("{} {}", read.address(20), read.file())
 }
 
-fn vendor(mac: [u8; 6], class: &str) -> Packet {
-    Packet::discover(mac).option(60, class.as_bytes())
+fn vendor(mac: [u8; 6], class: &str) -> TestPacket {
+    TestPacket::discover(mac).option(60, class.as_bytes())
 }
 
 #[test]
@@ -31,8 +31,8 @@ fn a_reservation_gives_its_name_options_boot_file_and_lease_time() {
         "- {kind: reservation, address: 10.77.0.50, mac: '52:54:00:00:00:50', name: leaf1, lease_secs: 86400,
             next_server: 10.77.0.9, options: {'67': leaf1.cfg, '6': 10.77.0.53}}",
     );
-    let (own, other) = (Packet::discover(MAC), Packet::discover(OTHER));
-    let ack = offer(&mut world, &Packet::select(MAC, ip("10.77.0.50")));
+    let (own, other) = (TestPacket::discover(MAC), TestPacket::discover(OTHER));
+    let ack = offer(&mut world, &TestPacket::select(MAC, ip("10.77.0.50")));
     assert_eq!(ack.get(51), Some(&86400_u32.to_be_bytes()[..]));
     assert_eq!(ack.get(12), Some(&b"leaf1"[..]));
     assert_eq!(ack.get(6), Some(&[10, 77, 0, 53][..]));
@@ -56,9 +56,12 @@ fn machines_move_from_the_old_boot_server_one_by_one() {
         (OTHER, "10.77.0.8 old.efi"),
         (PHONE, "10.77.0.9 old.efi"),
     ] {
-        assert_eq!(boot(&mut world, &Packet::discover(mac).pxe(7)), expected);
+        assert_eq!(
+            boot(&mut world, &TestPacket::discover(mac).pxe(7)),
+            expected
+        );
     }
-    assert_eq!(boot(&mut world, &Packet::discover(MAC)), "0.0.0.0 ");
+    assert_eq!(boot(&mut world, &TestPacket::discover(MAC)), "0.0.0.0 ");
 }
 
 #[test]
@@ -76,7 +79,7 @@ fn the_nearest_setting_counts() {
         (format!("kind: machine, name: m1, {own}, options: {{'15': machine}}"), "machine"),
     ] {
         world.write(&format!("- {{{object}}}"));
-        assert_eq!(text(&mut world, &Packet::discover(MAC), 15).as_deref(), Some(expected));
+        assert_eq!(text(&mut world, &TestPacket::discover(MAC), 15).as_deref(), Some(expected));
     }
 }
 
@@ -101,7 +104,7 @@ fn a_class_matches_by_mac_by_reservation_and_by_other_classes() {
 - {{{LAB}, classes: [{{name: kept, match: {{reserved: true}}}}, {{name: it, match: {{{condition}}}, lease_secs: 77}}]}}"
         ));
         let found = [MAC, OTHER, PHONE]
-            .map(|mac| world.reply(&Packet::discover(mac)).lease_secs == Some(77));
+            .map(|mac| world.reply(&TestPacket::discover(mac)).lease_secs == Some(77));
         assert_eq!(found, expected, "{condition}");
     }
 }
@@ -117,7 +120,7 @@ fn several_classes_share_a_pool_and_keep_their_options() {
     for (mac, class) in [(MAC, "a"), (OTHER, "b")] {
         let address = world.reply(&vendor(mac, class)).yiaddr;
         assert!(address >= ip("10.77.0.200"), "{address}");
-        let request = Packet::select(mac, address).option(60, class.as_bytes());
+        let request = TestPacket::select(mac, address).option(60, class.as_bytes());
         assert_eq!(text(&mut world, &request, 15).as_deref(), Some(class));
     }
     assert_eq!(
@@ -133,9 +136,9 @@ fn an_ignored_client_gets_no_answer_even_if_it_has_a_lease() {
     let address = world.lease(PHONE);
     world.write("- {kind: settings, name: cluster, dhcp: {classes: [{name: phones, match: {macs: ['00:04:f2:*']}, ignore: true}]}}");
     for packet in [
-        Packet::discover(PHONE).pxe(0),
-        Packet::renew(PHONE, address),
-        Packet::reboot(PHONE, ip("192.0.2.1")),
+        TestPacket::discover(PHONE).pxe(0),
+        TestPacket::renew(PHONE, address),
+        TestPacket::reboot(PHONE, ip("192.0.2.1")),
     ] {
         assert_eq!(world.answer(&packet).err(), Some(Reason::Ignored));
     }
@@ -148,12 +151,12 @@ fn an_empty_value_takes_an_option_or_the_boot_data_away() {
         "- {kind: reservation, address: 10.77.0.50, mac: '52:54:00:00:00:50', options: {'3': '', '42': '', '67': ''}}",
     );
     for (mac, has) in [(MAC, false), (OTHER, true)] {
-        let read = offer(&mut world, &Packet::discover(mac));
+        let read = offer(&mut world, &TestPacket::discover(mac));
         assert_eq!(
             [3, 42, 6].map(|it| read.get(it).is_some()),
             [has, has, true]
         );
-        let read = offer(&mut world, &Packet::discover(mac).pxe(7));
+        let read = offer(&mut world, &TestPacket::discover(mac).pxe(7));
         assert_eq!([43, 60, 67].map(|it| read.get(it).is_some()), [has; 3]);
         assert_eq!(read.file().is_empty(), !has);
     }
@@ -179,7 +182,7 @@ fn options_have_the_names_of_isc_too() {
     ));
     let read = offer(
         &mut world,
-        &Packet::discover(MAC).option(50, &[10, 77, 0, 100]),
+        &TestPacket::discover(MAC).option(50, &[10, 77, 0, 100]),
     );
     for (code, host) in [(3, 100), (6, 6), (7, 7), (44, 44), (150, 150)] {
         assert_eq!(read.get(code), Some(&[10, 77, 0, host][..]), "{code}");
@@ -217,7 +220,7 @@ fn a_class_is_for_a_group_of_reservations() {
 - {kind: reservation, address: 10.77.0.50, mac: '52:54:00:00:00:50', groups: [rack-1, storage]}
 - {kind: reservation, address: 10.77.0.51, mac: '52:54:00:00:00:51', groups: [rack-1]}",
     );
-    let secs = [MAC, OTHER, PHONE].map(|mac| world.reply(&Packet::discover(mac)).lease_secs);
+    let secs = [MAC, OTHER, PHONE].map(|mac| world.reply(&TestPacket::discover(mac)).lease_secs);
     assert_eq!(secs, [Some(77), Some(3600), Some(3600)]);
 }
 
@@ -228,16 +231,25 @@ fn a_reservation_has_classes_of_its_own() {
             {name: ipxe, match: {user_classes: [iPXE]}, lease_secs: 77, options: {'67': own.ipxe}}]}
 - {kind: reservation, address: 10.77.0.51, mac: '52:54:00:00:00:51', classes: [{name: gone, ignore: true}]}",
     );
-    let file = |world: &mut World, packet: Packet| offer(world, &packet).file();
-    assert_eq!(file(&mut world, Packet::discover(MAC).ipxe()), "own.ipxe");
+    let file = |world: &mut World, packet: TestPacket| offer(world, &packet).file();
     assert_eq!(
-        file(&mut world, Packet::discover(MAC).pxe(7)),
+        file(&mut world, TestPacket::discover(MAC).ipxe()),
+        "own.ipxe"
+    );
+    assert_eq!(
+        file(&mut world, TestPacket::discover(MAC).pxe(7)),
         "snponly.efi"
     );
-    assert_ne!(file(&mut world, Packet::discover(PHONE).ipxe()), "own.ipxe");
-    let ack = world.reply(&Packet::select(MAC, ip("10.77.0.50")).ipxe());
+    assert_ne!(
+        file(&mut world, TestPacket::discover(PHONE).ipxe()),
+        "own.ipxe"
+    );
+    let ack = world.reply(&TestPacket::select(MAC, ip("10.77.0.50")).ipxe());
     assert_eq!(ack.lease_secs, Some(77));
-    assert_eq!(world.answer(&Packet::discover(OTHER)), Err(Reason::Ignored));
+    assert_eq!(
+        world.answer(&TestPacket::discover(OTHER)),
+        Err(Reason::Ignored)
+    );
 }
 
 #[test]
@@ -258,8 +270,8 @@ fn boot_fields_and_their_options_can_differ() {
         let mut world = World::of(&format!(
             "- {{{LAB}, boot_data_for_all: true, keep_option_66: true, next_server: 10.77.0.9, {fields}}}"
         ));
-        let device = Packet::discover(MAC).option(55, &[66, 67]);
-        for packet in [device, Packet::discover(MAC).pxe(0)] {
+        let device = TestPacket::discover(MAC).option(55, &[66, 67]);
+        for packet in [device, TestPacket::discover(MAC).pxe(0)] {
             assert_eq!(
                 boot(&mut world, &packet),
                 format!("10.77.0.9 {file}"),
@@ -281,7 +293,7 @@ fn firmware_gets_the_boot_server_in_option_66_unless_the_subnet_keeps_it() {
         let mut world = World::of(&format!(
             "- {{{LAB}, boot_data_for_all: true, keep_option_66: {keeps}, next_server: 10.77.0.9, options: {{'66': 10.77.0.8}}}}"
         ));
-        let packet = Packet::discover(MAC).pxe(0);
+        let packet = TestPacket::discover(MAC).pxe(0);
         assert_eq!(text(&mut world, &packet, 66).unwrap(), option);
     }
 }

@@ -4,20 +4,20 @@ use muster_storage::model::{Object, Profile};
 use serde_json::{Value, json};
 
 /// The boot file that the client is told of.
-fn file(world: &mut World, packet: &Packet) -> String {
+fn file(world: &mut World, packet: &TestPacket) -> String {
     let reply = world.reply(packet);
     reply.boot.expect("boot data").file
 }
 
-fn http(architecture: u16) -> Packet {
+fn http(architecture: u16) -> TestPacket {
     let class = format!("HTTPClient:Arch:{architecture:05}:UNDI:003000");
-    Packet::discover(MAC)
+    TestPacket::discover(MAC)
         .pxe(architecture)
         .option(60, class.as_bytes())
 }
 
-fn ipxe(architecture: u16) -> Packet {
-    Packet::discover(MAC)
+fn ipxe(architecture: u16) -> TestPacket {
+    TestPacket::discover(MAC)
         .ipxe()
         .option(93, &architecture.to_be_bytes())
 }
@@ -35,7 +35,7 @@ fn each_platform_loads_what_is_named_for_it() {
         }))
         .unwrap();
     });
-    let pxe = |architecture| Packet::discover(MAC).pxe(architecture);
+    let pxe = |architecture| TestPacket::discover(MAC).pxe(architecture);
     for (packet, expected) in [
         (pxe(0), "pxelinux.0"),
         (pxe(7), "boot/grubnetx64.efi.signed"),
@@ -67,7 +67,7 @@ fn ipxe_that_option_67_names_is_for_firmware() {
         let mut world = World::with(|subnet| {
             subnet.options = [("67".to_owned(), file.to_owned())].into();
         });
-        let firmware = Packet::discover(MAC).pxe(7);
+        let firmware = TestPacket::discover(MAC).pxe(7);
         assert_eq!(self::file(&mut world, &firmware), file);
         assert_eq!(self::file(&mut world, &ipxe(7)), then);
     }
@@ -104,18 +104,20 @@ fn a_loader_that_this_node_lacks_is_fetched_from_one_that_holds_it() {
         (vec![], None, NODE),
     ] {
         (world.holders, world.dead) = (holders.clone(), dead);
-        let boot = world.reply(&Packet::discover(MAC).pxe(0)).boot.unwrap();
+        let boot = world.reply(&TestPacket::discover(MAC).pxe(0)).boot.unwrap();
         assert_eq!(boot.server, Some(expected), "{holders:?} {dead:?}");
         let url = format!("http://{expected}:8091/boot/pxe.0");
         assert_eq!(file(&mut world, &http(16)), url, "{holders:?} {dead:?}");
         // What is in each node's own directory.
-        let boot = world.reply(&Packet::discover(MAC).pxe(7)).boot.unwrap();
+        let boot = world.reply(&TestPacket::discover(MAC).pxe(7)).boot.unwrap();
         assert_eq!(boot.server, Some(NODE));
         // The script names who holds what.
         assert_eq!(file(&mut world, &ipxe(7)), SCRIPT);
     }
     (world.holders, world.dead) = (vec![other], None);
-    let relayed = Packet::discover(MAC).pxe(0).giaddr([10, 77, 0, 254].into());
+    let relayed = TestPacket::discover(MAC)
+        .pxe(0)
+        .giaddr([10, 77, 0, 254].into());
     assert_eq!(world.reply(&relayed).boot.unwrap().server, Some(PEER));
 }
 
@@ -124,7 +126,7 @@ fn firmware_is_sent_to_a_node_if_the_holder_of_the_service_address_lacks_its_loa
     let (mut world, shared) = (World::new(), [10, 77, 0, 10].into());
     for (lacking, expected) in [("undionly.kpxe", shared), ("snponly.efi", NODE)] {
         world.service_address = Some((shared, vec![lacking]));
-        let boot = world.reply(&Packet::discover(MAC).pxe(7)).boot.unwrap();
+        let boot = world.reply(&TestPacket::discover(MAC).pxe(7)).boot.unwrap();
         assert_eq!(boot.server, Some(expected), "{lacking}");
     }
 }
@@ -140,7 +142,7 @@ fn a_node_without_the_loaders_of_the_distribution_sends_firmware_to_another() {
         (vec!["undionly.kpxe"], None, NODE),
     ] {
         (world.lacking, world.dead) = (lacking.clone(), dead);
-        let boot = world.reply(&Packet::discover(MAC).pxe(7)).boot.unwrap();
+        let boot = world.reply(&TestPacket::discover(MAC).pxe(7)).boot.unwrap();
         assert_eq!(boot.server, Some(expected), "{lacking:?} {dead:?}");
         let url = format!("http://{expected}:8091/snponly.efi");
         assert_eq!(file(&mut world, &http(16)), url, "{lacking:?} {dead:?}");
@@ -152,7 +154,10 @@ fn a_node_without_the_loaders_of_the_distribution_sends_firmware_to_another() {
         (vec!["ipxe-arm64.efi", "snponly-arm64.efi"], PEER),
     ] {
         (world.lacking, world.dead) = (lacking, None);
-        let boot = world.reply(&Packet::discover(MAC).pxe(11)).boot.unwrap();
+        let boot = world
+            .reply(&TestPacket::discover(MAC).pxe(11))
+            .boot
+            .unwrap();
         assert_eq!(boot.server, Some(expected), "{:?}", world.lacking);
     }
 }
@@ -189,10 +194,10 @@ fn machine_comes_before_profiles_before_subnet() {
             ];
             it.loaders = serde_json::from_value(machine).unwrap();
         });
-        let packet = Packet::discover(MAC).pxe(0);
+        let packet = TestPacket::discover(MAC).pxe(0);
         assert_eq!(file(&mut world, &packet), expected, "{named:?}");
         // Another platform is left alone.
-        let packet = Packet::discover(MAC).pxe(7);
+        let packet = TestPacket::discover(MAC).pxe(7);
         assert_eq!(file(&mut world, &packet), "snponly.efi");
     }
 }
@@ -203,7 +208,7 @@ fn option_67_comes_before_loaders() {
         subnet.loaders = serde_json::from_value(json!({"bios": "pxelinux.0"})).unwrap();
         subnet.options.insert("67".to_owned(), "own.0".to_owned());
     });
-    let packet = Packet::discover(MAC).pxe(0);
+    let packet = TestPacket::discover(MAC).pxe(0);
     assert_eq!(file(&mut world, &packet), "own.0");
 }
 
@@ -241,5 +246,5 @@ fn an_operating_system_is_told_of_no_loader() {
     let mut world = World::with(|subnet| {
         subnet.loaders = serde_json::from_value(json!({"bios": "pxelinux.0"})).unwrap();
     });
-    assert_eq!(world.reply(&Packet::discover(MAC)).boot, None);
+    assert_eq!(world.reply(&TestPacket::discover(MAC)).boot, None);
 }

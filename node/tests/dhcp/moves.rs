@@ -2,27 +2,29 @@
 
 use std::net::Ipv4Addr;
 
-use muster_node::dhcp::decide::{Action, conclude};
+use muster_node::dhcp::decide::{DhcpAction, conclude};
 
 use crate::names::{NO_ADDRESS, check, lease_as};
-use crate::world::{MAC, OTHER, Packet, Read, World, ip};
+use crate::world::{MAC, OTHER, Read, TestPacket, World, ip};
 
 const SITE: &str = "
 - {kind: zone, name: lab.example}
 - {kind: subnet, name: far, cidr: 10.78.0.0/24, pools: [10.78.0.100-10.78.0.199], lease_secs: 36000}";
 
 /// Gets a lease a little later, with packets that `change` has changed.
-fn lease(world: &mut World, mac: [u8; 6], change: impl Fn(Packet) -> Packet) -> Ipv4Addr {
+fn lease(world: &mut World, mac: [u8; 6], change: impl Fn(TestPacket) -> TestPacket) -> Ipv4Addr {
     world.pass(10);
-    let address = world.reply(&change(Packet::discover(mac))).yiaddr;
-    world.reply(&change(Packet::select(mac, address))).yiaddr
+    let address = world.reply(&change(TestPacket::discover(mac))).yiaddr;
+    world
+        .reply(&change(TestPacket::select(mac, address)))
+        .yiaddr
 }
 
-fn named(packet: Packet) -> Packet {
+fn named(packet: TestPacket) -> TestPacket {
     packet.option(12, b"pc")
 }
 
-fn far(packet: Packet) -> Packet {
+fn far(packet: TestPacket) -> TestPacket {
     named(packet).giaddr(ip("10.78.0.1"))
 }
 
@@ -44,8 +46,8 @@ fn a_name_goes_to_another_subnet_and_comes_back() {
         is_at(&world, away);
         assert_eq!(lease(&mut world, MAC, named), home);
         is_at(&world, home);
-        let renewal = world.decide(&named(Packet::renew(MAC, home)));
-        assert!(matches!(renewal, Action::Reply(_)), "{renewal:?}");
+        let renewal = world.decide(&named(TestPacket::renew(MAC, home)));
+        assert!(matches!(renewal, DhcpAction::Reply(_)), "{renewal:?}");
     }
 }
 
@@ -78,7 +80,7 @@ fn a_machine_with_two_vlans_has_both_addresses_once_both_are_in_use() {
     let first = lease(&mut world, MAC, named);
     let second = lease(&mut world, MAC, far);
     world.pass(10);
-    world.reply(&named(Packet::renew(MAC, first)));
+    world.reply(&named(TestPacket::renew(MAC, first)));
     check(
         &world,
         &[("pc.lab.example A", &format!("{first}, {second}"))],
@@ -119,12 +121,12 @@ fn a_client_that_renames_itself_takes_no_name_that_is_in_use() {
 }
 
 /// What the client sends, whether it gets the name, and the option in the reply.
-type Case = (&'static [u8], bool, Option<&'static [u8]>);
+type HostNameCase = (&'static [u8], bool, Option<&'static [u8]>);
 
 #[test]
 fn option_81_gives_a_name() {
     let whole: &[u8] = b"\x05\xff\xff\x02pc\x03lab\x07example\0";
-    let cases: [Case; 8] = [
+    let cases: [HostNameCase; 8] = [
         (b"\x05\0\0\x02pc\x04home\0", true, Some(whole)),
         (b"\x05\0\0\x02pc", true, Some(whole)),
         (
@@ -140,8 +142,8 @@ fn option_81_gives_a_name() {
     ];
     for (sent, is_named, answer) in cases {
         let mut world = World::of(SITE);
-        let address = world.reply(&Packet::discover(MAC)).yiaddr;
-        let request = Packet::select(MAC, address)
+        let address = world.reply(&TestPacket::discover(MAC)).yiaddr;
+        let request = TestPacket::select(MAC, address)
             .option(55, &[1])
             .option(81, sent);
         let ack = Read::of(&world.reply(&request), &request);
@@ -159,9 +161,9 @@ fn option_81_gives_a_name() {
 fn a_node_that_has_not_applied_the_lease_says_nothing_of_the_name() {
     let mut leader = World::of(SITE);
     let follower = World::of(SITE);
-    let address = leader.reply(&Packet::discover(MAC)).yiaddr;
-    let packet = Packet::select(MAC, address).option(81, b"\x05\0\0\x02pc");
-    let Action::Propose(command) = leader.decide_confirmed(&packet) else {
+    let address = leader.reply(&TestPacket::discover(MAC)).yiaddr;
+    let packet = TestPacket::select(MAC, address).option(81, b"\x05\0\0\x02pc");
+    let DhcpAction::Propose(command) = leader.decide_confirmed(&packet) else {
         panic!("a new lease needs a write");
     };
     let outcome = leader.apply(command);

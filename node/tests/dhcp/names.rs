@@ -4,11 +4,11 @@ use std::net::Ipv4Addr;
 
 use hickory_proto::op::{Edns, Message, MessageType, OpCode, Query, ResponseCode};
 use hickory_proto::rr::{Name, Record, RecordType};
-use muster_node::dns::answer::{Answer, Knowledge, answer};
+use muster_node::dns::answer::{DnsDecision, Knowledge, answer};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
-use crate::world::{MAC, OTHER, Packet, World, ip, release};
+use crate::world::{MAC, OTHER, TestPacket, World, ip, release};
 
 const INSIDE: &str = "10.77.0.200";
 const OUTSIDE: &str = "192.0.2.200";
@@ -50,7 +50,7 @@ pub fn query(question: &str) -> Message {
     message
 }
 
-pub fn send(world: &World, client: &str, query: &Message) -> Answer {
+pub fn send(world: &World, client: &str, query: &Message) -> DnsDecision {
     answer(
         &world.state,
         Knowledge::Current,
@@ -62,7 +62,7 @@ pub fn send(world: &World, client: &str, query: &Message) -> Answer {
 
 /// The response as a client reads it.
 fn response(world: &World, query: &Message) -> (Message, u16) {
-    let Answer::Send(response, limit) = send(world, INSIDE, query) else {
+    let DnsDecision::Send(response, limit) = send(world, INSIDE, query) else {
         panic!("no response")
     };
     (
@@ -74,11 +74,11 @@ fn response(world: &World, query: &Message) -> (Message, u16) {
 /// The records of the answer, the zone of a SOA beside them, and the code of an error.
 pub fn ask_from(world: &World, client: &str, question: &str) -> String {
     let response = match send(world, client, &query(question)) {
-        Answer::Send(response, _) => Message::from_vec(&response.to_vec().unwrap()).unwrap(),
-        Answer::Forward(job) => {
+        DnsDecision::Send(response, _) => Message::from_vec(&response.to_vec().unwrap()).unwrap(),
+        DnsDecision::Forward(job) => {
             return format!("ask {:?} for {}", job.servers, job.query.queries[0].name);
         }
-        Answer::Drop => panic!("dropped"),
+        DnsDecision::Drop => panic!("dropped"),
     };
     let code = Some(response.metadata.response_code).filter(|it| *it != ResponseCode::NoError);
     let zone = |it: &Record| format!("{} {}", it.record_type(), it.name);
@@ -110,9 +110,9 @@ pub fn check(world: &World, rows: &[(&str, &str)]) {
 }
 
 pub fn lease_as(world: &mut World, mac: [u8; 6], name: &str) -> Ipv4Addr {
-    let address = world.reply(&Packet::discover(mac)).yiaddr;
+    let address = world.reply(&TestPacket::discover(mac)).yiaddr;
     world
-        .reply(&Packet::select(mac, address).option(12, name.as_bytes()))
+        .reply(&TestPacket::select(mac, address).option(12, name.as_bytes()))
         .yiaddr
 }
 
@@ -265,9 +265,9 @@ fn a_new_name_counts_at_once() {
 #[test]
 fn a_machine_has_the_address_that_its_card_got_under_an_identifier() {
     let mut world = World::of(SITE);
-    let identified = |packet: Packet| packet.option(61, b"\0other");
-    let address = world.reply(&identified(Packet::discover(MAC))).yiaddr;
-    world.reply(&identified(Packet::select(MAC, address)));
+    let identified = |packet: TestPacket| packet.option(61, b"\0other");
+    let address = world.reply(&identified(TestPacket::discover(MAC))).yiaddr;
+    world.reply(&identified(TestPacket::select(MAC, address)));
     world.machine("late", MAC);
     check(&world, &[("late.lab.example A", &address.to_string())]);
 }
@@ -493,7 +493,7 @@ fn a_forwarded_response_keeps_its_flags() {
         let mut asked = query(question);
         asked.metadata.checking_disabled = is_set;
         asked.set_edns(Edns::new().set_dnssec_ok(is_set).clone());
-        let Answer::Forward(job) = send(&world, INSIDE, &asked) else {
+        let DnsDecision::Forward(job) = send(&world, INSIDE, &asked) else {
             panic!("not forwarded")
         };
         let mut found = Message::response(7, OpCode::Query);
@@ -526,13 +526,13 @@ fn code_of(world: &World, knowledge: Knowledge, question: &str) -> ResponseCode 
     let packet = query(question).to_vec().unwrap();
     let client = ip(INSIDE).into();
     let response = match answer(&world.state, knowledge, &packet, client, world.now) {
-        Answer::Send(response, _) => *response,
-        Answer::Forward(job) => {
+        DnsDecision::Send(response, _) => *response,
+        DnsDecision::Forward(job) => {
             let mut denial = Message::response(7, OpCode::Query);
             denial.metadata.response_code = ResponseCode::NXDomain;
             job.conclude(Some(denial))
         }
-        Answer::Drop => panic!("dropped"),
+        DnsDecision::Drop => panic!("dropped"),
     };
     response.metadata.response_code
 }
@@ -587,15 +587,15 @@ fn a_damaged_query_gets_a_whole_response_or_none() {
         }
         let client = ip(INSIDE).into();
         match answer(&world.state, Knowledge::Current, &packet, client, world.now) {
-            Answer::Send(response, _) => {
+            DnsDecision::Send(response, _) => {
                 let bytes = response.to_vec().unwrap();
                 assert!(
                     packet[2] < 0x80 && bytes[..2] == packet[..2],
                     "{packet:02x?}"
                 );
             }
-            Answer::Drop => {}
-            Answer::Forward(..) => panic!("{packet:02x?}"),
+            DnsDecision::Drop => {}
+            DnsDecision::Forward(..) => panic!("{packet:02x?}"),
         }
     }
 }

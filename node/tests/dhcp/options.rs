@@ -2,11 +2,11 @@
 
 use dhcproto::v4::MessageType;
 
-use crate::world::{MAC, NODE, Packet, Read, World, ip};
+use crate::world::{MAC, NODE, Read, TestPacket, World, ip};
 
 const LAB: &str = "kind: subnet, name: lab, cidr: 10.77.0.0/24";
 
-fn read(world: &mut World, packet: &Packet) -> Read {
+fn read(world: &mut World, packet: &TestPacket) -> Read {
     Read::of(&world.reply(packet), packet)
 }
 
@@ -31,7 +31,7 @@ fn a_network_without_a_broadcast_address_gets_the_limited_one() {
         let mut world = World::of(&format!(
             "- {{kind: subnet, name: link, cidr: {cidr}, pools: [{own}], {more}}}"
         ));
-        let packet = Packet::discover(MAC)
+        let packet = TestPacket::discover(MAC)
             .giaddr(ip(router))
             .option(55, &[1, 28]);
         let offer = read(&mut world, &packet);
@@ -51,13 +51,13 @@ fn a_proxy_sends_the_options_of_loaders_and_no_others() {
             '67': pxelinux.0, '209': menu.cfg, '210': 'http://{{{{ node }}}}/', '211': '30'}}}}"
     ));
     let asks = [1, 3, 17, 42, 67];
-    let mut at_boot_server = Packet::new(MessageType::Request, MAC)
+    let mut at_boot_server = TestPacket::new(MessageType::Request, MAC)
         .pxe(0)
         .unicast(ip("10.77.0.7"));
     at_boot_server.arrival.boot_server = true;
     for packet in [
-        Packet::discover(MAC).pxe(0),
-        Packet::discover(MAC).ipxe(),
+        TestPacket::discover(MAC).pxe(0),
+        TestPacket::discover(MAC).ipxe(),
         at_boot_server,
     ] {
         let reply = read(&mut world, &packet.option(55, &asks));
@@ -77,14 +77,14 @@ fn an_option_in_always_send_needs_no_request_but_a_value() {
                 classes: [{{name: onie, match: {{vendor_classes: ['onie_vendor:*']}}, options: {{'150': 10.77.0.8}}}}]}}"
         ))
     };
-    let other = Packet::discover(MAC).option(55, &[1, 3]);
+    let other = TestPacket::discover(MAC).option(55, &[1, 3]);
     let onie = other
         .clone()
         .option(60, b"onie_vendor:x86_64-kvm_x86_64-r0");
     assert_eq!(read(&mut site(""), &onie).get(150), None);
 
     let mut world = site("'150', ntp-servers, '108'");
-    let request = Packet::select(MAC, ip("10.77.0.100"))
+    let request = TestPacket::select(MAC, ip("10.77.0.100"))
         .option(55, &[1, 150])
         .option(60, b"onie_vendor:x");
     for packet in [&onie, &request] {
@@ -94,6 +94,6 @@ fn an_option_in_always_send_needs_no_request_but_a_value() {
         assert_eq!(reply.get(108), None, "RFC 8925 forbids it");
     }
     assert_eq!(read(&mut world, &other).get(150), None);
-    let nak = read(&mut world, &Packet::reboot(MAC, ip("10.77.0.7")));
+    let nak = read(&mut world, &TestPacket::reboot(MAC, ip("10.77.0.7")));
     assert_eq!((nak.get(53), nak.get(42)), (Some(&[6][..]), None));
 }

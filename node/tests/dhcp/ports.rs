@@ -3,18 +3,18 @@
 use std::net::Ipv4Addr;
 
 use dhcproto::v4::MessageType;
-use muster_node::dhcp::decide::{Action, Reason};
+use muster_node::dhcp::decide::{DhcpAction, Reason};
 use muster_render::addressee;
 use muster_storage::Command;
 use muster_storage::model::{LeaseState, Mac};
 
-use crate::world::{MAC as OLD, OTHER as SPARE, Packet, RELAY, World};
+use crate::world::{MAC as OLD, OTHER as SPARE, RELAY, TestPacket, World};
 
 const RESERVED: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 50);
 const POOLED: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 100);
 
 /// The packet as the relay of a switch forwards it from port `Gi7`.
-fn via(switch: &str, packet: Packet) -> Packet {
+fn via(switch: &str, packet: TestPacket) -> TestPacket {
     let option = [
         b"\x01\x03Gi7\x02".as_slice(),
         &[switch.len() as u8],
@@ -23,8 +23,8 @@ fn via(switch: &str, packet: Packet) -> Packet {
     packet.giaddr(RELAY).option(82, &option.concat())
 }
 
-fn discover(mac: [u8; 6]) -> Packet {
-    via("leaf1", Packet::discover(mac))
+fn discover(mac: [u8; 6]) -> TestPacket {
+    via("leaf1", TestPacket::discover(mac))
 }
 
 /// The old device has had the address of its port for a minute.
@@ -35,7 +35,7 @@ fn world(port_takeover: bool) -> World {
 - {{kind: machine, name: old, macs: ['{}']}}",
         Mac(OLD)
     ));
-    let ack = world.reply(&via("leaf1", Packet::select(OLD, RESERVED)));
+    let ack = world.reply(&via("leaf1", TestPacket::select(OLD, RESERVED)));
     assert_eq!(ack.kind, MessageType::Ack);
     world.pass(60);
     world
@@ -54,7 +54,7 @@ fn replace(world: &mut World) {
     assert_eq!(world.answer(&discover(SPARE)), Err(Reason::PortHandover));
     reclaim(world);
     assert_eq!(world.reply(&discover(SPARE)).yiaddr, RESERVED);
-    let ack = world.reply(&via("leaf1", Packet::select(SPARE, RESERVED)));
+    let ack = world.reply(&via("leaf1", TestPacket::select(SPARE, RESERVED)));
     assert_eq!(ack.kind, MessageType::Ack);
 }
 
@@ -68,7 +68,7 @@ fn the_spare_gets_the_address_only_when_no_node_can_confirm_it_to_the_old_device
     let mut world = world(true);
     for _ in 0..2 {
         assert_eq!(world.answer(&discover(SPARE)), Err(Reason::PortHandover));
-        let early = world.reply(&via("leaf1", Packet::select(SPARE, RESERVED)));
+        let early = world.reply(&via("leaf1", TestPacket::select(SPARE, RESERVED)));
         assert_eq!(early.kind, MessageType::Nak);
     }
     replace(&mut world);
@@ -81,10 +81,10 @@ fn while_a_node_keeps_the_address_the_spare_gets_one_from_the_pool_and_moves_lat
     assert_eq!(world.answer(&discover(SPARE)), Err(Reason::PortHandover));
     world.pass(27);
     assert_eq!(world.reply(&discover(SPARE)).yiaddr, POOLED);
-    world.reply(&via("leaf1", Packet::select(SPARE, POOLED)));
+    world.reply(&via("leaf1", TestPacket::select(SPARE, POOLED)));
     reclaim(&mut world);
     assert_eq!(
-        world.reply(&Packet::renew(SPARE, POOLED)).kind,
+        world.reply(&TestPacket::renew(SPARE, POOLED)).kind,
         MessageType::Nak
     );
     assert_eq!(world.reply(&discover(SPARE)).yiaddr, RESERVED);
@@ -92,8 +92,8 @@ fn while_a_node_keeps_the_address_the_spare_gets_one_from_the_pool_and_moves_lat
 
 #[test]
 fn the_old_device_keeps_the_address_in_all_other_cases() {
-    type Change = fn(&mut World) -> Packet;
-    let cases: [(&str, bool, Change); 6] = [
+    type PortChange = fn(&mut World) -> TestPacket;
+    let cases: [(&str, bool, PortChange); 6] = [
         ("the site has not opted in", false, |_| discover(SPARE)),
         ("it answers", true, |world| {
             world.holder_is_alive = true;
@@ -104,7 +104,7 @@ fn the_old_device_keeps_the_address_in_all_other_cases() {
             discover(SPARE)
         }),
         ("that port of another switch", true, |_| {
-            via("leaf2", Packet::discover(SPARE))
+            via("leaf2", TestPacket::discover(SPARE))
         }),
         ("the spare has a reservation", true, |world| {
             world.reserve("10.77.0.51", SPARE);
@@ -125,7 +125,7 @@ fn the_old_device_keeps_the_address_in_all_other_cases() {
 #[test]
 fn a_late_takeover_ends_no_lease_that_was_written_since() {
     let mut world = world(true);
-    let Action::TakeOver(late) = world.decide(&discover(SPARE)) else {
+    let DhcpAction::TakeOver(late) = world.decide(&discover(SPARE)) else {
         panic!("no takeover");
     };
     replace(&mut world);
@@ -138,14 +138,14 @@ fn the_old_device_gets_a_nak_when_it_comes_back_but_only_with_a_quorum() {
     let mut world = world(true);
     replace(&mut world);
     for packet in [
-        Packet::renew(OLD, RESERVED),
-        via("leaf1", Packet::reboot(OLD, RESERVED)),
-        via("leaf2", Packet::rebind(OLD, RESERVED)),
+        TestPacket::renew(OLD, RESERVED),
+        via("leaf1", TestPacket::reboot(OLD, RESERVED)),
+        via("leaf2", TestPacket::rebind(OLD, RESERVED)),
     ] {
         world.quorum = false;
         assert_eq!(world.answer(&packet), Err(Reason::NoQuorum));
         world.quorum = true;
-        assert_eq!(world.decide(&packet), Action::Confirm);
+        assert_eq!(world.decide(&packet), DhcpAction::Confirm);
         assert_eq!(world.reply(&packet).kind, MessageType::Nak);
     }
     assert_eq!(holder(&world), Some(Mac(SPARE)));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-use muster_node::dns_update::wanted::Wanted;
+use muster_node::dns_update::wanted::WantedRecords;
 use muster_storage::command::{Bind, DhcpClient, MachineRename, PutMode, Traits};
 use muster_storage::model::{Mac, ObjectKind, RecordValue, Zone};
 use muster_storage::state::DnsKey;
@@ -21,7 +21,7 @@ const NAMES: [&str; 4] = ["ant", "bee", "c_t", "c-t"];
 /// A world, and the table that follows it.
 struct Follower {
     world: World,
-    wanted: Wanted,
+    wanted: WantedRecords,
     read: Revision,
     /// What a server has that gets only the keys that are said to have changed.
     sent: BTreeMap<DnsKey, Vec<RecordValue>>,
@@ -35,7 +35,7 @@ impl Follower {
         let mut follower = Self {
             read: world.state.revision(),
             world,
-            wanted: Wanted::default(),
+            wanted: WantedRecords::default(),
             sent: BTreeMap::new(),
         };
         follower.wanted.sweep();

@@ -4,7 +4,7 @@ use dhcproto::v4::MessageType;
 use muster_node::reconcile::{LeaderView, claims, plan};
 use muster_raft::VouchedByAll;
 use muster_storage::command::{ClaimCommand, ClaimOrder};
-use muster_storage::model::{LeaseState, MachinePool, Member, Object, Seen, Step};
+use muster_storage::model::{LeaseState, MachinePool, Member, Object, Seen, TimelineStep};
 use muster_storage::{Command, NodeId, Revision, schema};
 
 const LEADER: NodeId = NodeId(1);
@@ -45,7 +45,7 @@ fn released_addresses_are_reclaimed_when_all_members_know() {
     let mut world = World::new();
     let address = world.lease(MAC);
     let before = world.state.revision();
-    let release = Packet::new(MessageType::Release, MAC)
+    let release = TestPacket::new(MessageType::Release, MAC)
         .ciaddr(address)
         .unicast(address);
     world.answer(&release).unwrap();
@@ -111,7 +111,7 @@ fn boots_that_come_to_nothing_are_told_of() {
     let seen = vec![Seen {
         machine,
         at: world.now,
-        step: Step::Script {
+        step: TimelineStep::Script {
             boots: "live".to_owned(),
             revision: Revision(0),
             attempt: None,

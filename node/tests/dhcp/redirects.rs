@@ -4,13 +4,13 @@ use muster_node::dhcp::no_boot_file;
 use muster_site::dhcp_notes::redirects;
 use muster_storage::Mac;
 
-use crate::world::{MAC, NODE, Packet, World};
+use crate::world::{MAC, NODE, TestPacket, World};
 
 const LAB: &str = "kind: subnet, name: lab, cidr: 10.77.0.0/24, pools: [10.77.0.100]";
 const MACHINE: &str = "kind: machine, name: m1, macs: ['52:54:00:00:00:50']";
 
 /// Where a reply sends its client: nowhere, to this cluster, or to the server that is named.
-fn destination(world: &mut World, packet: &Packet) -> String {
+fn destination(world: &mut World, packet: &TestPacket) -> String {
     let boot = world.reply(packet).boot.unwrap_or_default();
     match boot
         .file
@@ -59,7 +59,7 @@ fn another_boot_server_is_named_exactly_if_a_reply_names_it() {
     ] {
         let site = format!("- {{{LAB}, {subnet}}}\n- {{{MACHINE}, {machine}}}\n{others}");
         let mut world = World::of(&site);
-        let uefi = Packet::discover(MAC).pxe(7);
+        let uefi = TestPacket::discover(MAC).pxe(7);
         let mut replied = destination(&mut world, &uefi);
         if replied == own && !subnet.contains("grub") {
             replied = destination(&mut world, &uefi.option(77, b"iPXE"));
@@ -74,7 +74,7 @@ fn another_boot_server_is_named_exactly_if_a_reply_names_it() {
 
 #[test]
 fn firmware_without_a_loader_is_told_what_gives_it_a_file() {
-    let plain = || Packet::discover(MAC).option(55, &[1, 3, 209]);
+    let plain = || TestPacket::discover(MAC).option(55, &[1, 3, 209]);
     let u_boot = plain().option(60, b"U-Boot.armv8").option(93, &[0, 22]);
     let old_u_boot = plain().option(60, b"U-boot.armv7");
     let petitboot = plain().option(60, b"udhcp 1.36.1").option(93, &[0, 14]);

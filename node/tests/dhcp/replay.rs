@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use crate::pcap;
 use crate::world::*;
 use dhcproto::v4::MessageType;
-use muster_node::dhcp::decide::{Action, decide};
+use muster_node::dhcp::decide::{DhcpAction, decide};
 use muster_node::dhcp::offers::Notice;
 use muster_node::dhcp::reply::Destination;
 use muster_node::dhcp::request::{Arrival, Firmware, Request};
@@ -42,7 +42,7 @@ fn world() -> World {
     world
 }
 
-fn act(world: &World, request: &Request) -> Action {
+fn act(world: &World, request: &Request) -> DhcpAction {
     world.view(false, |view| decide(&world.state, request, view, world.now))
 }
 
@@ -110,8 +110,8 @@ fn captured_clients_are_answered() {
         for (bytes, file) in packets.iter().zip(files) {
             let request = Request::parse(bytes, arrival()).expect(capture);
             let reply = match (request.kind, act(&world, &request)) {
-                (MessageType::Discover, Action::Reply(reply)) => *reply,
-                (MessageType::Request, Action::Propose(command)) => {
+                (MessageType::Discover, DhcpAction::Reply(reply)) => *reply,
+                (MessageType::Request, DhcpAction::Propose(command)) => {
                     assert!(
                         matches!(&command, Command::Bind(bind)
                             if matches!(**bind, Bind { address, .. } if address == CAPTURED_ADDRESS)),
@@ -131,7 +131,7 @@ fn captured_clients_are_answered() {
                     reply.unwrap().unwrap()
                 }
                 // Once bound, the next stage is confirmed without a write.
-                (MessageType::Request, Action::Reply(reply)) => *reply,
+                (MessageType::Request, DhcpAction::Reply(reply)) => *reply,
                 (kind, action) => panic!("{capture}: {kind:?} {action:?}"),
             };
             let read = Read::bytes(reply.encode(&request));
@@ -166,10 +166,10 @@ fn a_captured_boot_keeps_one_address() {
         for bytes in requests(capture) {
             let request = Request::parse(&bytes, arrival()).unwrap();
             match act(&world, &request) {
-                Action::Propose(command) => {
+                DhcpAction::Propose(command) => {
                     addresses.push(bound(&world.apply(command)).address);
                 }
-                Action::Reply(reply) if request.kind == MessageType::Request => {
+                DhcpAction::Reply(reply) if request.kind == MessageType::Request => {
                     addresses.push(reply.yiaddr);
                 }
                 _ => {}
@@ -209,26 +209,26 @@ fn swallow(world: &World, bytes: &[u8], boot_server: bool) {
             decide(&world.state, &request, view, world.now)
         });
         match action {
-            Action::Reply(reply) => {
+            DhcpAction::Reply(reply) => {
                 let bytes = reply.encode(&request);
                 assert!((300..=1472).contains(&bytes.len()), "{}", bytes.len());
                 let _ = reply.destination(&request);
             }
-            Action::Propose(command) => {
+            DhcpAction::Propose(command) => {
                 let mut state = world.state.clone();
                 let proposal = muster_storage::Proposal::new(
                     muster_storage::RequestId(uuid::Uuid::nil()),
                     muster_storage::Actor("test".to_owned()),
                     command,
                 );
-                let entry = muster_storage::Entry {
+                let entry = muster_storage::CommandEntry {
                     at: world.now,
                     proposals: vec![proposal],
                 };
                 state.apply(muster_storage::Revision::new(99, 0), &entry);
                 state.take_rows().expect("rows that can be stored");
             }
-            Action::Confirm | Action::Silent(_) | Action::TakeOver(_) => {}
+            DhcpAction::Confirm | DhcpAction::Silent(_) | DhcpAction::TakeOver(_) => {}
         }
     }
 }
@@ -259,7 +259,7 @@ proptest! {
         kind in 0u8..20,
         boot_server: bool,
     ) {
-        let mut packet = Packet::new(MessageType::from(kind), MAC);
+        let mut packet = TestPacket::new(MessageType::from(kind), MAC);
         packet.header[3..28].copy_from_slice(&header[3..28]);
         let mut bytes = packet.bytes();
         bytes.pop();
@@ -287,7 +287,7 @@ proptest! {
 #[test]
 fn malformed_packets_are_named() {
     use muster_node::dhcp::request::Malformed::*;
-    let good = Packet::discover(MAC);
+    let good = TestPacket::discover(MAC);
     let header = |at: usize, value: u8| {
         let mut packet = good.clone();
         packet.header[at] = value;
@@ -299,7 +299,7 @@ fn malformed_packets_are_named() {
     assert_eq!(header(2, 17), Err(BadHardware));
     assert_eq!(header(28, 0x53), Err(BadHardware), "group address");
     assert_eq!(good.clone().without(53).parse(), Err(Bootp));
-    assert_eq!(Packet::discover([0; 6]).parse(), Err(NoIdentity));
+    assert_eq!(TestPacket::discover([0; 6]).parse(), Err(NoIdentity));
     assert_eq!(
         good.clone().option(50, &[1, 2, 3]).parse(),
         Err(OptionLength)

@@ -10,7 +10,7 @@ use muster_node::dhcp::reply::Destination;
 use muster_storage::Mac;
 use muster_storage::model::SubnetMode;
 
-fn read(world: &mut World, packet: &Packet) -> Read {
+fn read(world: &mut World, packet: &TestPacket) -> Read {
     Read::of(&world.reply(packet), packet)
 }
 
@@ -23,7 +23,7 @@ fn udp(address: &str, port: u16) -> Destination {
 fn fields_of_table_3() {
     let mut world = World::new();
     let own = world.lease(MAC);
-    let mut packet = Packet::renew(MAC, own);
+    let mut packet = TestPacket::renew(MAC, own);
     packet.header[3] = 3; // hops
     packet.header[8..10].copy_from_slice(&[0, 9]); // secs
     packet.header[34..44].copy_from_slice(&[7; 10]); // beyond the hardware address
@@ -35,7 +35,7 @@ fn fields_of_table_3() {
     assert_eq!(ack.address(16), own, "yiaddr");
     assert_eq!(ack.address(20), ip("0.0.0.0"), "siaddr without boot data");
     assert_eq!(ack.bytes[28..44], packet.header[28..44], "chaddr");
-    let offer = read(&mut world, &Packet::discover(OTHER).broadcast_flag());
+    let offer = read(&mut world, &TestPacket::discover(OTHER).broadcast_flag());
     assert_eq!(offer.bytes[10..12], [0x80, 0], "flags");
     assert_eq!(offer.address(12), ip("0.0.0.0"), "ciaddr of an OFFER");
     for code in [50, 55, 57, 56] {
@@ -48,11 +48,11 @@ fn fields_of_table_3() {
 fn times() {
     let mut world = World::new();
     let own = world.lease(MAC);
-    let ack = read(&mut world, &Packet::renew(MAC, own));
+    let ack = read(&mut world, &TestPacket::renew(MAC, own));
     let long = |code| u32::from_be_bytes(ack.get(code).unwrap().try_into().unwrap());
     assert_eq!((long(51), long(58), long(59)), (3600, 1800, 3150));
-    let inform = Packet::new(MessageType::Inform, MAC).ciaddr(own);
-    let nak = Packet::reboot(MAC, ip("192.0.2.7")).option(61, &[1, 2, 3]);
+    let inform = TestPacket::new(MessageType::Inform, MAC).ciaddr(own);
+    let nak = TestPacket::reboot(MAC, ip("192.0.2.7")).option(61, &[1, 2, 3]);
     for packet in [inform, nak] {
         let reply = read(&mut world, &packet);
         for code in [51, 58, 59] {
@@ -67,7 +67,7 @@ fn times() {
 fn nak() {
     let mut world = World::new();
     world.lease(MAC);
-    let packet = Packet::reboot(MAC, ip("192.0.2.7"))
+    let packet = TestPacket::reboot(MAC, ip("192.0.2.7"))
         .option(60, b"PXEClient")
         .option(55, &[1, 3, 6]);
     let nak = read(&mut world, &packet);
@@ -95,40 +95,40 @@ fn destinations() {
     let mut world = World::new();
     let own = world.lease(MAC);
     let frame = Destination::Frame(Mac(MAC), SocketAddrV4::new(own, 68));
-    let mut infiniband = Packet::discover(MAC).option(61, &[255, 1, 2, 3]);
+    let mut infiniband = TestPacket::discover(MAC).option(61, &[255, 1, 2, 3]);
     infiniband.header[1] = 32;
     infiniband.header[2] = 0;
     infiniband.header[28..34].fill(0);
-    let unicast_inform = Packet::new(MessageType::Inform, MAC).ciaddr(ip("10.77.0.20"));
-    let silent_inform = Packet::new(MessageType::Inform, MAC).unicast(ip("10.77.0.21"));
-    let mut other_port = Packet::discover(MAC).giaddr(RELAY).option(82, &[19, 0]);
+    let unicast_inform = TestPacket::new(MessageType::Inform, MAC).ciaddr(ip("10.77.0.20"));
+    let silent_inform = TestPacket::new(MessageType::Inform, MAC).unicast(ip("10.77.0.21"));
+    let mut other_port = TestPacket::discover(MAC).giaddr(RELAY).option(82, &[19, 0]);
     other_port.arrival.source = SocketAddrV4::new(RELAY, 1067);
     let rows = [
-        ("OFFER", Packet::discover(MAC), frame),
+        ("OFFER", TestPacket::discover(MAC), frame),
         (
             "OFFER, flag",
-            Packet::discover(MAC).broadcast_flag(),
+            TestPacket::discover(MAC).broadcast_flag(),
             udp("255.255.255.255", 68),
         ),
         (
             "OFFER, relay",
-            Packet::discover(MAC).giaddr(RELAY),
+            TestPacket::discover(MAC).giaddr(RELAY),
             udp("10.77.0.254", 67),
         ),
-        ("ACK", Packet::select(MAC, own), frame),
+        ("ACK", TestPacket::select(MAC, own), frame),
         (
             "ACK, renewal",
-            Packet::renew(MAC, own),
+            TestPacket::renew(MAC, own),
             Destination::Udp(SocketAddrV4::new(own, 68)),
         ),
         (
             "ACK, rebinding",
-            Packet::rebind(MAC, own),
+            TestPacket::rebind(MAC, own),
             Destination::Udp(SocketAddrV4::new(own, 68)),
         ),
         (
             "ACK, relayed renewal",
-            Packet::rebind(MAC, own).giaddr(RELAY),
+            TestPacket::rebind(MAC, own).giaddr(RELAY),
             udp("10.77.0.254", 67),
         ),
         ("RFC 4390", infiniband, udp("255.255.255.255", 68)),
@@ -153,11 +153,11 @@ fn options_by_request_list() {
     let mut world = World::new();
     let own = world.lease(MAC);
     let codes = |list: &[u8]| {
-        let packet = Packet::renew(MAC, own).option(55, list);
+        let packet = TestPacket::renew(MAC, own).option(55, list);
         let reply = world.view(false, |view| {
             muster_node::dhcp::decide::decide(&world.state, &packet.request(), view, world.now)
         });
-        let muster_node::dhcp::decide::Action::Reply(reply) = reply else {
+        let muster_node::dhcp::decide::DhcpAction::Reply(reply) = reply else {
             panic!("confirmed")
         };
         Read::of(&reply, &packet).codes()
@@ -191,7 +191,7 @@ fn values_of_options() {
     world.machine("m1", MAC);
     let offer = read(
         &mut world,
-        &Packet::discover(MAC).option(55, &[3, 121, 1, 12, 15, 28, 42, 26, 224, 225, 19]),
+        &TestPacket::discover(MAC).option(55, &[3, 121, 1, 12, 15, 28, 42, 26, 224, 225, 19]),
     );
     let rows: [(u8, Option<&[u8]>); 11] = [
         (1, Some(&[255, 255, 255, 0])),
@@ -234,7 +234,7 @@ fn routes_have_a_default_route() {
             })
         };
         let code = key.parse().unwrap();
-        let packet = Packet::discover(MAC).option(55, &[code]);
+        let packet = TestPacket::discover(MAC).option(55, &[code]);
         let offer = read(&mut change(true), &packet);
         assert_eq!(offer.get(code), Some(&expected[..]), "{key} {value}");
         let offer = read(&mut change(false), &packet);
@@ -246,7 +246,7 @@ fn routes_have_a_default_route() {
 #[test]
 fn a_name_that_no_host_can_have_is_not_sent() {
     let long = "a".repeat(70);
-    let named = Packet::discover(MAC).option(55, &[12]);
+    let named = TestPacket::discover(MAC).option(55, &[12]);
     for (name, sent) in [
         ("web1", true),
         ("-web1", false),
@@ -270,7 +270,7 @@ fn a_name_that_no_host_can_have_is_not_sent() {
 fn echoes_and_padding() {
     let mut world = World::new();
     let relay = [1, 2, 7, 8, 2, 0, 9, 1, 0];
-    let packet = Packet::discover(MAC)
+    let packet = TestPacket::discover(MAC)
         .giaddr(RELAY)
         .option(61, &[1, 2, 3])
         .option(82, &relay)
@@ -279,7 +279,7 @@ fn echoes_and_padding() {
     assert!(offer.bytes.len() >= 300);
     assert_eq!(offer.get(61), Some(&[1, 2, 3][..]));
     assert_eq!(offer.options.last().unwrap(), &(82, relay.to_vec()));
-    let plain = read(&mut world, &Packet::discover(MAC));
+    let plain = read(&mut world, &TestPacket::discover(MAC));
     assert_eq!(plain.get(61), None, "never invented");
     assert_eq!(plain.get(82), None);
 }
@@ -290,7 +290,7 @@ fn echoes_and_padding() {
 fn subnet_selection_is_echoed() {
     let mut world = World::new();
     let selected = [10, 77, 0, 0];
-    let packet = Packet::discover(MAC)
+    let packet = TestPacket::discover(MAC)
         .option(118, &selected)
         .option(55, &[1, 3]);
     let relayed = packet
@@ -304,7 +304,7 @@ fn subnet_selection_is_echoed() {
         Some(&[192, 0, 2, 0][..])
     );
     assert_eq!(
-        read(&mut world, &Packet::discover(MAC)).get(118),
+        read(&mut world, &TestPacket::discover(MAC)).get(118),
         None,
         "never invented"
     );
@@ -322,7 +322,7 @@ fn options_that_are_sent_unasked_or_never_unasked() {
         set("209", "pxelinux.cfg/lab");
         set("108", "1800");
     });
-    let rom = read(&mut world, &Packet::discover(MAC).pxe(0));
+    let rom = read(&mut world, &TestPacket::discover(MAC).pxe(0));
     assert_eq!(rom.get(208), Some(&[0xf1, 0, 0x74, 0x7e][..]));
     assert_eq!(rom.get(209), Some(&b"pxelinux.cfg/lab"[..]));
     let rows: [(&[u8], bool, bool); 4] = [
@@ -332,7 +332,7 @@ fn options_that_are_sent_unasked_or_never_unasked() {
         (&[], true, false),
     ];
     for (list, pxelinux, ipv6_only) in rows {
-        let plain = read(&mut world, &Packet::discover(OTHER).option(55, list));
+        let plain = read(&mut world, &TestPacket::discover(OTHER).option(55, list));
         let has = (plain.get(209).is_some(), plain.get(108).is_some());
         assert_eq!(has, (pxelinux, ipv6_only), "{list:?}");
     }
@@ -352,7 +352,10 @@ fn pxelinux_is_told_to_start_the_machine_anew_soon() {
             let told = told.map(|secs: &str| ("211".to_owned(), secs.to_owned()));
             subnet.options.extend(told);
         });
-        for packet in [Packet::discover(MAC).pxe(0), Packet::discover(MAC).ipxe()] {
+        for packet in [
+            TestPacket::discover(MAC).pxe(0),
+            TestPacket::discover(MAC).ipxe(),
+        ] {
             let reply = read(&mut world, &packet);
             let expected = expected.map(|secs| secs.to_be_bytes().to_vec());
             assert_eq!(reply.get(211), expected.as_deref(), "{loader}");
@@ -372,7 +375,7 @@ fn size_limits_and_overload() {
     let list: Vec<u8> = [1, 3, 6, 15].into_iter().chain(224..=235).collect();
     let relay = [1, 20].into_iter().chain([7; 20]).collect::<Vec<u8>>();
     let packet = |size: u16| {
-        Packet::discover(MAC)
+        TestPacket::discover(MAC)
             .giaddr(RELAY)
             .option(82, &relay)
             .option(55, &list)
@@ -407,7 +410,7 @@ fn size_limits_and_overload() {
         }
     }
     // Without option 57 a client takes 576 octets; boot data keeps `file` to itself.
-    let packet = Packet::discover(MAC).pxe(7).option(55, &list);
+    let packet = TestPacket::discover(MAC).pxe(7).option(55, &list);
     let offer = read(&mut world, &packet);
     assert!(offer.bytes.len() <= 548);
     assert_eq!(offer.get(52), Some(&[2][..]));
@@ -420,7 +423,7 @@ fn size_limits_and_overload() {
 fn a_long_relay_option_takes_nothing_away() {
     let mut world = World::new();
     let relay = [&[1, 253], &[7; 253][..]].concat();
-    let packet = Packet::discover(MAC).giaddr(RELAY).option(82, &relay);
+    let packet = TestPacket::discover(MAC).giaddr(RELAY).option(82, &relay);
     let offer = read(&mut world, &packet);
     for code in [1, 51, 53, 54, 58, 59] {
         assert!(offer.get(code).is_some(), "option {code}");
@@ -437,13 +440,13 @@ fn long_options() {
     let mut world = World::with(|subnet| {
         subnet.options.insert("224".to_owned(), text.clone());
     });
-    let packet = Packet::discover(MAC)
+    let packet = TestPacket::discover(MAC)
         .option(55, &[224])
         .option(57, &1500u16.to_be_bytes());
     let offer = read(&mut world, &packet);
     assert_eq!(offer.get(224), Some(text.trim().as_bytes()));
     let long_id = vec![9; 300];
-    let packet = Packet::discover(MAC)
+    let packet = TestPacket::discover(MAC)
         .option(61, &long_id)
         .option(57, &1500u16.to_be_bytes());
     assert_eq!(read(&mut world, &packet).get(61), Some(&long_id[..]));
@@ -474,7 +477,7 @@ fn options_by_class_and_machine() {
             .unwrap();
         })
     };
-    let list = Packet::discover(MAC).option(55, &[43, 224, 225]);
+    let list = TestPacket::discover(MAC).option(55, &[43, 224, 225]);
     let rows = [
         ("subnet", list.clone()),
         ("kiosk", list.clone().option(77, b"\x05other\x05kiosk")),
@@ -516,16 +519,16 @@ fn options_by_class_and_machine() {
     let offer = read(&mut owned, &list.clone().option(55, &[12, 224]));
     assert_eq!(offer.get(224), Some(&b"machine 10.77.0.1"[..]));
     assert_eq!(offer.get(12), Some(&b"other"[..]));
-    let boot = read(&mut owned, &Packet::discover(MAC).pxe(11));
+    let boot = read(&mut owned, &TestPacket::discover(MAC).pxe(11));
     assert_eq!(
         (boot.file(), boot.address(20)),
         ("own.efi".to_owned(), ip("10.77.0.8"))
     );
 
-    let arm = read(&mut world(), &Packet::discover(MAC).pxe(11));
+    let arm = read(&mut world(), &TestPacket::discover(MAC).pxe(11));
     assert_eq!(arm.file(), "grub-10.77.0.1");
     assert_eq!(arm.get(43), Some(&[6, 1][..]));
-    let intel = read(&mut world(), &Packet::discover(MAC).pxe(7));
+    let intel = read(&mut world(), &TestPacket::discover(MAC).pxe(7));
     let own = [6, 1, 8, 255];
     assert_eq!(intel.get(43), Some(&own[..]), "not the subnet's");
     assert_eq!(intel.address(20), NODE);
@@ -536,7 +539,7 @@ fn options_by_class_and_machine() {
 #[test]
 fn proxy() {
     let mut world = World::with(|subnet| subnet.mode = SubnetMode::Proxy);
-    let packet = Packet::discover(MAC).pxe(0);
+    let packet = TestPacket::discover(MAC).pxe(0);
     let reply = world.reply(&packet);
     assert_eq!(
         reply.destination(&packet.request()),
@@ -547,7 +550,7 @@ fn proxy() {
     assert_eq!(offer.file(), "undionly.kpxe");
     assert_eq!(offer.get(60), Some(&b"PXEClient"[..]));
     assert_eq!((offer.get(51), offer.get(1)), (None, None));
-    let ipxe = read(&mut world, &Packet::discover(MAC).ipxe());
+    let ipxe = read(&mut world, &TestPacket::discover(MAC).ipxe());
     assert_eq!(ipxe.get(60), Some(&b"PXEClient"[..]));
     assert_eq!(
         ipxe.get(175),
@@ -556,7 +559,9 @@ fn proxy() {
     );
 
     let own = ip("10.77.0.120");
-    let mut ask = Packet::new(MessageType::Request, MAC).pxe(0).ciaddr(own);
+    let mut ask = TestPacket::new(MessageType::Request, MAC)
+        .pxe(0)
+        .ciaddr(own);
     ask.arrival.boot_server = true;
     ask.arrival.source = SocketAddrV4::new(own, 4011);
     let reply = world.reply(&ask);

@@ -7,7 +7,7 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::world::{MAC, NODE, OTHER, Packet, Read, ip, subnet};
+use crate::world::{MAC, NODE, OTHER, Read, TestPacket, ip, subnet};
 use dhcproto::v4::MessageType;
 use muster_node::boot::Recorder;
 use muster_node::dhcp::{self, Interfaces};
@@ -100,7 +100,7 @@ fn with_objects(
                 propose(&cluster, Command::Put { object, mode }).await;
             }
             let stop = CancellationToken::new();
-            let options = dhcp::Options {
+            let options = dhcp::DhcpServiceOptions {
                 service_addresses: Default::default(),
                 interfaces: Interfaces::All,
                 dhcp_port: 67,
@@ -167,7 +167,7 @@ fn client_socket(address: Ipv4Addr, port: u16) -> UdpSocket {
 }
 
 /// Asks as clients do: again, when there is no answer.
-fn ask(socket: &UdpSocket, packet: &Packet, to: Ipv4Addr) -> (Read, SocketAddrV4) {
+fn ask(socket: &UdpSocket, packet: &TestPacket, to: Ipv4Addr) -> (Read, SocketAddrV4) {
     let mut buffer = [0; 2048];
     for _ in 0..10 {
         socket
@@ -261,29 +261,29 @@ fn broadcast_relay_and_renewal_reach_their_clients() {
         |_| {
             let socket = client_socket(Ipv4Addr::UNSPECIFIED, 68);
             let everyone = Ipv4Addr::BROADCAST;
-            let discover = Packet::discover(MAC).broadcast_flag().pxe(7);
+            let discover = TestPacket::discover(MAC).broadcast_flag().pxe(7);
             let (offer, from) = ask(&socket, &discover, everyone);
             assert_eq!(kind(&offer), MessageType::Offer);
             assert_eq!(from, SocketAddrV4::new(NODE, 67));
             assert_eq!(offer.file(), "snponly.efi");
             assert_eq!(offer.address(20), NODE);
             let address = offer.address(16);
-            let select = Packet::select(MAC, address).broadcast_flag();
+            let select = TestPacket::select(MAC, address).broadcast_flag();
             let (ack, _) = ask(&socket, &select, everyone);
             assert_eq!((kind(&ack), ack.address(16)), (MessageType::Ack, address));
-            let astray = Packet::reboot(MAC, ip("192.0.2.7"));
+            let astray = TestPacket::reboot(MAC, ip("192.0.2.7"));
             let (nak, _) = ask(&socket, &astray, everyone);
             assert_eq!(kind(&nak), MessageType::Nak);
 
             run(&format!("ip addr add {address}/24 dev {CLIENT_INTERFACE}"));
             let socket = client_socket(address, 68);
-            let (ack, from) = ask(&socket, &Packet::renew(MAC, address), NODE);
+            let (ack, from) = ask(&socket, &TestPacket::renew(MAC, address), NODE);
             assert_eq!((kind(&ack), from.ip()), (MessageType::Ack, &NODE));
 
             let relay = ip("10.77.0.254");
             run(&format!("ip addr add {relay}/24 dev {CLIENT_INTERFACE}"));
             let socket = client_socket(relay, 67);
-            let relayed = Packet::discover(OTHER)
+            let relayed = TestPacket::discover(OTHER)
                 .giaddr(relay)
                 .option(82, b"\x01\x02ab");
             let (offer, _) = ask(&socket, &relayed, NODE);
@@ -307,7 +307,7 @@ fn broadcast_relay_and_renewal_reach_their_clients() {
 fn an_interface_that_comes_back_is_served_again() {
     with_service(
         |rewire| {
-            let discover = Packet::discover(MAC).broadcast_flag();
+            let discover = TestPacket::discover(MAC).broadcast_flag();
             let socket = client_socket(Ipv4Addr::UNSPECIFIED, 68);
             let (first, _) = ask(&socket, &discover, Ipv4Addr::BROADCAST);
             rewire();
@@ -332,7 +332,7 @@ fn the_architecture_of_a_machine_is_stored_even_without_a_lease() {
             let socket = client_socket(Ipv4Addr::UNSPECIFIED, 68);
             ask(
                 &socket,
-                &Packet::discover(MAC).broadcast_flag().pxe(11),
+                &TestPacket::discover(MAC).broadcast_flag().pxe(11),
                 Ipv4Addr::BROADCAST,
             );
         },
@@ -353,13 +353,13 @@ fn only_boot_firmware_counts_as_an_unknown_machine() {
                 let socket = client_socket(Ipv4Addr::UNSPECIFIED, 68);
                 ask(
                     &socket,
-                    &Packet::discover(MAC).broadcast_flag().pxe(0),
+                    &TestPacket::discover(MAC).broadcast_flag().pxe(0),
                     Ipv4Addr::BROADCAST,
                 );
                 if mode == "full" {
                     ask(
                         &socket,
-                        &Packet::discover(OTHER).broadcast_flag(),
+                        &TestPacket::discover(OTHER).broadcast_flag(),
                         Ipv4Addr::BROADCAST,
                     );
                 }

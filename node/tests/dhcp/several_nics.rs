@@ -1,7 +1,7 @@
 //! The names of machines with several NICs and static addresses.
 
 use hickory_proto::op::Message;
-use muster_node::dns::answer::Answer;
+use muster_node::dns::answer::DnsDecision;
 
 use crate::names::{NO_ADDRESS, ask_from, check, query, send};
 use crate::world::World;
@@ -50,7 +50,7 @@ fn fixed_addresses_take_turns_only_in_a_zone_that_asks_for_it() {
         let first_answer = |id: u16| {
             let mut question: Message = query("nfs.lab.example A");
             question.metadata.id = id;
-            let Answer::Send(response, _) = send(&world, "10.77.0.200", &question) else {
+            let DnsDecision::Send(response, _) = send(&world, "10.77.0.200", &question) else {
                 panic!("no response");
             };
             response.answers[0].data.to_string()

@@ -37,7 +37,7 @@ fn world(mut machine: Value) -> World {
 
 fn file(world: &mut World, architecture: u16) -> String {
     world
-        .reply(&Packet::discover(MAC).pxe(architecture))
+        .reply(&TestPacket::discover(MAC).pxe(architecture))
         .boot
         .unwrap()
         .file
@@ -84,6 +84,6 @@ fn arm64_loads_the_grub_of_its_medium_if_there_is_no_ipxe() {
 fn the_shim_comes_from_a_node_that_has_the_medium() {
     let mut world = world(json!({"bootenv": "a", "params": {"secure-boot": true}}));
     world.holders = vec![world.state.member_named("b").unwrap().id];
-    let boot = world.reply(&Packet::discover(MAC).pxe(7)).boot.unwrap();
+    let boot = world.reply(&TestPacket::discover(MAC).pxe(7)).boot.unwrap();
     assert_eq!(boot.server, Some(PEER));
 }

@@ -9,15 +9,15 @@ const FORMER: [u8; 4] = [10, 77, 0, 9];
 
 /// What clients send that extend a lease: with `ciaddr` alone, or with the address and the server once
 /// more, as some do against RFC 2131 §4.3.2.
-fn renewals(address: std::net::Ipv4Addr) -> [Packet; 6] {
-    let talkative = |packet: Packet| packet.option(50, &address.octets()).option(54, &FORMER);
+fn renewals(address: std::net::Ipv4Addr) -> [TestPacket; 6] {
+    let talkative = |packet: TestPacket| packet.option(50, &address.octets()).option(54, &FORMER);
     [
-        Packet::renew(MAC, address),
-        Packet::rebind(MAC, address),
-        Packet::rebind(MAC, address).option(50, &address.octets()),
-        Packet::rebind(MAC, address).option(54, &FORMER),
-        talkative(Packet::renew(MAC, address)),
-        talkative(Packet::rebind(MAC, address)),
+        TestPacket::renew(MAC, address),
+        TestPacket::rebind(MAC, address),
+        TestPacket::rebind(MAC, address).option(50, &address.octets()),
+        TestPacket::rebind(MAC, address).option(54, &FORMER),
+        talkative(TestPacket::renew(MAC, address)),
+        talkative(TestPacket::rebind(MAC, address)),
     ]
 }
 
@@ -45,7 +45,7 @@ fn a_client_that_is_known_from_before_keeps_its_address() {
     let (address, before) = (ip("10.77.0.150"), ip("10.77.0.160"));
     for packet in renewals(address) {
         let mut world = World::new();
-        world.reply(&Packet::select(MAC, before));
+        world.reply(&TestPacket::select(MAC, before));
         // It has another address from here: the one in use is not its own.
         assert_eq!(world.reply(&packet).kind, MessageType::Nak, "{packet:?}");
         world.answer(&release(MAC, before)).unwrap();
@@ -58,7 +58,7 @@ fn a_client_that_is_known_from_before_keeps_its_address() {
 fn only_what_is_free_and_ours_is_taken_over() {
     let taken = ip("10.77.0.150");
     let mut world = World::new();
-    let select = Packet::select(OTHER, taken);
+    let select = TestPacket::select(OTHER, taken);
     assert_eq!(world.reply(&select).kind, MessageType::Ack);
     world.reserve("10.77.0.151", OTHER);
     // Another's, reserved for another, in no pool.
@@ -82,7 +82,7 @@ fn only_what_is_free_and_ours_is_taken_over() {
     }
     // One that remembers an address and does not have it yet is not known (RFC 2131 §4.3.2).
     let mut world = World::new();
-    let reboot = Packet::reboot(MAC, taken);
+    let reboot = TestPacket::reboot(MAC, taken);
     assert_eq!(world.answer(&reboot), Err(Reason::UnknownClient));
 }
 
@@ -90,13 +90,13 @@ fn only_what_is_free_and_ours_is_taken_over() {
 #[test]
 fn a_client_of_a_server_that_may_be_there_is_not_refused() {
     let (address, before) = (ip("10.77.0.7"), ip("10.77.0.160"));
-    let rebind = Packet::rebind(MAC, address).option(54, &FORMER);
+    let rebind = TestPacket::rebind(MAC, address).option(54, &FORMER);
     for (may_be_there, expected) in [
         (vec![], Ok(Some(MessageType::Nak))),
         (vec![FORMER.into()], Err(Reason::ForeignServer)),
     ] {
         let mut world = World::with(|subnet| subnet.foreign_servers = may_be_there);
-        world.reply(&Packet::select(MAC, before));
+        world.reply(&TestPacket::select(MAC, before));
         world.answer(&release(MAC, before)).unwrap();
         let answer = world.answer(&rebind);
         let answer = answer.map(|reply| reply.map(|it| it.kind));

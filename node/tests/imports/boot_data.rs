@@ -2,12 +2,12 @@
 
 use std::net::Ipv4Addr;
 
-use muster_import::{Field, Source};
+use muster_import::{Field, ImportSource};
 
-use crate::clients::{self, Client, Device};
+use crate::clients::{self, AskingClient, Device};
 use crate::is_warning;
 use crate::offer::Offer;
-use crate::rules::Site;
+use crate::rules::SwitchedSite;
 use crate::servers::{DNSMASQ, Lab};
 use crate::world::NODE;
 
@@ -26,25 +26,25 @@ fn kea_lab(fields: &str) -> String {
     )
 }
 
-fn warned_fields(site: &Site) -> Vec<Field> {
+fn warned_fields(site: &SwitchedSite) -> Vec<Field> {
     let warnings = site.findings.iter().filter(|finding| is_warning(finding));
     Vec::from_iter(warnings.flat_map(|finding| finding.fields.clone()))
 }
 
 /// An import whose report has no warning.
-fn exact(source: Source, configuration: &str) -> Site {
-    let site = Site::import(source, configuration).unwrap();
+fn exact(source: ImportSource, configuration: &str) -> SwitchedSite {
+    let site = SwitchedSite::import(source, configuration).unwrap();
     assert!(!site.findings.iter().any(is_warning), "{:?}", site.findings);
     site
 }
 
-fn client(device: Device, host: Option<u8>) -> Client {
+fn client(device: Device, host: Option<u8>) -> AskingClient {
     let mut all = clients::all().into_iter();
     all.find(|client| client.device == device && client.host == host)
         .unwrap()
 }
 
-fn offer(site: &mut Site, device: Device) -> Offer {
+fn offer(site: &mut SwitchedSite, device: Device) -> Offer {
     site.offer(&client(device, None), None).unwrap()
 }
 
@@ -61,8 +61,11 @@ fn has_pi_text(offer: &Offer) -> bool {
 #[test]
 fn a_next_server_alone_is_not_sent_as_option_66() {
     for (source, text) in [
-        (Source::Isc, format!("next-server 192.0.2.5; {ISC_LAB}")),
-        (Source::Kea, kea_lab(r#""next-server": "192.0.2.5""#)),
+        (
+            ImportSource::Isc,
+            format!("next-server 192.0.2.5; {ISC_LAB}"),
+        ),
+        (ImportSource::Kea, kea_lab(r#""next-server": "192.0.2.5""#)),
     ] {
         let mut site = exact(source, &text);
         for device in [Device::Phone, Device::Bios] {
@@ -76,7 +79,7 @@ fn a_next_server_alone_is_not_sent_as_option_66() {
 #[test]
 fn option_66_alone_is_not_sent_as_next_server() {
     let text = format!("option tftp-server-name \"192.0.2.5\"; {ISC_LAB}");
-    let offer = offer(&mut exact(Source::Isc, &text), Device::Phone);
+    let offer = offer(&mut exact(ImportSource::Isc, &text), Device::Phone);
     assert_eq!(offer.option(66).unwrap(), "192.0.2.5");
     assert_eq!(offer.next_server, None);
 }
@@ -86,8 +89,8 @@ fn the_file_of_a_host_goes_to_its_ipxe_too() {
     let isc = r#"host a { hardware ethernet 52:54:00:00:00:01; fixed-address 10.77.0.11; filename "ipxe.efi"; }"#;
     let kea = r#""reservations": [{"hw-address": "52:54:00:00:00:01", "ip-address": "10.77.0.11", "boot-file-name": "ipxe.efi"}]"#;
     for (source, text) in [
-        (Source::Isc, format!("{ISC_LAB} {isc}")),
-        (Source::Kea, kea_lab(kea)),
+        (ImportSource::Isc, format!("{ISC_LAB} {isc}")),
+        (ImportSource::Kea, kea_lab(kea)),
     ] {
         let offer = exact(source, &text).offer(&client(Device::Ipxe, Some(1)), None);
         assert_eq!(offer.unwrap().boot_file().unwrap(), "ipxe.efi", "{text}");
@@ -97,7 +100,7 @@ fn the_file_of_a_host_goes_to_its_ipxe_too() {
 #[test]
 fn dnsmasq_with_tftp_stays_the_next_server() {
     for (line, expected) in [("enable-tftp", Some(NODE)), ("", None)] {
-        let mut site = exact(Source::Dnsmasq, &format!("{DNSMASQ_LAB}{line}"));
+        let mut site = exact(ImportSource::Dnsmasq, &format!("{DNSMASQ_LAB}{line}"));
         let offer = offer(&mut site, Device::Phone);
         assert_eq!(offer.next_server, expected, "{line}");
         assert_eq!(offer.option(66), None, "{line}");
@@ -111,8 +114,8 @@ fn only_an_ipxe_with_the_feature_gets_its_file() {
         option ipxe.http code 19 = unsigned integer 8;
         if exists ipxe.http { filename "http://192.0.2.5/menu"; } else { filename "undionly.kpxe"; }"#;
     for (source, text) in [
-        (Source::Dnsmasq, format!("{DNSMASQ_LAB}{dnsmasq}")),
-        (Source::Isc, format!("{isc} {ISC_LAB}")),
+        (ImportSource::Dnsmasq, format!("{DNSMASQ_LAB}{dnsmasq}")),
+        (ImportSource::Isc, format!("{isc} {ISC_LAB}")),
     ] {
         let mut site = exact(source, &text);
         let files = [Device::IpxeWithHttp, Device::Ipxe, Device::Bios]
@@ -126,7 +129,8 @@ fn only_an_ipxe_with_the_feature_gets_its_file() {
 #[test]
 fn a_raspberry_pi_gets_its_text_and_the_old_server() {
     for range in [DNSMASQ_LAB, DNSMASQ_PROXY] {
-        let mut site = Site::import(Source::Dnsmasq, &format!("{range}{PI}")).unwrap();
+        let mut site =
+            SwitchedSite::import(ImportSource::Dnsmasq, &format!("{range}{PI}")).unwrap();
         assert_eq!(warned_fields(&site), [Field::Option(66)], "{range}");
         let pi = offer(&mut site, Device::Bios);
         assert!(has_pi_text(&pi), "{range}");
@@ -144,7 +148,7 @@ fn a_raspberry_pi_gets_its_text_and_the_old_server() {
 #[test]
 fn a_raspberry_pi_keeps_the_option_66_of_its_site() {
     let text = format!("{DNSMASQ_LAB}{PI}dhcp-option=66,\"192.0.2.5\"");
-    let mut site = Site::import(Source::Dnsmasq, &text).unwrap();
+    let mut site = SwitchedSite::import(ImportSource::Dnsmasq, &text).unwrap();
     assert_eq!(
         offer(&mut site, Device::Bios).option(66).unwrap(),
         "192.0.2.5"
@@ -155,7 +159,7 @@ fn a_raspberry_pi_keeps_the_option_66_of_its_site() {
 fn a_pc_beside_a_raspberry_pi_loads_its_file_without_a_menu() {
     for range in [DNSMASQ_LAB, DNSMASQ_PROXY] {
         let text = format!("{range}pxe-service=x86PC,Install,pxelinux\n{PI}");
-        let mut site = Site::import(Source::Dnsmasq, &text).unwrap();
+        let mut site = SwitchedSite::import(ImportSource::Dnsmasq, &text).unwrap();
         let offer = offer(&mut site, Device::Bios);
         assert_eq!(offer.boot_file().unwrap(), "pxelinux.0", "{range}");
         assert!(has_pi_text(&offer), "{range}");
@@ -173,7 +177,7 @@ fn a_raspberry_pi_gets_the_same_menu_as_from_dnsmasq() {
         for line in [PI, "pxe-service=x86PC,\"Raspberry Pi Boot   \""] {
             let text = format!("{range}{line}");
             let old = lab.ask(&DNSMASQ, &text, &pi).unwrap().remove(0).unwrap();
-            let mut site = Site::import(Source::Dnsmasq, &text).unwrap();
+            let mut site = SwitchedSite::import(ImportSource::Dnsmasq, &text).unwrap();
             let new = offer(&mut site, Device::Bios);
             assert!(has_pi_text(&old), "{text}");
             for code in [43, 60] {

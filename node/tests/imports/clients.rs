@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use muster_storage::Mac;
 
-use crate::world::Packet;
+use crate::world::TestPacket;
 
 /// The relay in the network `10.77.1.0/24`.
 pub const RELAY: Ipv4Addr = Ipv4Addr::new(10, 77, 1, 254);
@@ -23,12 +23,12 @@ const HOSTS: std::ops::RangeInclusive<u8> = 1..=7;
 const HOST_WITH_RADIO: u8 = 6;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Link {
+pub enum ClientAttachment {
     Direct,
     Relayed,
 }
 
-impl Link {
+impl ClientAttachment {
     /// The third octet of its addresses.
     pub fn number(self) -> u8 {
         match self {
@@ -68,9 +68,9 @@ const DEVICES: [Device; 11] = [
     Device::Board,
 ];
 
-pub struct Client {
+pub struct AskingClient {
     pub device: Device,
-    pub link: Link,
+    pub link: ClientAttachment,
     mac: [u8; 6],
     /// Its number, if a configuration may have a host for it.
     pub host: Option<u8>,
@@ -79,20 +79,20 @@ pub struct Client {
 }
 
 /// All clients, in the order in which they ask.
-pub fn all() -> Vec<Client> {
+pub fn all() -> Vec<AskingClient> {
     let mut clients = Vec::new();
-    for link in [Link::Direct, Link::Relayed] {
+    for link in [ClientAttachment::Direct, ClientAttachment::Relayed] {
         // These find out who may use which pool. They come first, while their addresses are free.
         let devices = [Device::Laptop, Device::Phone, Device::Bios];
         for (offset, device) in (0_u8..).zip(devices) {
             for in_pool in [110, 160] {
-                let mut client = Client::unknown(device, link, clients.len());
+                let mut client = AskingClient::unknown(device, link, clients.len());
                 client.wish = Some(Ipv4Addr::new(10, 77, link.number(), in_pool + offset));
                 clients.push(client);
             }
         }
         for device in DEVICES {
-            clients.push(Client::unknown(device, link, clients.len()));
+            clients.push(AskingClient::unknown(device, link, clients.len()));
         }
         let devices = [
             Device::Bios,
@@ -102,16 +102,21 @@ pub fn all() -> Vec<Client> {
         ];
         for host in HOSTS {
             let device = devices[usize::from(host) % devices.len()];
-            clients.push(Client::known(Device::Laptop, link, host, 0));
-            clients.push(Client::known(device, link, host, 0));
+            clients.push(AskingClient::known(Device::Laptop, link, host, 0));
+            clients.push(AskingClient::known(device, link, host, 0));
         }
-        clients.push(Client::known(Device::Laptop, link, HOST_WITH_RADIO, 1));
+        clients.push(AskingClient::known(
+            Device::Laptop,
+            link,
+            HOST_WITH_RADIO,
+            1,
+        ));
     }
     clients
 }
 
-impl Client {
-    fn unknown(device: Device, link: Link, number: usize) -> Self {
+impl AskingClient {
+    fn unknown(device: Device, link: ClientAttachment, number: usize) -> Self {
         let number = u8::try_from(number).unwrap();
         let mac = match device {
             Device::Phone => [0x00, 0x04, 0xf2, 0, 0, number],
@@ -126,7 +131,7 @@ impl Client {
         }
     }
 
-    fn known(device: Device, link: Link, host: u8, card: u8) -> Self {
+    fn known(device: Device, link: ClientAttachment, host: u8, card: u8) -> Self {
         Self {
             device,
             link,
@@ -159,8 +164,8 @@ impl Client {
     }
 
     /// Its DISCOVER, with a wish for this address.
-    pub fn discover(&self, wish: Option<Ipv4Addr>) -> Packet {
-        let plain = Packet::discover(self.mac).broadcast_flag();
+    pub fn discover(&self, wish: Option<Ipv4Addr>) -> TestPacket {
+        let plain = TestPacket::discover(self.mac).broadcast_flag();
         let mut packet = match self.device {
             Device::Bios => plain.pxe(0),
             Device::Uefi => plain.pxe(7),
@@ -181,7 +186,7 @@ impl Client {
         if let Some(secs) = self.wished_secs() {
             packet = packet.option(51, &secs.to_be_bytes());
         }
-        if self.link == Link::Relayed {
+        if self.link == ClientAttachment::Relayed {
             packet = packet.giaddr(RELAY);
             if self.device == Device::Switch {
                 packet = packet.option(82, b"\x01\x05port7");
@@ -191,7 +196,7 @@ impl Client {
     }
 }
 
-impl fmt::Display for Client {
+impl fmt::Display for AskingClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({:?}, {:?})", Mac(self.mac), self.device, self.link)?;
         match self.wish {

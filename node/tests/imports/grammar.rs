@@ -23,21 +23,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::path::Path;
 
-use crate::clients::Client;
+use crate::clients::AskingClient;
 
 type Variables = BTreeMap<String, String>;
 
 pub struct Grammar {
-    rules: BTreeMap<String, Rule>,
+    rules: BTreeMap<String, GrammarRule>,
 }
 
-struct Rule {
+struct GrammarRule {
     /// What stands between its texts. None if it gives only one.
     separator: Option<&'static str>,
-    choices: Vec<Choice>,
+    choices: Vec<GrammarChoice>,
 }
 
-struct Choice {
+struct GrammarChoice {
     weight: u64,
     condition: Option<String>,
     text: String,
@@ -59,8 +59,8 @@ impl Grammar {
                 Some(("list", name)) => (Some(",\n"), name),
                 _ => panic!("`{head}` begins no rule"),
             };
-            let choices = lines.map(Choice::read).collect();
-            rules.insert(name.to_owned(), Rule { separator, choices });
+            let choices = lines.map(GrammarChoice::read).collect();
+            rules.insert(name.to_owned(), GrammarRule { separator, choices });
         }
         Self { rules }
     }
@@ -80,7 +80,7 @@ impl Grammar {
     }
 }
 
-impl Choice {
+impl GrammarChoice {
     fn read(line: &str) -> Self {
         let (weight, rest) = first_word(line.trim());
         let (condition, text) = match rest.strip_prefix('?').map(first_word) {
@@ -143,7 +143,7 @@ impl Drawing<'_> {
         (mixed ^ (mixed >> 31)) % limit
     }
 
-    fn allows(&self, choice: &Choice) -> bool {
+    fn allows(&self, choice: &GrammarChoice) -> bool {
         let Some(condition) = &choice.condition else {
             return true;
         };
@@ -164,7 +164,7 @@ impl Drawing<'_> {
         }
     }
 
-    fn one(&mut self, choices: &[Choice], variables: &Variables) -> Vec<Piece> {
+    fn one(&mut self, choices: &[GrammarChoice], variables: &Variables) -> Vec<Piece> {
         let allowed = Vec::from_iter(choices.iter().filter(|choice| self.allows(choice)));
         let total: u64 = allowed.iter().map(|choice| choice.weight).sum();
         let mut point = self.below(total);
@@ -177,7 +177,12 @@ impl Drawing<'_> {
         unreachable!("the point is below the sum of the weights")
     }
 
-    fn some(&mut self, choices: &[Choice], separator: &str, variables: &Variables) -> Vec<Piece> {
+    fn some(
+        &mut self,
+        choices: &[GrammarChoice],
+        separator: &str,
+        variables: &Variables,
+    ) -> Vec<Piece> {
         let mut left = Vec::from_iter(choices);
         let mut pieces = Vec::new();
         while !left.is_empty() {
@@ -259,7 +264,7 @@ fn lines_of(pieces: &[Piece]) -> Vec<Piece> {
 
 /// Who reads a configuration.
 #[derive(Clone, Copy)]
-pub enum Reader {
+pub enum ConfigReader {
     Server,
     Import,
 }
@@ -271,11 +276,12 @@ pub struct Configuration {
 
 impl Configuration {
     /// The file. A line has the same number for both readers.
-    pub fn text(&self, reader: Reader) -> String {
+    pub fn text(&self, reader: ConfigReader) -> String {
         let mut text = String::new();
         for line in &self.lines {
             text.push_str(match (first_word(&line.text), reader) {
-                (("@server", rest), Reader::Server) | (("@import", rest), Reader::Import) => rest,
+                (("@server", rest), ConfigReader::Server)
+                | (("@import", rest), ConfigReader::Import) => rest,
                 (("@server" | "@import", _), _) => "",
                 _ => line.text.as_str(),
             });
@@ -293,7 +299,7 @@ impl Configuration {
     }
 
     /// Whether there is a line with this number, and it is neither of another host nor of another link.
-    pub fn concerns(&self, number: usize, client: &Client) -> bool {
+    pub fn concerns(&self, number: usize, client: &AskingClient) -> bool {
         let line = number.checked_sub(1).and_then(|at| self.lines.get(at));
         line.is_some_and(|line| match line.owner {
             Owner::Everyone => true,
@@ -303,7 +309,7 @@ impl Configuration {
     }
 
     /// Whether the address stands in the host of this client.
-    pub fn fixes(&self, client: &Client, address: Ipv4Addr) -> bool {
+    pub fn fixes(&self, client: &AskingClient, address: Ipv4Addr) -> bool {
         let address = address.to_string();
         self.lines.iter().any(|line| {
             let is_own = matches!(line.owner, Owner::Host(host) if Some(host) == client.host);

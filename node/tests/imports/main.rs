@@ -18,14 +18,14 @@ mod servers;
 
 use std::ops::RangeInclusive;
 
-use muster_import::{Finding, Kind};
+use muster_import::{Finding, FindingKind};
 
-use clients::Client;
+use clients::AskingClient;
 use failures::Failures;
-use grammar::{Configuration, Grammar, Reader};
+use grammar::{ConfigReader, Configuration, Grammar};
 use offer::{Difference, Offer};
-use rules::Site;
-use servers::{Lab, Server};
+use rules::SwitchedSite;
+use servers::{Lab, ReferenceServer};
 
 const SEEDS: RangeInclusive<u64> = 1..=200;
 
@@ -47,7 +47,7 @@ fn every_difference_from_dnsmasq_is_reported() {
     judge(&servers::DNSMASQ);
 }
 
-fn judge(server: &Server) {
+fn judge(server: &ReferenceServer) {
     let grammar = Grammar::read(server.name);
     let clients = clients::all();
     let lab = Lab::new();
@@ -57,8 +57,8 @@ fn judge(server: &Server) {
     let seeds = chosen.clone().unwrap_or(SEEDS);
     for seed in seeds.clone() {
         let configuration = grammar.draw(seed);
-        let old_offers = lab.ask(server, &configuration.text(Reader::Server), &clients);
-        let site = Site::import(server.source, &configuration.text(Reader::Import));
+        let old_offers = lab.ask(server, &configuration.text(ConfigReader::Server), &clients);
+        let site = SwitchedSite::import(server.source, &configuration.text(ConfigReader::Import));
         match (old_offers, site) {
             (Err(why), _) => failures.add("the real server fails", &configuration, &[], why),
             (_, Err(why)) => failures.add("the import fails", &configuration, &[], why),
@@ -95,15 +95,15 @@ fn chosen_seeds() -> Option<RangeInclusive<u64>> {
 /// Whether a finding says that the site is not what the old server was.
 fn is_warning(finding: &Finding) -> bool {
     match finding.kind {
-        Kind::SourceError | Kind::LeftOut | Kind::Differs => true,
-        Kind::Check | Kind::NoEffect => false,
+        FindingKind::SourceError | FindingKind::LeftOut | FindingKind::Differs => true,
+        FindingKind::Check | FindingKind::NoEffect => false,
     }
 }
 
 /// The real server has taken the file, so it has no errors.
-fn check_errors(configuration: &Configuration, site: &Site, failures: &mut Failures) {
+fn check_errors(configuration: &Configuration, site: &SwitchedSite, failures: &mut Failures) {
     for finding in &site.findings {
-        if matches!(finding.kind, Kind::SourceError) {
+        if matches!(finding.kind, FindingKind::SourceError) {
             let kind = "an error in the source, which the real server takes";
             failures.add(kind, configuration, &site.findings, finding.to_string());
         }
@@ -112,8 +112,8 @@ fn check_errors(configuration: &Configuration, site: &Site, failures: &mut Failu
 
 fn check_client(
     configuration: &Configuration,
-    site: &mut Site,
-    client: &Client,
+    site: &mut SwitchedSite,
+    client: &AskingClient,
     old: Option<Offer>,
     failures: &mut Failures,
 ) {
@@ -134,15 +134,17 @@ fn names(
     finding: &Finding,
     difference: &Difference,
     configuration: &Configuration,
-    client: &Client,
+    client: &AskingClient,
 ) -> bool {
     let mut fields = finding.fields.iter();
     // Most sites have a domain name. The report must say that it is sent only on request, but need not warn.
     // So it is with dnsmasq, which names itself as next server even if it serves no files.
     let is_harmless = difference.is_unasked_domain(client)
         || difference.is_own_next_server()
-            && !configuration.text(Reader::Server).contains("enable-tftp");
-    let is_enough = finding.kind == Kind::Check && is_harmless;
+            && !configuration
+                .text(ConfigReader::Server)
+                .contains("enable-tftp");
+    let is_enough = finding.kind == FindingKind::Check && is_harmless;
     (is_warning(finding) || is_enough)
         && fields.any(|field| difference.subject.is_named_by(*field))
         && configuration.concerns(finding.line, client)

@@ -7,7 +7,7 @@ use std::net::Ipv4Addr;
 use muster_import::Field;
 use muster_input::options;
 
-use crate::clients::Client;
+use crate::clients::AskingClient;
 use crate::world::{NODE, Read};
 
 const DOMAIN_NAME: u8 = 15;
@@ -83,7 +83,7 @@ impl Offer {
 
     /// Where the client loads its file. Firmware prefers the header, and devices the option. Without a file, or with a URL,
     /// it is the header alone: boards and scripts know the names of their files.
-    fn boot_server(&self, client: &Client) -> Option<Ipv4Addr> {
+    fn boot_server(&self, client: &AskingClient) -> Option<Ipv4Addr> {
         if self.boot_file().is_none_or(|file| file.contains("://")) {
             return self.next_server;
         }
@@ -159,7 +159,7 @@ impl Difference {
     }
 
     /// Whether it is only the domain name that Kea sends to every client, even to one that does not ask for it.
-    pub fn is_unasked_domain(&self, client: &Client) -> bool {
+    pub fn is_unasked_domain(&self, client: &AskingClient) -> bool {
         matches!(self.subject, Subject::Option(DOMAIN_NAME))
             && self.new.is_none()
             && !client.asked().contains(&DOMAIN_NAME)
@@ -193,7 +193,7 @@ impl fmt::Display for Difference {
 
 /// What differs for a client. A fixed address must be the same, and any other from the same pool.
 pub fn differences(
-    client: &Client,
+    client: &AskingClient,
     old: Option<&Offer>,
     new: Option<&Offer>,
     is_fixed: bool,
@@ -213,7 +213,7 @@ pub fn differences(
     found
 }
 
-fn in_lease_time(client: &Client, old: &Offer, new: &Offer) -> Option<Difference> {
+fn in_lease_time(client: &AskingClient, old: &Offer, new: &Offer) -> Option<Difference> {
     // Muster always grants the wish for a shorter lease. That comes from no statement, and hurts nobody.
     if new.lease_secs() == client.wished_secs() && new.lease_secs() < old.lease_secs() {
         return None;
@@ -221,7 +221,7 @@ fn in_lease_time(client: &Client, old: &Offer, new: &Offer) -> Option<Difference
     Difference::of(Subject::LeaseTime, old.lease_secs(), new.lease_secs())
 }
 
-fn in_boot_data(client: &Client, old: &Offer, new: &Offer) -> Vec<Difference> {
+fn in_boot_data(client: &AskingClient, old: &Offer, new: &Offer) -> Vec<Difference> {
     let file = Difference::of(Subject::BootFile, old.boot_file(), new.boot_file());
     let mut found = Vec::new();
     if file.is_none() {
@@ -251,7 +251,7 @@ fn in_boot_data(client: &Client, old: &Offer, new: &Offer) -> Vec<Difference> {
 }
 
 /// Compares all that the client has asked for, and all that the real server has sent unasked.
-fn in_options(client: &Client, old: &Offer, new: &Offer) -> Vec<Difference> {
+fn in_options(client: &AskingClient, old: &Offer, new: &Offer) -> Vec<Difference> {
     let codes = BTreeSet::from_iter(old.options.keys().chain(client.asked()).copied());
     let mut found = Vec::new();
     for code in codes {

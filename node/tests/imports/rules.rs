@@ -3,27 +3,27 @@
 use std::fs;
 use std::net::Ipv4Addr;
 
-use muster_import::{Finding, Options, Source};
+use muster_import::{Finding, ImportSource, MigrationOptions};
 use muster_storage::Command;
 use muster_storage::command::PutMode;
 use muster_storage::model::ObjectKind;
 
-use crate::clients::Client;
+use crate::clients::AskingClient;
 use crate::offer::Offer;
 use crate::world::{NODE, Read, World};
 
 /// A cluster after the switch, and the report of its import.
-pub struct Site {
+pub struct SwitchedSite {
     world: World,
     pub findings: Vec<Finding>,
 }
 
-impl Site {
-    pub fn import(source: Source, configuration: &str) -> Result<Self, String> {
+impl SwitchedSite {
+    pub fn import(source: ImportSource, configuration: &str) -> Result<Self, String> {
         let root = tempfile::tempdir().unwrap();
         let path = root.path().join("server.conf");
         fs::write(&path, configuration).unwrap();
-        let mut options = Options::new(source, vec![path]);
+        let mut options = MigrationOptions::new(source, vec![path]);
         options.root = Some(root.path().to_owned());
         options.server = vec![format!("{NODE}/24").parse().unwrap()];
         options.offline = true;
@@ -44,7 +44,7 @@ impl Site {
 
     /// What a client is offered. Servers may choose freely among the pools of a client. So unless it gets its own wish,
     /// it asks for the address that the old server has chosen.
-    pub fn offer(&mut self, client: &Client, chosen: Option<Ipv4Addr>) -> Option<Offer> {
+    pub fn offer(&mut self, client: &AskingClient, chosen: Option<Ipv4Addr>) -> Option<Offer> {
         if let Some(wish) = client.wish {
             let offer = self.ask(client, Some(wish));
             if offer.as_ref().is_some_and(|offer| offer.address == wish) {
@@ -54,7 +54,7 @@ impl Site {
         self.ask(client, chosen)
     }
 
-    fn ask(&mut self, client: &Client, wish: Option<Ipv4Addr>) -> Option<Offer> {
+    fn ask(&mut self, client: &AskingClient, wish: Option<Ipv4Addr>) -> Option<Offer> {
         let packet = client.discover(wish);
         let reply = self.world.answer(&packet).ok().flatten()?;
         Some(Offer::read(Read::of(&reply, &packet).bytes))

@@ -12,13 +12,13 @@ use std::path::Path;
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
-use muster_import::Source;
+use muster_import::ImportSource;
 use nix::sched::{CloneFlags, CpuSet, sched_getcpu, sched_setaffinity, setns, unshare};
 use nix::unistd::Pid;
 
-use crate::clients::{Client, Link, RELAY};
+use crate::clients::{AskingClient, ClientAttachment, RELAY};
 use crate::offer::Offer;
-use crate::world::{NODE, Packet};
+use crate::world::{NODE, TestPacket};
 
 /// Only what is broken takes so long.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -33,34 +33,34 @@ const UNKNOWN_RELAY: Ipv4Addr = Ipv4Addr::new(10, 99, 0, 1);
 /// Where the transaction stands in a packet.
 const XID: std::ops::Range<usize> = 4..8;
 
-pub struct Server {
+pub struct ReferenceServer {
     pub name: &'static str,
-    pub source: Source,
+    pub source: ImportSource,
     command: &'static str,
     /// What it logs when it serves, and about the last packet.
     ready: &'static str,
     finished: &'static str,
 }
 
-pub const ISC: Server = Server {
+pub const ISC: ReferenceServer = ReferenceServer {
     name: "isc",
-    source: Source::Isc,
+    source: ImportSource::Isc,
     command: "dhcpd -f -d --no-pid -cf server.conf -lf leases server",
     ready: "Server starting service",
     finished: "10.99.0.1",
 };
 
-pub const KEA: Server = Server {
+pub const KEA: ReferenceServer = ReferenceServer {
     name: "kea",
-    source: Source::Kea,
+    source: ImportSource::Kea,
     command: "kea-dhcp4 -c server.conf",
     ready: "DHCP4_STARTED",
     finished: "02:00:00:00:ff:ff",
 };
 
-pub const DNSMASQ: Server = Server {
+pub const DNSMASQ: ReferenceServer = ReferenceServer {
     name: "dnsmasq",
-    source: Source::Dnsmasq,
+    source: ImportSource::Dnsmasq,
     command: "dnsmasq -d -C server.conf --dhcp-leasefile=leases",
     ready: "dnsmasq-dhcp: DHCP, ",
     finished: "10.99.0.1",
@@ -106,22 +106,22 @@ impl Lab {
     /// What a new server with this configuration offers to each client.
     pub fn ask(
         &self,
-        server: &Server,
+        server: &ReferenceServer,
         configuration: &str,
-        clients: &[Client],
+        clients: &[AskingClient],
     ) -> Result<Vec<Option<Offer>>, String> {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("server.conf"), configuration).unwrap();
         fs::write(dir.path().join("leases"), "").unwrap();
-        let mut running = Running::start(server, dir.path());
+        let mut running = RunningServer::start(server, dir.path());
         running.wait_for(server.ready)?;
         for (xid, client) in (0_u32..).zip(clients) {
             let mut packet = client.discover(client.wish);
             packet.header[XID].copy_from_slice(&xid.to_be_bytes());
             self.send(client.link, &packet);
         }
-        let last = Packet::discover(LAST_MAC).giaddr(UNKNOWN_RELAY);
-        self.send(Link::Relayed, &last);
+        let last = TestPacket::discover(LAST_MAC).giaddr(UNKNOWN_RELAY);
+        self.send(ClientAttachment::Relayed, &last);
         let finished = running.wait_for(server.finished);
         drop(running);
         // Also after a failure, so that the next server does not get these replies.
@@ -136,12 +136,12 @@ impl Lab {
         Ok(offers)
     }
 
-    fn send(&self, link: Link, packet: &Packet) {
+    fn send(&self, link: ClientAttachment, packet: &TestPacket) {
         let sent = match link {
-            Link::Direct => self
+            ClientAttachment::Direct => self
                 .direct
                 .send_to(&packet.bytes(), (Ipv4Addr::BROADCAST, 67)),
-            Link::Relayed => self.relay.send_to(&packet.bytes(), (NODE, 67)),
+            ClientAttachment::Relayed => self.relay.send_to(&packet.bytes(), (NODE, 67)),
         };
         sent.unwrap();
     }
@@ -204,13 +204,13 @@ fn socket(address: Ipv4Addr, port: u16) -> UdpSocket {
 }
 
 /// A server that runs until this is dropped.
-struct Running {
+struct RunningServer {
     process: Child,
     log: BufReader<UnixStream>,
 }
 
-impl Running {
-    fn start(server: &Server, dir: &Path) -> Self {
+impl RunningServer {
+    fn start(server: &ReferenceServer, dir: &Path) -> Self {
         // Unlike a pipe, a socket can be read with a time-out.
         let (log, output) = UnixStream::pair().unwrap();
         log.set_read_timeout(Some(TIMEOUT)).unwrap();
@@ -242,7 +242,7 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for RunningServer {
     fn drop(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();

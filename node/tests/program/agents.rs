@@ -11,7 +11,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Value, json};
 
 use crate::process::Operator;
-use crate::process::workstation::{Site, Workstation, until};
+use crate::process::workstation::{Workstation, WorkstationSite, until};
 
 const ID: &str = "000102030405060708090a0b0c0d0e0f";
 const MAC_OF_WEB6: &str = "52:54:00:00:00:06";
@@ -33,7 +33,7 @@ const OBJECTS: &str = r#"
 "#;
 
 struct Lab {
-    site: Site,
+    site: WorkstationSite,
     desk: Workstation,
 }
 

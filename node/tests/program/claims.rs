@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::Value;
 
 use crate::process::said;
-use crate::process::workstation::{Site, Workstation};
+use crate::process::workstation::{Workstation, WorkstationSite};
 use crate::site_files::{logged_in, machines};
 
 /// A release in this pool ends when a person says yes.
@@ -20,7 +20,7 @@ release_workflow: ask
 ";
 
 /// A site with `m9` in rack `r0`, and `m10` and `m11` in `r1`. All are in the pool `ci`.
-fn offered() -> (Workstation, Site) {
+fn offered() -> (Workstation, WorkstationSite) {
     let (user, site) = logged_in();
     fs::write(
         user.path("site.yaml"),

@@ -4,7 +4,7 @@ use std::fs;
 use std::net::TcpListener;
 use std::time::{Duration, Instant};
 
-use crate::process::workstation::{Site, Workstation, until};
+use crate::process::workstation::{Workstation, WorkstationSite, until};
 use crate::process::{Operator, said};
 
 /// Everything that is printed for a press of Tab at the end of a line.
@@ -18,7 +18,7 @@ fn offered(desk: &Workstation, line: &str) -> String {
     said(&output).trim().replace('\n', " ")
 }
 
-fn check_names(desk: &Workstation, site: &Site) {
+fn check_names(desk: &Workstation, site: &WorkstationSite) {
     Operator::of(&site.dir).apply(
         "{kind: template, name: hello, contents: hi}\n---\n\
          {kind: bootenv, name: debian, kernel: vmlinuz}\n---\n\

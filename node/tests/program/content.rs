@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::process::said;
-use crate::process::workstation::{Site, Workstation, until};
+use crate::process::workstation::{Workstation, WorkstationSite, until};
 use crate::site_files::logged_in;
 
 const FILES: &[(&str, &str)] = &[
@@ -45,7 +45,7 @@ fn apply(user: &Workstation, documents: &str, code: i32, part: &str) {
     user.check("apply -f site.yaml", code, part);
 }
 
-fn with_folder() -> (Workstation, Site) {
+fn with_folder() -> (Workstation, WorkstationSite) {
     let (user, site) = logged_in();
     for (path, text) in FILES {
         write(&user, &format!("ours/{path}"), text);
@@ -53,7 +53,7 @@ fn with_folder() -> (Workstation, Site) {
     (user, site)
 }
 
-fn ready() -> (Workstation, Site) {
+fn ready() -> (Workstation, WorkstationSite) {
     let (user, site) = with_folder();
     user.check("content install -f ours", 0, "installed");
     apply(&user, MEDIUM, 0, "");
@@ -67,7 +67,7 @@ fn next_version(user: &Workstation) {
 }
 
 /// Reads the boot script as the machine does, which opens an attempt.
-fn boot(user: &Workstation, site: &Site) -> String {
+fn boot(user: &Workstation, site: &WorkstationSite) -> String {
     fetch(
         user,
         &format!(
@@ -537,7 +537,7 @@ fn secrets_that_the_site_declares_for_content_are_not_there_either() {
     check_pin_is_withheld((user, site));
 }
 
-fn check_pin_is_withheld((user, site): (Workstation, Site)) {
+fn check_pin_is_withheld((user, site): (Workstation, WorkstationSite)) {
     user.done("params set pin sesame");
     apply(
         &user,

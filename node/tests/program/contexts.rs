@@ -5,11 +5,11 @@ use std::process::Stdio;
 
 use serde_json::Value;
 
-use crate::process::workstation::{PASSWORD, Site, Workstation, until};
+use crate::process::workstation::{PASSWORD, Workstation, WorkstationSite, until};
 use crate::process::{Operator, check_private, free_port, said, serve, started};
 
 /// By the command that `login` tells people to run.
-fn fingerprint(desk: &Workstation, site: &Site) -> String {
+fn fingerprint(desk: &Workstation, site: &WorkstationSite) -> String {
     let mut openssl = desk.program("openssl");
     openssl
         .args(["x509", "-noout", "-fingerprint", "-sha256", "-in"])
@@ -26,7 +26,7 @@ fn contexts(desk: &Workstation) -> Vec<Value> {
     serde_json::from_str(&desk.done("context list -o json")).unwrap()
 }
 
-fn first_contact(desk: &Workstation, site: &Site) {
+fn first_contact(desk: &Workstation, site: &WorkstationSite) {
     let mut terminal = desk.terminal(&format!("muster login {} --password {PASSWORD}", site.url));
     terminal.shows("Trust this CA?");
     terminal.press("\n");

@@ -9,7 +9,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::process::workstation::{Site, Terminal, Workstation, until};
+use crate::process::workstation::{Terminal, Workstation, WorkstationSite, until};
 use crate::process::{Operator, said};
 
 const SITE: &str = "
@@ -25,7 +25,7 @@ const REASON: &str =
 
 struct Rack {
     desk: Workstation,
-    site: Site,
+    site: WorkstationSite,
 }
 
 impl Rack {

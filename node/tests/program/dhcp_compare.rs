@@ -11,11 +11,11 @@ use proptest::test_runner::{RngSeed, TestRunner};
 use serde_json::{Value, json};
 
 use crate::process::Operator;
-use crate::process::workstation::{Site, Workstation};
+use crate::process::workstation::{Workstation, WorkstationSite};
 
 const ETHERNET: u32 = 1;
 
-fn lab() -> (Workstation, Site) {
+fn lab() -> (Workstation, WorkstationSite) {
     let desk = Workstation::new();
     let site = desk.site("lab");
     desk.done(&site.login);

@@ -6,7 +6,7 @@ use std::net::UdpSocket;
 use serde_json::{Value, json};
 
 use crate::process::Operator;
-use crate::process::workstation::{Site, Workstation};
+use crate::process::workstation::{Workstation, WorkstationSite};
 
 const MAC: &str = "52:54:00:00:00:57";
 const SECRET: &str = "seven-green-herons";
@@ -19,7 +19,7 @@ const OBJECTS: &str = "
 - {kind: bootenv, name: installer, kernel: kernel, installs: true, kernel_args: 'model={{ machine.hardware.model }}'}
 ";
 
-fn site() -> (Workstation, Site) {
+fn site() -> (Workstation, WorkstationSite) {
     let desk = Workstation::new();
     let site = desk.site("lab");
     desk.done(&site.login);
@@ -41,7 +41,7 @@ fn curl(desk: &Workstation, arguments: &[&str]) -> String {
 }
 
 /// Reports a machine with two disks and a hostile model. Returns the reply.
-fn report(desk: &Workstation, site: &Site) -> Value {
+fn report(desk: &Workstation, site: &WorkstationSite) -> Value {
     let disk =
         |name, serial| json!({"name": name, "size_mb": 960_000, "serial": serial, "blank": true});
     let hardware = json!({"serial": "7XK2Q53", "model": "R1\u{1b}[2J$(reboot)", "memory_gb": 512,
@@ -51,7 +51,7 @@ fn report(desk: &Workstation, site: &Site) -> Value {
     serde_json::from_str(&curl(desk, &["-d", &report, &url])).unwrap()
 }
 
-fn script(desk: &Workstation, site: &Site) -> String {
+fn script(desk: &Workstation, site: &WorkstationSite) -> String {
     curl(
         desk,
         &[&format!(

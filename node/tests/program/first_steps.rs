@@ -5,12 +5,12 @@ use std::process::Stdio;
 
 use serde_json::{Value, json};
 
-use crate::process::workstation::{Site, Workstation, until};
+use crate::process::workstation::{Workstation, WorkstationSite, until};
 use crate::process::{Operator, said};
 
 const MAC: &str = "52:54:00:00:00:51";
 
-fn logged_in() -> (Workstation, Site) {
+fn logged_in() -> (Workstation, WorkstationSite) {
     let desk = Workstation::new();
     let site = desk.site("lab");
     desk.done(&site.login);

@@ -9,7 +9,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::{Map, Value, json};
 
-use crate::process::{Node, Operator, said, serve, started};
+use crate::process::{NodeProcess, Operator, said, serve, started};
 
 /// A workbook whose `sharedStrings.xml` says `uniqueCount="99999999999999999"`, in base64.
 const WORKBOOK: &str = "\
@@ -24,7 +24,7 @@ const YAML: &str = "content-type: application/yaml";
 
 /// A node that dies if it takes more than 2 GiB of memory or two minutes of processor time.
 struct Capped {
-    node: Node,
+    node: NodeProcess,
     dir: PathBuf,
     _home: tempfile::TempDir,
 }

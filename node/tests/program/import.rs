@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use crate::process::Operator;
-use crate::process::workstation::{Site, Workstation};
+use crate::process::workstation::{Workstation, WorkstationSite};
 
 const PASSWORD: &str = "seven-green-herons";
 
@@ -16,7 +16,7 @@ const RACK: &str = "Delivery of March\n\n\
     ;;;;;;;;\n\
     web2;;10.77.0.52;7XK2Q52;r12;127.0.0.2:9;root;seven-green-herons;9\n";
 
-fn site() -> (Workstation, Site) {
+fn site() -> (Workstation, WorkstationSite) {
     let desk = Workstation::new();
     let site = desk.site("lab");
     desk.done(&site.login);

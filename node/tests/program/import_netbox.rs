@@ -17,17 +17,17 @@ const DEVICES: usize = 5;
 const PAGE: usize = 2;
 
 /// Changes the page that begins after the second device: it gets the page, and returns the status and the body.
-type Fault = fn(Value) -> (&'static str, String);
+type PageFault = fn(Value) -> (&'static str, String);
 
 /// The objects that a request chooses, in the order of their ids.
 type Lists = fn(&Url) -> Vec<Value>;
 
-struct Server {
+struct FaultyNetbox {
     url: String,
-    fault: Arc<Mutex<Option<Fault>>>,
+    fault: Arc<Mutex<Option<PageFault>>>,
 }
 
-impl Server {
+impl FaultyNetbox {
     fn start(lists: Lists) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let server = Self {
@@ -51,7 +51,7 @@ impl Server {
     }
 }
 
-fn answer(head: &[String], lists: Lists, fault: Option<Fault>) -> (&'static str, String) {
+fn answer(head: &[String], lists: Lists, fault: Option<PageFault>) -> (&'static str, String) {
     if !head.contains(&format!("authorization: Bearer {TOKEN}")) {
         let body = json!({"detail": "Authentication credentials were not provided."});
         return ("403 Forbidden", body.to_string());
@@ -129,7 +129,7 @@ fn interface(id: usize) -> Value {
 
 #[test]
 fn a_page_that_fails_leaves_the_files_of_the_last_import() {
-    let (user, server) = (Workstation::new(), Server::start(bare_devices));
+    let (user, server) = (Workstation::new(), FaultyNetbox::start(bare_devices));
     let import = format!(
         "NETBOX_TOKEN={TOKEN} import netbox {}/api/ --out out",
         server.url
@@ -138,7 +138,7 @@ fn a_page_that_fails_leaves_the_files_of_the_last_import() {
     let machines = || fs::read_to_string(user.path("out/machines.yaml")).unwrap();
     let before = machines();
 
-    let faults: [(Fault, &str); 7] = [
+    let faults: [(PageFault, &str); 7] = [
         (
             |_| ("500 Internal Server Error", String::new()),
             "answers 500",
@@ -186,7 +186,10 @@ fn a_page_that_fails_leaves_the_files_of_the_last_import() {
 
 #[test]
 fn a_site_whose_node_and_router_are_devices_stays_in_step() {
-    let (user, server) = (Workstation::new(), Server::start(site_with_node_and_router));
+    let (user, server) = (
+        Workstation::new(),
+        FaultyNetbox::start(site_with_node_and_router),
+    );
     let _site = user.site("a");
     let import = format!(
         "NETBOX_TOKEN={TOKEN} import netbox {} --site fra --out out",
@@ -223,7 +226,7 @@ fn a_site_whose_node_and_router_are_devices_stays_in_step() {
 
 #[test]
 fn netbox_gets_its_own_token_and_never_that_of_muster() {
-    let (user, server) = (Workstation::new(), Server::start(bare_devices));
+    let (user, server) = (Workstation::new(), FaultyNetbox::start(bare_devices));
     let import = format!("import netbox {} --out out", server.url);
     user.check(&format!("MUSTER_TOKEN={TOKEN} {import}"), 1, "NETBOX_TOKEN");
     fs::write(user.path("token"), format!("\u{feff}Bearer {TOKEN}\r\n")).unwrap();

@@ -8,7 +8,7 @@ use proptest::sample::{Index, select};
 use proptest::test_runner::{RngSeed, TestRunner};
 use serde_json::{Value, json};
 
-use crate::process::workstation::{Site, Workstation};
+use crate::process::workstation::{Workstation, WorkstationSite};
 
 /// All secrets of the sources begin with this.
 const SECRET: &str = "hush-";
@@ -75,7 +75,12 @@ fn get(desk: &Workstation, object: &str) -> Value {
 }
 
 /// Imports a site and applies it. Checks what all three have, and that the report has these notes.
-fn moved(source: &str, old: &Value, dhcpd: Option<&str>, notes: &[&str]) -> (Workstation, Site) {
+fn moved(
+    source: &str,
+    old: &Value,
+    dhcpd: Option<&str>,
+    notes: &[&str],
+) -> (Workstation, WorkstationSite) {
     let desk = Workstation::new();
     fs::create_dir(desk.path("old")).unwrap();
     fs::write(desk.path("old/all.json"), format!("{old:#}")).unwrap();

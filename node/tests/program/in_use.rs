@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::offered::stored;
-use crate::process::workstation::{Site, Workstation};
+use crate::process::workstation::{Workstation, WorkstationSite};
 use crate::process::{serve, started};
 use crate::roles::by;
 use crate::site_files::{logged_in, machines};
@@ -17,7 +17,7 @@ params: {kubernetes-version: 1.33.4, kubernetes-address: 192.0.2.9}
 ";
 
 /// A site with the content `kubernetes`, and the machines `m1` and `m2`.
-fn with_kubernetes() -> (Workstation, Site) {
+fn with_kubernetes() -> (Workstation, WorkstationSite) {
     let (user, site) = logged_in();
     user.done("content install kubernetes");
     fs::write(

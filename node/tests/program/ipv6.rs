@@ -8,7 +8,7 @@ use nix::sched::{CloneFlags, unshare};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::process::workstation::{Site, Workstation, until};
+use crate::process::workstation::{Workstation, WorkstationSite, until};
 use crate::process::{Operator, free_port, muster};
 
 const NODE: &str = "2001:db8:77::11";
@@ -42,7 +42,7 @@ fn read(desk: &Workstation, line: &str) -> Value {
 }
 
 /// A new site whose node has only an IPv6 address, and must find it.
-fn empty_site() -> (Workstation, Site) {
+fn empty_site() -> (Workstation, WorkstationSite) {
     unshare(CloneFlags::CLONE_NEWNET).expect("root, to make a network namespace");
     ip("link add nic type veth peer name switch");
     for link in ["lo", "nic", "switch"] {
@@ -93,7 +93,7 @@ fn relay(desk: &Workstation, kind: u8, link: &str, (line, text): (&str, &str)) {
 }
 
 /// A site with a virtual IP, a zone, a boot of `lab-1`, an alert and a discovered machine.
-pub fn site() -> (Workstation, Site) {
+pub fn site() -> (Workstation, WorkstationSite) {
     let (desk, site) = empty_site();
     Operator::of(&site.dir).apply(OBJECTS);
     let (link, timeline) = ("2001:db8:77::1", "machines timeline lab-1");

@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use crate::offered::calls::{argument, exchange};
 use crate::offered::{kept, serve};
 use crate::process::workstation::{Workstation, until};
-use crate::process::{Node, Operator, free_port, muster, said, started};
+use crate::process::{NodeProcess, Operator, free_port, muster, said, started};
 
 fn older() -> TempDir {
     let scratch = tempfile::tempdir().unwrap();
@@ -58,7 +58,7 @@ fn damage_rows(dir: &Path) {
 }
 
 /// Lets a new node of this program join the node on `member`, which `command` has started.
-fn join(mut joiner: Command, member: &Path, command: &Command, dir: &Path) -> Node {
+fn join(mut joiner: Command, member: &Path, command: &Command, dir: &Path) -> NodeProcess {
     let token = dir.with_extension("token");
     let made = muster()
         .args(["cluster", "join-token", "--data-dir"])
@@ -107,7 +107,7 @@ fn join(mut joiner: Command, member: &Path, command: &Command, dir: &Path) -> No
 }
 
 /// Stops two nodes, and compares their digests after the whole log.
-fn assert_same_state(nodes: [(Node, &Path); 2]) {
+fn assert_same_state(nodes: [(NodeProcess, &Path); 2]) {
     let dirs = nodes.each_ref().map(|(_, dir)| *dir);
     let applied = |dir: &Path| {
         let inspection = muster_raft::Inspection::open(dir).unwrap();
@@ -115,7 +115,7 @@ fn assert_same_state(nodes: [(Node, &Path); 2]) {
             BTreeMap::from([(inspection.state().revision(), inspection.state().digest())]);
         let noted = inspection.replay(|state, _| {
             digests.insert(state.revision(), state.digest());
-            Ok::<_, muster_raft::Error>(())
+            Ok::<_, muster_raft::ClusterError>(())
         });
         noted.unwrap();
         digests
@@ -251,7 +251,7 @@ fn a_migration_that_is_killed_at_any_step_is_finished_by_the_next_start() {
 fn a_migration_survives_sigkill_while_it_writes() {
     let scratch = older();
     let dir = scratch.path().join("behind");
-    let node = Node(serve(&dir).spawn().unwrap());
+    let node = NodeProcess(serve(&dir).spawn().unwrap());
     let has_begun = || dir.join("recovered").exists() || dir.join("before-migration-2").exists();
     let deadline = std::time::Instant::now() + std::time::Duration::from_secs(60);
     while !has_begun() {

@@ -17,14 +17,14 @@ const TOO_LARGE: &str = "HTTP/1.1 413 Request Entity Too Large\r\ncontent-type: 
 
 /// What the proxy does with a request that is too large.
 #[derive(Clone, Copy)]
-enum Refusal {
+enum ProxyRefusal {
     /// It reads the body, and answers.
     Answer,
     /// It closes the connection. Only a client that is not sending gets the answer.
     Close,
 }
 
-fn forward(client: impl Read + Write, socket: &Path, refusal: Refusal) -> io::Result<()> {
+fn forward(client: impl Read + Write, socket: &Path, refusal: ProxyRefusal) -> io::Result<()> {
     let mut client = BufReader::new(client);
     let lines = client.by_ref().lines().map_while(Result::ok);
     let head = Vec::from_iter(lines.take_while(|line| !line.is_empty()));
@@ -34,12 +34,12 @@ fn forward(client: impl Read + Write, socket: &Path, refusal: Refusal) -> io::Re
     let length: u64 = length.map_or(0, |text| text.parse().unwrap());
     if length > LIMIT {
         match refusal {
-            Refusal::Answer => drop(io::copy(
+            ProxyRefusal::Answer => drop(io::copy(
                 &mut client.by_ref().take(length),
                 &mut io::sink(),
             )?),
-            Refusal::Close if head[0].starts_with("OPTIONS") => {}
-            Refusal::Close => return Ok(()),
+            ProxyRefusal::Close if head[0].starts_with("OPTIONS") => {}
+            ProxyRefusal::Close => return Ok(()),
         }
         return client.get_mut().write_all(TOO_LARGE.as_bytes());
     }
@@ -50,7 +50,7 @@ fn forward(client: impl Read + Write, socket: &Path, refusal: Refusal) -> io::Re
 }
 
 /// Starts a proxy for the node with this data directory, and returns its URL.
-fn proxy(node: &Path, refusal: Refusal) -> String {
+fn proxy(node: &Path, refusal: ProxyRefusal) -> String {
     let (tls, socket) = (tls_of(node), node.join("muster.sock"));
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("https://{}", listener.local_addr().unwrap());
@@ -71,7 +71,7 @@ fn the_size_limit_of_a_proxy_is_named() {
     let contents = "x".repeat(200_000);
     let template = format!("{{kind: template, name: large, contents: {contents}}}");
     fs::write(user.path("large.yaml"), template).unwrap();
-    for refusal in [Refusal::Answer, Refusal::Close] {
+    for refusal in [ProxyRefusal::Answer, ProxyRefusal::Close] {
         let url = proxy(&site.dir, refusal);
         let flags = format!("--endpoint {url} --ca-file a/ca.pem");
         user.check(&format!("{flags} machines list"), 0, "a-1");

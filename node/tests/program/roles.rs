@@ -4,7 +4,7 @@ use std::fs;
 
 use muster_storage::model::{Agents, Arch};
 
-use crate::process::workstation::{Site, Workstation};
+use crate::process::workstation::{Workstation, WorkstationSite};
 use crate::site_files::{logged_in, machines};
 
 const ACCOUNTS: &str = "---
@@ -18,7 +18,7 @@ const ACCOUNTS: &str = "---
 ";
 
 /// A site with `m9` in rack `r0`, and `m10` and `m11` in rack `r1`.
-fn site() -> (Workstation, Site) {
+fn site() -> (Workstation, WorkstationSite) {
     let (user, site) = logged_in();
     fs::write(user.path("site.yaml"), machines(9..=11) + ACCOUNTS).unwrap();
     user.done("apply -f site.yaml");
@@ -26,7 +26,7 @@ fn site() -> (Workstation, Site) {
 }
 
 /// The start of a command line of this robot.
-pub fn by(user: &Workstation, site: &Site, name: &str) -> String {
+pub fn by(user: &Workstation, site: &WorkstationSite, name: &str) -> String {
     let made = user
         .command(&format!("users token {name}"))
         .output()

@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use crate::process::workstation::until;
-use crate::process::{Node, check_private, free_port, serve, started};
+use crate::process::{NodeProcess, check_private, free_port, serve, started};
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 
 #[test]
@@ -65,7 +65,7 @@ fn a_token_that_cannot_be_read_yet_is_waited_for() {
     command
         .args(["--join", &peer, "--join-token-file"])
         .arg(&file);
-    let mut node = Node(command.spawn().unwrap());
+    let mut node = NodeProcess(command.spawn().unwrap());
     // The second attempt shows that the node has gone on after the first.
     let mut tries_again = |warning: &str| {
         until(warning, || {

@@ -3,7 +3,7 @@
 use std::fs;
 use std::ops::RangeInclusive;
 
-use crate::process::workstation::{Site, Workstation};
+use crate::process::workstation::{Workstation, WorkstationSite};
 
 const BASE: &str = "\
 kind: bootenv
@@ -13,7 +13,7 @@ installs: true
 ";
 
 /// A user who is logged in to a site with the installer `deb`.
-pub fn logged_in() -> (Workstation, Site) {
+pub fn logged_in() -> (Workstation, WorkstationSite) {
     let user = Workstation::new();
     let site = user.site("a");
     user.done(&site.login);

@@ -46,22 +46,22 @@ fn the_reference_is_not_stale() {
 }
 
 /// A row of the catalogue of metrics.
-struct Row {
+struct MetricRow {
     name: String,
     kind: String,
     unit: String,
     meaning: String,
 }
 
-fn catalogue() -> Vec<Row> {
+fn catalogue() -> Vec<MetricRow> {
     let pages = pages();
     let page = pages.get("metrics.md").expect("a page of metrics");
     let rows = page.lines().filter(|line| line.starts_with("| `"));
-    let rows: Vec<Row> = rows
+    let rows: Vec<MetricRow> = rows
         .map(|line| {
             let mut cells = line.trim_matches('|').split(" | ").map(str::trim);
             let mut cell = || cells.next().expect("four cells").to_owned();
-            Row {
+            MetricRow {
                 name: cell().trim_matches('`').to_owned(),
                 kind: cell(),
                 unit: cell(),
@@ -82,7 +82,7 @@ fn is_foreign(name: &str) -> bool {
 #[test]
 fn metrics_are_named_by_their_units() {
     for row in catalogue() {
-        let Row {
+        let MetricRow {
             name,
             kind,
             unit,

@@ -14,9 +14,9 @@ use muster_storage::journal::JournalFile;
 use muster_storage::model::Sha256;
 use rand::seq::SliceRandom as _;
 
-use crate::Error;
-use crate::host::Host;
-use crate::node::Node;
+use crate::ClusterError;
+use crate::host::NodeHost;
+use crate::node::LocalNode;
 use crate::wire::proto;
 
 /// The bytes in one message.
@@ -26,7 +26,7 @@ const STALL: Duration = Duration::from_secs(10);
 
 /// Bytes of an artifact that is on this node, from `offset` on, and at most `length`.
 pub async fn read(
-    host: &Host,
+    host: &NodeHost,
     blobs: &Blobs,
     sha: Sha256,
     offset: u64,
@@ -56,7 +56,12 @@ pub async fn read(
 type Pieces = Pin<Box<dyn Stream<Item = io::Result<Bytes>> + Send>>;
 
 /// A part of an artifact from one peer. It is an error if the peer has less.
-async fn read_from(node: &Node, peer: u64, sha: Sha256, range: Range<u64>) -> io::Result<Pieces> {
+async fn read_from(
+    node: &LocalNode,
+    peer: u64,
+    sha: Sha256,
+    range: Range<u64>,
+) -> io::Result<Pieces> {
     let length = range.end.saturating_sub(range.start);
     let mut bulk = node.links.to(peer).map_err(io::Error::other)?.bulk;
     let call = bulk.fetch(proto::FetchRequest {
@@ -97,7 +102,7 @@ async fn read_from(node: &Node, peer: u64, sha: Sha256, range: Range<u64>) -> io
 
 /// Live peers: `first`, then the others in random order. So they share the work, and a peer with
 /// damaged bytes is not always asked first.
-pub fn sources(node: &Node, first: Option<u64>) -> Vec<u64> {
+pub fn sources(node: &LocalNode, first: Option<u64>) -> Vec<u64> {
     let mut peers: Vec<u64> = node.peers.live().borrow().clone();
     peers.shuffle(&mut rand::rng());
     peers.sort_by_key(|peer| Some(*peer) != first);
@@ -148,7 +153,7 @@ struct PeerTransfer {
 
 /// A part of an artifact from the peers that have it. If one fails, the next one goes on from there.
 pub struct PeerDownload {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     sha: Sha256,
     missing: Range<u64>,
     queue: SourceQueue,
@@ -158,7 +163,7 @@ pub struct PeerDownload {
 
 impl PeerDownload {
     /// A download that has asked nobody yet, and asks `first` first.
-    pub fn new(node: &Arc<Node>, sha: Sha256, range: Range<u64>, first: Option<u64>) -> Self {
+    pub fn new(node: &Arc<LocalNode>, sha: Sha256, range: Range<u64>, first: Option<u64>) -> Self {
         let mut queue = SourceQueue::default();
         queue.add(sources(node, first));
         Self {
@@ -225,13 +230,13 @@ impl PeerDownload {
 
 /// A [`PeerDownload`] as a stream. It fails at once if no live peer has the artifact.
 pub async fn fetch(
-    node: &Arc<Node>,
+    node: &Arc<LocalNode>,
     sha: Sha256,
     range: Range<u64>,
-) -> Result<impl Stream<Item = io::Result<Bytes>> + Send + 'static, Error> {
+) -> Result<impl Stream<Item = io::Result<Bytes>> + Send + 'static, ClusterError> {
     let mut download = PeerDownload::new(node, sha, range, None);
     let transfer = download.open_transfer().await;
-    download.transfer = Some(transfer.map_err(|_| Error::NoSuchArtifact(sha.to_string()))?);
+    download.transfer = Some(transfer.map_err(|_| ClusterError::NoSuchArtifact(sha.to_string()))?);
     Ok(futures::stream::try_unfold(
         download,
         |mut download| async move {
@@ -242,7 +247,10 @@ pub async fn fetch(
 }
 
 /// The checked bytes of a file of the journal, from a peer. None only if every other member has shown that it lacks them.
-pub async fn fetch_journal_file(node: &Node, file: &JournalFile) -> Result<Option<Vec<u8>>, Error> {
+pub async fn fetch_journal_file(
+    node: &LocalNode,
+    file: &JournalFile,
+) -> Result<Option<Vec<u8>>, ClusterError> {
     let mut lacking = vec![node.id.0];
     for peer in sources(node, None) {
         let whole = async {
@@ -259,7 +267,7 @@ pub async fn fetch_journal_file(node: &Node, file: &JournalFile) -> Result<Optio
     }
     node.memory.read(
         |state| match state.members().find(|it| !lacking.contains(&it.id.0)) {
-            Some(silent) => Err(Error::NotYet(format!(
+            Some(silent) => Err(ClusterError::NotYet(format!(
                 "node {} may have the file, but does not answer; start or remove that node",
                 silent.name
             ))),

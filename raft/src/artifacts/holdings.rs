@@ -11,8 +11,8 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 use super::Artifacts;
-use crate::Error;
-use crate::node::Node;
+use crate::ClusterError;
+use crate::node::LocalNode;
 use crate::wire::proto;
 
 /// Artifacts that a node tells of: a message of 16 MiB.
@@ -104,13 +104,13 @@ pub fn mark(held: &BTreeSet<Sha256>) -> u64 {
     })
 }
 
-pub(super) async fn ask(node: &Node, peer: u64) -> Result<proto::HoldingsReply, Error> {
+pub(super) async fn ask(node: &LocalNode, peer: u64) -> Result<proto::HoldingsReply, ClusterError> {
     let mut fast = node.links.to(peer)?.fast;
     let call = fast.holdings(proto::HoldingsRequest {});
     let reply = tokio::time::timeout(TELLING, call)
         .await
-        .map_err(|_| Error::Timeout)?
-        .map_err(|status| Error::Refused(status.message().to_owned()))?;
+        .map_err(|_| ClusterError::Timeout)?
+        .map_err(|status| ClusterError::Refused(status.message().to_owned()))?;
     Ok(reply.into_inner())
 }
 

@@ -30,8 +30,8 @@ use muster_storage::NodeId;
 use muster_storage::blobs::Blobs;
 use muster_storage::model::Sha256;
 
-use crate::Error;
-use crate::node::Node;
+use crate::ClusterError;
+use crate::node::LocalNode;
 use crate::wire::proto;
 use former::Former;
 use holdings::Holdings;
@@ -40,7 +40,7 @@ use redundancy::Redundancy;
 
 /// The artifacts on this node, and what it knows about other nodes' artifacts.
 pub struct Artifacts {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     /// Their bytes on this node.
     pub blobs: Blobs,
     /// Which files are needed although the state does not name them.
@@ -54,7 +54,7 @@ pub struct Artifacts {
 
 impl Artifacts {
     /// Those whose bytes are in `blobs`.
-    pub fn new(node: &Arc<Node>, blobs: Blobs, uploads: Uploads) -> Arc<Self> {
+    pub fn new(node: &Arc<LocalNode>, blobs: Blobs, uploads: Uploads) -> Arc<Self> {
         let former = Former::open(&node.options.data_dir, || {
             node.memory
                 .read(|state| former::not_private(state, &blobs.held()))
@@ -86,7 +86,7 @@ impl Artifacts {
     }
 
     /// Refuses an artifact before its upload, if the live nodes could keep only a single copy.
-    pub fn check_copies(&self, kind: FileKind) -> Result<(), Error> {
+    pub fn check_copies(&self, kind: FileKind) -> Result<(), ClusterError> {
         let redundancy = Redundancy::new(&self.node, kind);
         let mut live = BTreeSet::from_iter(fetch::sources(&self.node, None));
         live.insert(self.node.id.0);
@@ -104,9 +104,9 @@ impl Artifacts {
         sha: Sha256,
         size: u64,
         kind: FileKind,
-    ) -> Result<Vec<NodeId>, Error> {
+    ) -> Result<Vec<NodeId>, ClusterError> {
         if self.blobs.size(&sha) != Some(size) {
-            return Err(Error::NoSuchArtifact(sha.to_string()));
+            return Err(ClusterError::NoSuchArtifact(sha.to_string()));
         }
         let redundancy = Redundancy::new(&self.node, kind);
         let (sender, mut holders) = tokio::sync::mpsc::unbounded_channel();
@@ -142,9 +142,9 @@ impl Artifacts {
                     redundancy.check_single_copy(&held)?;
                     break;
                 }
-                None if full => return Err(Error::NoRoom),
+                None if full => return Err(ClusterError::NoRoom),
                 None => {
-                    return Err(Error::Refused(
+                    return Err(ClusterError::Refused(
                         "fewer than a quorum of nodes could store the artifact; see `muster cluster \
                          status`"
                             .into(),

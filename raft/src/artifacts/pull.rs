@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::fetch::PeerDownload;
 use super::{ArtifactWriter, Artifacts};
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::wire::proto::PartialCopy;
 
 /// Artifacts pulled at a time, for whatever reason. What is asked for beyond that is streamed and not
@@ -42,7 +42,7 @@ impl Pulls {
 
 /// How far a pull has got; an error in a form that many can be told.
 #[derive(Clone, Debug)]
-enum Progress {
+enum PullProgress {
     /// So many octets are in the file.
     Written(u64),
     /// All of them, verified.
@@ -55,7 +55,7 @@ enum Progress {
 #[derive(Clone, Debug)]
 pub struct Arriving {
     file: Arc<File>,
-    progress: watch::Receiver<Progress>,
+    progress: watch::Receiver<PullProgress>,
 }
 
 impl Arriving {
@@ -67,31 +67,31 @@ impl Arriving {
     /// Octets that can be read now.
     pub fn written(&self) -> u64 {
         match *self.progress.borrow() {
-            Progress::Written(octets) => octets,
-            Progress::Whole => u64::MAX,
-            Progress::Failed(..) => 0,
+            PullProgress::Written(octets) => octets,
+            PullProgress::Whole => u64::MAX,
+            PullProgress::Failed(..) => 0,
         }
     }
 
     /// Waits until so many octets can be read.
     pub async fn wait(&mut self, octets: u64) -> io::Result<()> {
         self.settled(|progress| match progress {
-            Progress::Written(written) => *written >= octets,
-            Progress::Whole | Progress::Failed(..) => true,
+            PullProgress::Written(written) => *written >= octets,
+            PullProgress::Whole | PullProgress::Failed(..) => true,
         })
         .await
     }
 
     /// Waits until the file is whole, verified and in its place.
     async fn whole(mut self) -> io::Result<()> {
-        self.settled(|progress| !matches!(progress, Progress::Written(_)))
+        self.settled(|progress| !matches!(progress, PullProgress::Written(_)))
             .await
     }
 
-    async fn settled(&mut self, settled: impl FnMut(&Progress) -> bool) -> io::Result<()> {
+    async fn settled(&mut self, settled: impl FnMut(&PullProgress) -> bool) -> io::Result<()> {
         let progress = self.progress.wait_for(settled).await;
         match progress.as_deref() {
-            Ok(Progress::Failed(kind, why)) => Err(io::Error::new(*kind, why.clone())),
+            Ok(PullProgress::Failed(kind, why)) => Err(io::Error::new(*kind, why.clone())),
             Ok(_) => Ok(()),
             Err(_) => Err(io::Error::other("fetching the artifact was given up")),
         }
@@ -138,7 +138,7 @@ impl Artifacts {
             ));
         }
         let writer = self.writer(size)?;
-        let (progress, seen) = watch::channel(Progress::Written(0));
+        let (progress, seen) = watch::channel(PullProgress::Written(0));
         let arriving = Arriving {
             file: Arc::new(writer.file()?),
             progress: seen,
@@ -152,11 +152,11 @@ impl Artifacts {
             progress.send_replace(match pulled {
                 Ok(()) => {
                     metrics::counter!("muster_raft_artifact_pulled_bytes_total").increment(size);
-                    Progress::Whole
+                    PullProgress::Whole
                 }
                 Err(error) => {
                     tracing::debug!(sha256 = %sha, %error, "cannot fetch an artifact");
-                    Progress::Failed(error.kind(), error.to_string())
+                    PullProgress::Failed(error.kind(), error.to_string())
                 }
             });
         });
@@ -166,12 +166,12 @@ impl Artifacts {
 
 /// Writes what peers give, and verifies it.
 async fn pull(
-    node: &Arc<Node>,
+    node: &Arc<LocalNode>,
     mut writer: ArtifactWriter,
     sha: Sha256,
     size: u64,
     first: Option<u64>,
-    progress: &watch::Sender<Progress>,
+    progress: &watch::Sender<PullProgress>,
 ) -> io::Result<()> {
     let host = node.memory.host();
     let mut download = PeerDownload::new(node, sha, 0..size, first);
@@ -181,7 +181,7 @@ async fn pull(
         writer = host
             .blocking(None, move || writer.write(&bytes).map(|()| writer))
             .await?;
-        progress.send_replace(Progress::Written(written));
+        progress.send_replace(PullProgress::Written(written));
     }
     host.blocking(None, move || writer.finish(Some(sha)))
         .await?;

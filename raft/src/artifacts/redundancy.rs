@@ -6,8 +6,8 @@ use std::sync::Arc;
 use muster_storage::listing::some_of;
 use muster_storage::model::Member;
 
-use crate::Error;
-use crate::node::{Node, View};
+use crate::ClusterError;
+use crate::node::{LocalNode, View};
 
 /// How many nodes or rooms a message names.
 const NAMED_MAX: usize = 5;
@@ -36,7 +36,7 @@ pub struct Redundancy {
 
 impl Redundancy {
     /// The redundancy with the members that this node knows now.
-    pub fn new(node: &Node, kind: FileKind) -> Self {
+    pub fn new(node: &LocalNode, kind: FileKind) -> Self {
         Self {
             kind,
             view: node.view(),
@@ -64,7 +64,7 @@ impl Redundancy {
     }
 
     /// Refuses if one failure would lose all copies, unless the user accepts that.
-    pub fn check_single_copy(&self, holders: &BTreeSet<u64>) -> Result<(), Error> {
+    pub fn check_single_copy(&self, holders: &BTreeSet<u64>) -> Result<(), ClusterError> {
         let is_accepted = matches!(
             self.kind,
             FileKind::Artifact {
@@ -72,7 +72,7 @@ impl Redundancy {
             }
         );
         let why = self.why_single(holders).filter(|_| !is_accepted);
-        why.map_or(Ok(()), |why| Err(Error::SingleCopy(why)))
+        why.map_or(Ok(()), |why| Err(ClusterError::SingleCopy(why)))
     }
 
     /// Says who lacks an artifact if it is on one node or in one room, although the voters are in several.

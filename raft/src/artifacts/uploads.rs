@@ -40,10 +40,10 @@ pub struct UploadNote {
 pub struct Uploads {
     blobs: Blobs,
     data_dir: PathBuf,
-    open: Mutex<BTreeMap<Uuid, Arc<Session>>>,
+    open: Mutex<BTreeMap<Uuid, Arc<UploadSession>>>,
 }
 
-struct Session {
+struct UploadSession {
     note: UploadNote,
     /// Octets so far.
     length: AtomicU64,
@@ -53,7 +53,7 @@ struct Session {
     writer: Mutex<CancellationToken>,
 }
 
-impl Session {
+impl UploadSession {
     fn new(note: UploadNote, length: u64, partial: Option<Partial>) -> Arc<Self> {
         Arc::new(Self {
             note,
@@ -85,7 +85,7 @@ impl Uploads {
                 Err(error) if error.kind() == ErrorKind::NotFound => note.size,
                 Err(error) => return Err(error),
             };
-            open.insert(id, Session::new(note, length, None));
+            open.insert(id, UploadSession::new(note, length, None));
         }
         Ok(Self {
             blobs,
@@ -94,7 +94,7 @@ impl Uploads {
         })
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Uuid, Arc<Session>>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Uuid, Arc<UploadSession>>> {
         self.open.lock()
     }
 
@@ -113,7 +113,7 @@ impl Uploads {
             .max_by_key(|(_, length)| *length)
     }
 
-    fn session(&self, id: Uuid, actor: &str) -> Option<Arc<Session>> {
+    fn session(&self, id: Uuid, actor: &str) -> Option<Arc<UploadSession>> {
         let session = self.lock().get(&id).cloned();
         session.filter(|session| session.note.actor == actor)
     }
@@ -139,7 +139,7 @@ impl Uploads {
         let id = Uuid::new_v4();
         let told = serde_json::to_vec(&note).map_err(io::Error::other)?;
         let partial = self.blobs.begin_partial(id, &told)?;
-        open.insert(id, Session::new(note, 0, Some(partial)));
+        open.insert(id, UploadSession::new(note, 0, Some(partial)));
         Ok(id)
     }
 
@@ -173,7 +173,7 @@ impl Uploads {
 
     /// Removes uploads that nobody has continued for a long time.
     pub fn clear(&self, now: Timestamp) {
-        let old = |id: &Uuid, session: &Session| {
+        let old = |id: &Uuid, session: &UploadSession| {
             let written = self.blobs.partial_written(*id).unwrap_or(now);
             let idle = session.writing.try_lock().is_ok();
             idle && now.secs_since(written) > UPLOAD_KEPT.as_secs()
@@ -197,7 +197,7 @@ pub struct Upload {
     id: Uuid,
     blobs: Blobs,
     data_dir: PathBuf,
-    session: Arc<Session>,
+    session: Arc<UploadSession>,
     partial: OwnedMutexGuard<Option<Partial>>,
     taken_over: CancellationToken,
 }

@@ -8,10 +8,10 @@ use std::path::Path;
 use muster_storage::backup::{self, ArtifactNote, Header};
 use muster_storage::engine::{DecodedPage, Decoder, Pair};
 use muster_storage::journal::JournalFile;
-use muster_storage::state::{DecodedRow, Digest, Row};
+use muster_storage::state::{DecodedRow, Digest, StateRow};
 
 use super::{seal, section};
-use crate::Error;
+use crate::ClusterError;
 
 /// A backup that is whole.
 #[derive(Clone, Debug)]
@@ -29,7 +29,7 @@ pub struct Backup {
 /// Gets the contents of a backup while it is read. They can be trusted only once the whole backup is read.
 pub(super) trait Contents {
     /// Takes rows as they are stored.
-    fn stored_rows(&mut self, _rows: &[Pair]) -> Result<(), Error> {
+    fn stored_rows(&mut self, _rows: &[Pair]) -> Result<(), ClusterError> {
         Ok(())
     }
 
@@ -37,7 +37,7 @@ pub(super) trait Contents {
     fn decoded_row(&mut self, _row: DecodedRow) {}
 
     /// Takes the section of an artifact or of a file of the journal.
-    fn blob(&mut self, _section: &str, _bytes: &mut dyn Read) -> Result<(), Error> {
+    fn blob(&mut self, _section: &str, _bytes: &mut dyn Read) -> Result<(), ClusterError> {
         Ok(())
     }
 }
@@ -49,7 +49,7 @@ impl Contents for Discard {}
 
 impl Backup {
     /// Reads a backup and checks all of it; with the passphrase also that it opens the key.
-    pub fn check(file: &Path, passphrase: Option<&str>) -> Result<Self, Error> {
+    pub fn check(file: &Path, passphrase: Option<&str>) -> Result<Self, ClusterError> {
         let (backup, keys) = Self::read(file, &mut Discard)?;
         if let Some(passphrase) = passphrase {
             seal::open(&keys, passphrase, backup.header.cluster_id)?;
@@ -58,9 +58,12 @@ impl Backup {
     }
 
     /// Reads and checks a backup. Returns it with its encrypted key.
-    pub(super) fn read(file: &Path, contents: &mut dyn Contents) -> Result<(Self, Vec<u8>), Error> {
+    pub(super) fn read(
+        file: &Path,
+        contents: &mut dyn Contents,
+    ) -> Result<(Self, Vec<u8>), ClusterError> {
         let opened = File::open(file);
-        let opened = opened.map_err(Error::io(format!("cannot read {}", file.display())))?;
+        let opened = opened.map_err(ClusterError::io(format!("cannot read {}", file.display())))?;
         let mut reader = SectionReader {
             contents,
             decoder: Decoder::default(),
@@ -90,11 +93,11 @@ struct SectionReader<'a> {
     /// By the names of the sections that would have them.
     journal_missing: BTreeMap<String, JournalFile>,
     /// Reported at the end only, because a wrong checksum says more.
-    damage: Option<backup::Error>,
+    damage: Option<backup::BackupFileError>,
 }
 
 impl SectionReader<'_> {
-    fn section(&mut self, name: &str, bytes: &mut dyn Read) -> Result<(), Error> {
+    fn section(&mut self, name: &str, bytes: &mut dyn Read) -> Result<(), ClusterError> {
         if name.starts_with(backup::ROWS) {
             let rows = backup::rows(name, bytes)?;
             self.contents.stored_rows(&rows)?;
@@ -109,9 +112,9 @@ impl SectionReader<'_> {
             self.journal_missing.remove(name);
             self.contents.blob(name, bytes)?;
         } else if name == backup::KEYS {
-            self.keys = backup::whole(bytes).map_err(backup::Error::Disk)?;
+            self.keys = backup::whole(bytes).map_err(backup::BackupFileError::Disk)?;
         } else if name == backup::ARTIFACTS {
-            let text = backup::whole(bytes).map_err(backup::Error::Disk)?;
+            let text = backup::whole(bytes).map_err(backup::BackupFileError::Disk)?;
             match serde_json::from_slice(&text) {
                 Ok(artifacts) => self.artifacts = artifacts,
                 Err(error) => self.note_damage(name.to_owned(), &error),
@@ -129,7 +132,7 @@ impl SectionReader<'_> {
         for row in rows {
             self.rows = self.rows.saturating_add(1);
             self.digest = self.digest.plus(row.digest());
-            if let Row::JournalFile(file) = row.row() {
+            if let StateRow::JournalFile(file) = row.row() {
                 self.journal_missing
                     .insert(section(file.sha256), file.clone());
             }
@@ -144,19 +147,19 @@ impl SectionReader<'_> {
     }
 
     fn note_damage(&mut self, section: String, problem: &dyn std::error::Error) {
-        self.damage.get_or_insert(backup::Error::Damaged {
+        self.damage.get_or_insert(backup::BackupFileError::Damaged {
             section,
             problem: problem.to_string(),
         });
     }
 
-    fn finish(mut self, header: Header) -> Result<(Backup, Vec<u8>), Error> {
+    fn finish(mut self, header: Header) -> Result<(Backup, Vec<u8>), ClusterError> {
         self.take_all_pages();
         if let Some(damage) = self.damage {
             return Err(damage.into());
         }
         if self.digest != header.digest {
-            return Err(Error::Corrupt(format!(
+            return Err(ClusterError::Corrupt(format!(
                 "the backup is damaged: its contents have digest {}, but its header says {}",
                 self.digest, header.digest
             )));

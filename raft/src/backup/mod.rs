@@ -16,7 +16,7 @@ use muster_storage::engine::Rows;
 use muster_storage::journal::JournalFile;
 use muster_storage::journal_file::{self, OnDisk};
 use muster_storage::model::{Object, Sha256};
-use muster_storage::state::{ClusterIdentity, Digest, Row};
+use muster_storage::state::{ClusterIdentity, Digest, StateRow};
 use prost::Message;
 use tempfile::TempDir;
 
@@ -24,9 +24,9 @@ pub use check::Backup;
 pub use restore::{Restored, restore};
 pub use seal::check_passphrase;
 
-use crate::Error;
+use crate::ClusterError;
 use crate::artifacts::{Artifacts, fetch_journal_file};
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::secrets::Secrets;
 use crate::store::note;
 use crate::wire::proto;
@@ -36,16 +36,16 @@ const ROWS_WAIT: (Duration, Duration) = (Duration::from_secs(60), Duration::from
 
 /// Writes a backup of what this node has applied. Blocks.
 pub fn write(
-    node: &Node,
+    node: &LocalNode,
     secrets: &Secrets,
     store: &Arc<Artifacts>,
     passphrase: &str,
     artifacts: bool,
     out: impl Write,
-) -> Result<Header, Error> {
+) -> Result<Header, ClusterError> {
     let blobs = &store.blobs;
     check_passphrase(passphrase)?;
-    let writing = || Error::io("cannot write the backup");
+    let writing = || ClusterError::io("cannot write the backup");
     // The rows go on changing, so the backup is made from a copy. After a crash, the next start
     // removes the copy.
     let parent = node.memory.snapshots();
@@ -65,8 +65,8 @@ pub fn write(
         writer.section(backup::KEYS, &keys)?;
         let (mut notes, mut journal) = (Vec::new(), Vec::new());
         writer.rows(&*rows, |key, value| {
-            match Row::decode(key, value).map_err(io::Error::other)?.1 {
-                Row::Object(record) => {
+            match StateRow::decode(key, value).map_err(io::Error::other)?.1 {
+                StateRow::Object(record) => {
                     if let Object::Artifact(it) = record.object {
                         notes.push(ArtifactNote {
                             path: it.path,
@@ -77,7 +77,7 @@ pub fn write(
                         });
                     }
                 }
-                Row::JournalFile(file) => journal.push(file),
+                StateRow::JournalFile(file) => journal.push(file),
                 _ => {}
             }
             Ok(())
@@ -112,7 +112,7 @@ pub fn write(
 }
 
 /// The state in memory is ahead of the rows for a moment. A backup must have each change that its caller has seen.
-fn wait_for_rows(node: &Node) -> io::Result<()> {
+fn wait_for_rows(node: &LocalNode) -> io::Result<()> {
     let seen = node.memory.read(|state| state.revision());
     let (written, end) = (node.memory.progress(), Instant::now() + ROWS_WAIT.0);
     while written.borrow().revision < seen {
@@ -128,15 +128,17 @@ fn wait_for_rows(node: &Node) -> io::Result<()> {
 }
 
 /// What a copy of rows is of, and its cluster record.
-fn header(rows: &dyn Rows, version: &str) -> Result<(Header, ClusterIdentity), Error> {
-    let reading = || Error::io("cannot read the stored state");
-    let corrupt = |what: &str| Error::Corrupt(format!("the stored state has no {what}"));
+fn header(rows: &dyn Rows, version: &str) -> Result<(Header, ClusterIdentity), ClusterError> {
+    let reading = || ClusterError::io("cannot read the stored state");
+    let corrupt = |what: &str| ClusterError::Corrupt(format!("the stored state has no {what}"));
     let (mut meta, mut cluster) = (None, None);
     // They sort before all others.
     for (key, value) in rows.page(None, 2).map_err(reading())? {
-        match Row::decode(&key, &value).map_err(|error| Error::Corrupt(error.to_string()))? {
-            (_, Row::Meta(found)) => meta = Some(found),
-            (_, Row::Cluster(found)) => cluster = Some(found),
+        match StateRow::decode(&key, &value)
+            .map_err(|error| ClusterError::Corrupt(error.to_string()))?
+        {
+            (_, StateRow::Meta(found)) => meta = Some(found),
+            (_, StateRow::Cluster(found)) => cluster = Some(found),
             _ => {}
         }
     }
@@ -153,7 +155,7 @@ fn header(rows: &dyn Rows, version: &str) -> Result<(Header, ClusterIdentity), E
         cluster_id: cluster.id,
         revision: meta.revision,
         applied: proto::LogId::decode(&*note(note::APPLIED)?)
-            .map_err(|error| Error::Corrupt(error.to_string()))?
+            .map_err(|error| ClusterError::Corrupt(error.to_string()))?
             .index,
         at: meta.time,
         digest: Digest(digest),
@@ -168,7 +170,7 @@ fn section(sha256: Sha256) -> String {
 
 /// Fetches an artifact that this node lacks. If no live node has it, a backup without it is better than none. Blocks.
 fn fetch_or_leave_out(
-    node: &Node,
+    node: &LocalNode,
     store: &Arc<Artifacts>,
     note: &mut ArtifactNote,
 ) -> io::Result<()> {
@@ -195,7 +197,7 @@ fn fetch_or_leave_out(
 }
 
 /// A file of the journal, from the disk or from a peer. A backup without it is better than none. Blocks.
-fn journal_bytes(node: &Node, blobs: &Blobs, file: &JournalFile) -> Option<Vec<u8>> {
+fn journal_bytes(node: &LocalNode, blobs: &Blobs, file: &JournalFile) -> Option<Vec<u8>> {
     if let Ok(OnDisk::Whole(packed)) = journal_file::read(blobs, file) {
         return Some(packed);
     }

@@ -14,7 +14,7 @@ use muster_storage::{Command, State};
 
 use super::check::Contents;
 use super::{Backup, seal};
-use crate::Error;
+use crate::ClusterError;
 use crate::identity::{Files, IDENTITY_FILE, RESTORING};
 use crate::refound::{NewMember, Occasion, Refounded, refound};
 use crate::store::OpenStores;
@@ -42,9 +42,10 @@ pub fn restore(
     passphrase: &str,
     node_name: &str,
     changes: impl FnOnce(&State) -> Vec<Command>,
-) -> Result<Restored, Error> {
+) -> Result<Restored, ClusterError> {
     let is_new = !dir.exists();
-    fs::create_dir_all(dir).map_err(Error::io(format!("cannot create {}", dir.display())))?;
+    fs::create_dir_all(dir)
+        .map_err(ClusterError::io(format!("cannot create {}", dir.display())))?;
     Files::at(dir).check_no_restore()?;
     check_empty(dir)?;
     let unpacked = dir.join(RESTORING);
@@ -67,7 +68,7 @@ fn prepare(
     passphrase: &str,
     node_name: &str,
     changes: impl FnOnce(&State) -> Vec<Command>,
-) -> Result<Restored, Error> {
+) -> Result<Restored, ClusterError> {
     let (backup, mut state, keyring) = unpack(file, dir, passphrase)?;
     state.migrate();
     let occasion = Occasion::Loss(changes(&state));
@@ -89,8 +90,8 @@ fn prepare(
     })
 }
 
-fn writing(dir: &Path) -> impl FnOnce(io::Error) -> Error {
-    Error::io(format!("cannot write to {}", dir.display()))
+fn writing(dir: &Path) -> impl FnOnce(io::Error) -> ClusterError {
+    ClusterError::io(format!("cannot write to {}", dir.display()))
 }
 
 /// Writes the rows and the files of a backup into a directory, and builds its state.
@@ -100,11 +101,11 @@ struct Unpacker<'a> {
     blobs: Blobs,
     state: PartialState,
     /// Why a file could not be stored. It is reported at the end, because a wrong checksum of its section says more.
-    failure: Option<Error>,
+    failure: Option<ClusterError>,
 }
 
 impl Contents for Unpacker<'_> {
-    fn stored_rows(&mut self, rows: &[Pair]) -> Result<(), Error> {
+    fn stored_rows(&mut self, rows: &[Pair]) -> Result<(), ClusterError> {
         let writes = rows.iter().map(|(key, value)| RowWrite {
             key: key.clone(),
             value: Some(value.clone()),
@@ -118,9 +119,10 @@ impl Contents for Unpacker<'_> {
         self.state.add(row);
     }
 
-    fn blob(&mut self, section: &str, bytes: &mut dyn Read) -> Result<(), Error> {
+    fn blob(&mut self, section: &str, bytes: &mut dyn Read) -> Result<(), ClusterError> {
         let sha256 = section.trim_start_matches(backup::BLOBS).parse::<Sha256>();
-        let sha256 = sha256.map_err(|error| Error::Corrupt(format!("{section}: {error}")))?;
+        let sha256 =
+            sha256.map_err(|error| ClusterError::Corrupt(format!("{section}: {error}")))?;
         if let Err(error) = store(&self.blobs, sha256, bytes) {
             self.failure.get_or_insert(writing(self.dir)(error));
         }
@@ -129,7 +131,11 @@ impl Contents for Unpacker<'_> {
 }
 
 /// Returns the backup with its state, and the key to its secrets.
-fn unpack(file: &Path, dir: &Path, passphrase: &str) -> Result<(Backup, State, Sealer), Error> {
+fn unpack(
+    file: &Path,
+    dir: &Path,
+    passphrase: &str,
+) -> Result<(Backup, State, Sealer), ClusterError> {
     let mut unpacker = Unpacker {
         dir,
         stores: OpenStores(Engine::open(dir).map_err(writing(dir))?),
@@ -142,7 +148,7 @@ fn unpack(file: &Path, dir: &Path, passphrase: &str) -> Result<(Backup, State, S
     let keyring = seal::open(&keys, passphrase, backup.header.cluster_id)?;
     unpacker.stores.0.rows.sync().map_err(writing(dir))?;
     let state = unpacker.state.finish();
-    let state = state.map_err(|error| Error::Corrupt(error.to_string()))?;
+    let state = state.map_err(|error| ClusterError::Corrupt(error.to_string()))?;
     Ok((backup, state, keyring))
 }
 
@@ -160,8 +166,8 @@ fn move_up(inner: &Path, dir: &Path) -> io::Result<()> {
     File::open(dir)?.sync_all()
 }
 
-fn check_empty(dir: &Path) -> Result<(), Error> {
-    let reading = Error::io(format!("cannot read {}", dir.display()));
+fn check_empty(dir: &Path) -> Result<(), ClusterError> {
+    let reading = ClusterError::io(format!("cannot read {}", dir.display()));
     let first = match fs::read_dir(dir) {
         // A new ext4 volume is not quite empty.
         Ok(mut entries) => entries.find(|entry| {
@@ -173,7 +179,7 @@ fn check_empty(dir: &Path) -> Result<(), Error> {
     };
     match first {
         None => Ok(()),
-        Some(_) => Err(Error::Refused(format!(
+        Some(_) => Err(ClusterError::Refused(format!(
             "{} is not empty; restore the backup into an empty directory",
             dir.display()
         ))),

@@ -6,7 +6,7 @@ use muster_storage::model::Octets;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::Error;
+use crate::ClusterError;
 use crate::passwords::derive_from_password;
 use crate::tls::Sealer;
 
@@ -48,8 +48,9 @@ fn purpose(cluster: Uuid) -> String {
     format!("muster backup of {cluster}")
 }
 
-fn sealer(passphrase: &str, salt: &[u8], cost: Cost) -> Result<Sealer, Error> {
-    let bad = |error: argon2::Error| Error::Refused(format!("cannot use the passphrase: {error}"));
+fn sealer(passphrase: &str, salt: &[u8], cost: Cost) -> Result<Sealer, ClusterError> {
+    let bad =
+        |error: argon2::Error| ClusterError::Refused(format!("cannot use the passphrase: {error}"));
     let params = Params::new(cost.memory_kib, cost.passes, cost.lanes, None).map_err(bad)?;
     let mut key = [0; 32];
     let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
@@ -58,9 +59,9 @@ fn sealer(passphrase: &str, salt: &[u8], cost: Cost) -> Result<Sealer, Error> {
 }
 
 /// Refuses a passphrase that is too short to protect a backup.
-pub fn check_passphrase(passphrase: &str) -> Result<(), Error> {
+pub fn check_passphrase(passphrase: &str) -> Result<(), ClusterError> {
     if passphrase.chars().count() < PASSPHRASE_MIN {
-        return Err(Error::Refused(format!(
+        return Err(ClusterError::Refused(format!(
             "the passphrase needs at least {PASSPHRASE_MIN} characters"
         )));
     }
@@ -68,7 +69,7 @@ pub fn check_passphrase(passphrase: &str) -> Result<(), Error> {
 }
 
 /// Seals a keyring for a backup of `cluster`.
-pub fn seal(keyring: &Sealer, passphrase: &str, cluster: Uuid) -> Result<Vec<u8>, Error> {
+pub fn seal(keyring: &Sealer, passphrase: &str, cluster: Uuid) -> Result<Vec<u8>, ClusterError> {
     check_passphrase(passphrase)?;
     let salt: [u8; 16] = rand::random();
     let sealed = Sealed {
@@ -76,13 +77,13 @@ pub fn seal(keyring: &Sealer, passphrase: &str, cluster: Uuid) -> Result<Vec<u8>
         keyring: sealer(passphrase, &salt, COST)?.seal(keyring.key(), &purpose(cluster))?,
         salt: Octets(salt.to_vec()),
     };
-    serde_json::to_vec_pretty(&sealed).map_err(|error| Error::Corrupt(error.to_string()))
+    serde_json::to_vec_pretty(&sealed).map_err(|error| ClusterError::Corrupt(error.to_string()))
 }
 
 /// Opens what [`seal`] made.
-pub fn open(bytes: &[u8], passphrase: &str, cluster: Uuid) -> Result<Sealer, Error> {
+pub fn open(bytes: &[u8], passphrase: &str, cluster: Uuid) -> Result<Sealer, ClusterError> {
     let damaged = |problem: String| {
-        Error::Backup(backup::Error::Damaged {
+        ClusterError::Backup(backup::BackupFileError::Damaged {
             section: KEYS.to_owned(),
             problem,
         })
@@ -98,7 +99,9 @@ pub fn open(bytes: &[u8], passphrase: &str, cluster: Uuid) -> Result<Sealer, Err
     }
     let key = sealer(passphrase, &sealed.salt.0, cost)?
         .open(&sealed.keyring, &purpose(cluster))
-        .map_err(|_| Error::Refused("this is not the passphrase of this backup".to_owned()))?;
+        .map_err(|_| {
+            ClusterError::Refused("this is not the passphrase of this backup".to_owned())
+        })?;
     let key = key.try_into();
     key.map(Sealer::new)
         .map_err(|_| damaged("the key has the wrong length".to_owned()))

@@ -12,7 +12,7 @@ use muster_storage::{NodeId, Timestamp};
 use uuid::Uuid;
 
 use super::Cluster;
-use crate::Error;
+use crate::ClusterError;
 use crate::artifacts::{
     self, Arriving, ArtifactWriter, FileKind, Kept, LastCopies, Placement, Upload, UploadNote,
 };
@@ -35,9 +35,9 @@ impl Cluster {
     /// holders once they are a quorum.
     ///
     /// # Errors
-    /// [`Error::NoRoom`] when the disks of too many nodes are too full for it; refused when fewer than
+    /// [`ClusterError::NoRoom`] when the disks of too many nodes are too full for it; refused when fewer than
     /// a quorum can hold it for other reasons.
-    pub async fn spread(&self, sha: Sha256, size: u64) -> Result<Vec<NodeId>, Error> {
+    pub async fn spread(&self, sha: Sha256, size: u64) -> Result<Vec<NodeId>, ClusterError> {
         let artifacts = &self.parts.artifacts;
         artifacts.spread(sha, size, FileKind::Record).await
     }
@@ -45,13 +45,13 @@ impl Cluster {
     /// As [`Cluster::spread`], for an artifact. It skips witnesses, and waits for a second node and a second room.
     ///
     /// # Errors
-    /// Also [`Error::SingleCopy`], unless that is accepted.
+    /// Also [`ClusterError::SingleCopy`], unless that is accepted.
     pub async fn spread_artifact(
         &self,
         sha: Sha256,
         size: u64,
         accepts_single_copy: bool,
-    ) -> Result<Vec<NodeId>, Error> {
+    ) -> Result<Vec<NodeId>, ClusterError> {
         let kind = FileKind::Artifact {
             accepts_single_copy,
         };
@@ -59,7 +59,7 @@ impl Cluster {
     }
 
     /// Refuses an upload before its bytes are sent, if it is known that [`Cluster::spread_artifact`] would.
-    pub fn check_copies(&self, accepts_single_copy: bool) -> Result<(), Error> {
+    pub fn check_copies(&self, accepts_single_copy: bool) -> Result<(), ClusterError> {
         let kind = FileKind::Artifact {
             accepts_single_copy,
         };
@@ -107,12 +107,15 @@ impl Cluster {
         &self,
         sha: Sha256,
         range: std::ops::Range<u64>,
-    ) -> Result<impl Stream<Item = io::Result<Bytes>> + Send + 'static, Error> {
+    ) -> Result<impl Stream<Item = io::Result<Bytes>> + Send + 'static, ClusterError> {
         artifacts::fetch(&self.parts.node, sha, range).await
     }
 
     /// The checked bytes of a file of the journal, from a peer. None if no other member has them.
-    pub async fn fetch_journal_file(&self, file: &JournalFile) -> Result<Option<Vec<u8>>, Error> {
+    pub async fn fetch_journal_file(
+        &self,
+        file: &JournalFile,
+    ) -> Result<Option<Vec<u8>>, ClusterError> {
         artifacts::fetch_journal_file(&self.parts.node, file).await
     }
 

@@ -7,21 +7,21 @@ use muster_storage::state::ClusterIdentity;
 use muster_storage::{Command, NodeId, Revision, State};
 
 use super::Cluster;
-use crate::Error;
+use crate::ClusterError;
 use crate::keyring::Keyring;
 use crate::proposals::Author;
 use crate::tls::{Authority, Sealer};
 
 impl Cluster {
     /// The keys of the cluster's secrets.
-    pub fn keyring(&self) -> Result<Keyring, Error> {
+    pub fn keyring(&self) -> Result<Keyring, ClusterError> {
         self.parts.secrets.keyring()
     }
 
     /// Adds a key to the cluster's keyring, which seals everything from now on. Returns its number.
     ///
     /// The members' key is replaced with it, so a node that was removed cannot open the new key.
-    pub async fn add_key(&self, author: impl Into<Author>) -> Result<u32, Error> {
+    pub async fn add_key(&self, author: impl Into<Author>) -> Result<u32, ClusterError> {
         // A node that was removed a moment ago must get nothing.
         self.parts.reads.barrier().await?;
         let cluster = self.parts.secrets.identity()?;
@@ -38,7 +38,7 @@ impl Cluster {
         cluster: &ClusterIdentity,
         old: &Sealer,
         keyring: &Keyring,
-    ) -> Result<KeyCommand, Error> {
+    ) -> Result<KeyCommand, ClusterError> {
         let (new, generation) = (
             Sealer::generate(),
             cluster.keyring_generation.saturating_add(1),
@@ -58,7 +58,7 @@ impl Cluster {
     }
 
     /// Replaces the keyring, and then adds a second CA. Does nothing if there is one already.
-    pub async fn begin_ca_rotation(&self, author: Author) -> Result<(), Error> {
+    pub async fn begin_ca_rotation(&self, author: Author) -> Result<(), ClusterError> {
         self.parts.reads.barrier().await?;
         let secrets = &self.parts.secrets;
         if secrets.identity()?.next_ca.is_some() {
@@ -78,13 +78,17 @@ impl Cluster {
     }
 
     /// Makes the second CA the only one, if it has this digest. The live nodes then show certificates of it.
-    pub async fn finish_ca_rotation(&self, ca_sha256: Sha256, author: Author) -> Result<(), Error> {
+    pub async fn finish_ca_rotation(
+        &self,
+        ca_sha256: Sha256,
+        author: Author,
+    ) -> Result<(), ClusterError> {
         let command = KeyCommand::FinishCaRotation { ca_sha256 };
         self.change_keys(author, command.into()).await
     }
 
     /// Drops the second CA, if there is one.
-    pub async fn cancel_ca_rotation(&self, author: Author) -> Result<(), Error> {
+    pub async fn cancel_ca_rotation(&self, author: Author) -> Result<(), ClusterError> {
         if self.read_linear(State::is_rotating_ca).await? {
             self.change_keys(author, KeyCommand::CancelCaRotation.into())
                 .await?;
@@ -106,7 +110,7 @@ impl Cluster {
     }
 
     /// The members that do not use the keys of this node's state yet, with the reasons.
-    pub async fn nodes_with_old_keys(&self) -> Vec<(NodeId, Error)> {
+    pub async fn nodes_with_old_keys(&self) -> Vec<(NodeId, ClusterError)> {
         let revision = self.read(State::revision);
         let sync = async |member: NodeId| {
             let synced = self.parts.credentials.request_sync(member, revision).await;
@@ -117,11 +121,11 @@ impl Cluster {
     }
 
     /// Commits a change of the keys, and has the live nodes follow it.
-    async fn change_keys(&self, author: Author, command: Command) -> Result<(), Error> {
+    async fn change_keys(&self, author: Author, command: Command) -> Result<(), ClusterError> {
         let outcome = self.parts.proposals.command(author, command).await?;
         self.applied(outcome.revision).await;
         if let Err(rejection) = outcome.result {
-            return Err(Error::Refused(rejection.to_string()));
+            return Err(ClusterError::Refused(rejection.to_string()));
         }
         // The others follow when they can.
         self.nodes_with_old_keys().await;

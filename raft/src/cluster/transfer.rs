@@ -3,7 +3,7 @@
 use muster_storage::NodeId;
 
 use super::Cluster;
-use crate::Error;
+use crate::ClusterError;
 use crate::wire::proto::manage_request::Change;
 
 /// How often the witness waits for a node to catch up that the old leader has not reached for a while.
@@ -11,7 +11,7 @@ const ATTEMPTS: usize = 3;
 
 impl Cluster {
     /// Hands leadership to a node, or to the one that has most of the log.
-    pub async fn transfer(&self, to: Option<NodeId>) -> Result<(), Error> {
+    pub async fn transfer(&self, to: Option<NodeId>) -> Result<(), ClusterError> {
         match to {
             Some(to) if self.is_only_way_to(to) => self.transfer_through_witness(to).await,
             _ => {
@@ -21,7 +21,7 @@ impl Cluster {
         }
     }
 
-    async fn ask_leader(&self, change: Change) -> Result<(), Error> {
+    async fn ask_leader(&self, change: Change) -> Result<(), ClusterError> {
         let author = self.actor().into();
         self.parts.membership.request(change, author).await
     }
@@ -38,14 +38,14 @@ impl Cluster {
     }
 
     /// If that fails, this witness hands leadership back by itself.
-    async fn transfer_through_witness(&self, to: NodeId) -> Result<(), Error> {
+    async fn transfer_through_witness(&self, to: NodeId) -> Result<(), ClusterError> {
         let _relay = self.parts.leadership.relay.lock().await;
         self.ask_leader(Change::TransferToWitness(self.node_id().0))
             .await?;
         let mut result = Ok(());
         for _ in 0..ATTEMPTS {
             result = self.ask_leader(Change::TransferTo(to.0)).await;
-            if !matches!(result, Err(Error::Refused(_))) {
+            if !matches!(result, Err(ClusterError::Refused(_))) {
                 break;
             }
         }

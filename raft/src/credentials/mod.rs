@@ -20,15 +20,15 @@ use muster_storage::{NodeId, State, Timestamp};
 use rustls::ServerConfig;
 use tokio::sync::{Mutex, watch};
 
-use crate::Error;
+use crate::ClusterError;
 use crate::identity::Files;
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::peer::PeerClient;
 use crate::requests;
 use crate::secrets::Secrets;
 use crate::tls::{
-    Authority, Certificate, CertificateHolder, Credential, KeySuccession, LIFE, Names, NodeKey,
-    PeerTrust, api_server, peer_name, peer_server,
+    Authority, Certificate, CertificateHolder, CertificateNames, Credential, KeySuccession, LIFE,
+    NodeKey, PeerTrust, api_server, peer_name, peer_server,
 };
 use crate::wire::proto;
 use site::{ToClients, other_addresses};
@@ -45,13 +45,13 @@ const NOT_LIVE: &str = "; try again when it is back";
 /// state, or else the stored one. Absent when there is neither.
 pub fn at_start(
     secrets: &Secrets,
-    names: &Names<'_>,
+    names: &CertificateNames<'_>,
     key: NodeKey,
     stored: Option<String>,
     ca_pem: String,
     files: Option<&Files>,
     now: Timestamp,
-) -> Result<Option<Credential>, Error> {
+) -> Result<Option<Credential>, ClusterError> {
     let authority = secrets.authority(NodeId(names.node))?;
     let sign = |authority: &Authority| authority.sign(names, &key.0, now);
     let fresh = authority.as_ref().map(sign).transpose()?;
@@ -84,7 +84,7 @@ fn stored_succession(files: &Files, key: &NodeKey) -> KeySuccession {
 
 /// This node's key and certificate.
 pub struct Credentials {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     secrets: Arc<Secrets>,
     /// Absent in memory.
     files: Option<Files>,
@@ -105,13 +105,13 @@ pub struct Credentials {
 impl Credentials {
     /// Keeps a credential that `holder` shows already.
     pub fn new(
-        node: &Arc<Node>,
+        node: &Arc<LocalNode>,
         secrets: &Arc<Secrets>,
         files: Option<&Files>,
         own: Credential,
         holder: Arc<CertificateHolder>,
         trust: PeerTrust,
-    ) -> Result<Arc<Self>, Error> {
+    ) -> Result<Arc<Self>, ClusterError> {
         note_end(own.certificate.until);
         Ok(Arc::new(Self {
             node: Arc::clone(node),
@@ -133,7 +133,7 @@ impl Credentials {
     }
 
     /// The server side of the TLS between peers.
-    pub fn peer_tls(&self) -> Result<ServerConfig, Error> {
+    pub fn peer_tls(&self) -> Result<ServerConfig, ClusterError> {
         peer_server(&self.holder, &self.trust)
     }
 
@@ -165,7 +165,7 @@ impl Credentials {
     }
 
     /// Renews the certificate if it ends soon, is of a former CA, or names other addresses than this node has.
-    pub async fn renew_if_due(&self, now: Timestamp) -> Result<(), Error> {
+    pub async fn renew_if_due(&self, now: Timestamp) -> Result<(), ClusterError> {
         let mut own = self.own.lock().await;
         let cluster = self.secrets.identity_for(self.node.id);
         let has_present_ca = cluster.is_none_or(|cluster| cluster.ca_pem == own.ca_pem);
@@ -194,9 +194,9 @@ impl Credentials {
         &self,
         key: &NodeKey,
         now: Timestamp,
-    ) -> Result<Option<(Certificate, Authority)>, Error> {
+    ) -> Result<Option<(Certificate, Authority)>, ClusterError> {
         let node = &self.node;
-        let names = Names {
+        let names = CertificateNames {
             others: &other_addresses(node),
             ..node.options.names(node.cluster_id, node.id.0)
         };
@@ -207,13 +207,13 @@ impl Credentials {
     }
 
     /// Has a node, this one or another, take a new key.
-    pub async fn request(&self, to: NodeId) -> Result<(), Error> {
+    pub async fn request(&self, to: NodeId) -> Result<(), ClusterError> {
         let ask = |mut peer: PeerClient| async move { peer.renew(proto::RenewRequest {}).await };
         requests::send(&self.node, to, NOT_LIVE, self.carry_out(), ask).await
     }
 
     /// Has all nodes take new keys, one after the other.
-    pub async fn request_all(&self) -> Result<(), Error> {
+    pub async fn request_all(&self) -> Result<(), ClusterError> {
         let node = &self.node;
         let members: Vec<(NodeId, String)> = node.memory.read(|state| {
             let members = state.members();
@@ -223,7 +223,7 @@ impl Credentials {
         });
         let live = |id: NodeId| id == node.id || node.peers.is_live(id.0);
         if let Some((_, name)) = members.iter().find(|(id, _)| !live(*id)) {
-            return Err(Error::Refused(format!(
+            return Err(ClusterError::Refused(format!(
                 "node `{name}` is not live, and no certificate was renewed; bring it back first, or name the nodes \
                  to renew"
             )));
@@ -240,11 +240,11 @@ impl Credentials {
     }
 
     /// Takes a new key, and waits until the record of this node has it.
-    async fn carry_out(&self) -> Result<(), Error> {
+    async fn carry_out(&self) -> Result<(), ClusterError> {
         let node = &self.node;
         node.check_running()?;
         if !node.has_quorum() {
-            return Err(Error::NoLeader);
+            return Err(ClusterError::NoLeader);
         }
         let key = self.take_new_key().await?;
         let mut progress = node.progress.clone();
@@ -254,7 +254,7 @@ impl Credentials {
         });
         match tokio::time::timeout(NOTED, recorded).await {
             Ok(Ok(_)) => Ok(()),
-            _ => Err(Error::NotYet(
+            _ => Err(ClusterError::NotYet(
                 "the node has its new key, but the cluster has not stored it yet; it will do so as soon as it can write"
                     .into(),
             )),
@@ -263,14 +263,14 @@ impl Credentials {
 
     /// Starts to use a new key. The signature of the old key is stored first, then the new key. After a
     /// crash the node has either key, and its peers accept both.
-    async fn take_new_key(&self) -> Result<Sha256, Error> {
+    async fn take_new_key(&self) -> Result<Sha256, ClusterError> {
         let mut own = self.own.lock().await;
         let key = NodeKey::generate()?;
         let name = peer_name(self.node.cluster_id, self.node.id.0);
         let succession = own.succession.extend(&name, &own.key, &key)?;
         let (certificate, authority) =
             self.certify(&key, self.node.memory.now())?.ok_or_else(|| {
-                Error::Refused(
+                ClusterError::Refused(
                     "this node has no data from the cluster yet, so it cannot create a certificate"
                         .into(),
                 )

@@ -11,7 +11,7 @@ use muster_storage::state::ClusterIdentity;
 use muster_storage::{NodeId, Revision};
 
 use super::Credentials;
-use crate::Error;
+use crate::ClusterError;
 use crate::peer::PeerClient;
 use crate::requests;
 use crate::tls::{Authority, Sealer, Sealers};
@@ -26,7 +26,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 
 impl Credentials {
     /// Has all live members store a new key. Fails unless a quorum has it, because the secrets would be lost with it.
-    pub async fn distribute(&self, generation: u32, sealer: &Sealer) -> Result<(), Error> {
+    pub async fn distribute(&self, generation: u32, sealer: &Sealer) -> Result<(), ClusterError> {
         let key = proto::MembersKey {
             generation,
             key: sealer.key().to_vec().into(),
@@ -46,7 +46,7 @@ impl Credentials {
             }
         }
         if !self.node.view().is_quorum(|voter| holders.contains(&voter)) {
-            return Err(Error::NotYet(format!(
+            return Err(ClusterError::NotYet(format!(
                 "fewer than a quorum of nodes have stored the new keyring, so the old one stays: {}",
                 problems.join("; ")
             )));
@@ -55,13 +55,13 @@ impl Credentials {
     }
 
     /// Stores a key that a member is about to put into use.
-    pub fn store_key(&self, offered: &proto::MembersKey) -> Result<(), Error> {
+    pub fn store_key(&self, offered: &proto::MembersKey) -> Result<(), ClusterError> {
         let sealer = sealer_in(offered)?;
         let add = |known: &Sealers| {
             (!known.is_full()).then(|| known.clone().with(offered.generation, sealer))
         };
         if !self.secrets.change_sealers(add)? {
-            return Err(Error::Refused(format!(
+            return Err(ClusterError::Refused(format!(
                 "the file `keyring` of node {} has too many keys of rotations that have failed",
                 self.node.options.node_name
             )));
@@ -71,7 +71,7 @@ impl Credentials {
 
     /// The key that is in use in this node's state. A newer one is never given out: this node may not know yet that the
     /// caller was removed before that key was made.
-    pub fn key_in_use(&self) -> Result<proto::MembersKey, Error> {
+    pub fn key_in_use(&self) -> Result<proto::MembersKey, ClusterError> {
         let cluster = self.secrets.identity()?;
         Ok(proto::MembersKey {
             generation: cluster.keyring_generation,
@@ -105,7 +105,11 @@ impl Credentials {
     }
 
     /// Has a member, this one or another, follow the keys as of a revision. Succeeds if it has done so.
-    pub async fn request_sync(&self, member: NodeId, revision: Revision) -> Result<(), Error> {
+    pub async fn request_sync(
+        &self,
+        member: NodeId,
+        revision: Revision,
+    ) -> Result<(), ClusterError> {
         let request = proto::SyncKeysRequest {
             revision: revision.0,
         };
@@ -114,20 +118,20 @@ impl Credentials {
     }
 
     /// Waits for a revision, and then follows the keys.
-    pub async fn sync(&self, revision: Revision) -> Result<(), Error> {
+    pub async fn sync(&self, revision: Revision) -> Result<(), ClusterError> {
         let applied = self.node.wait_applied(revision.log_index());
         let patience = PATIENCE + self.node.latency().for_read();
         let is_applied = tokio::time::timeout(patience, applied).await == Ok(true);
         let synced = match is_applied {
             true => self.follow_keys().await,
-            false => Err(Error::NotYet("it is catching up".into())),
+            false => Err(ClusterError::NotYet("it is catching up".into())),
         };
         let name = &self.node.options.node_name;
-        synced.map_err(|error| Error::NotYet(format!("node `{name}` is not ready: {error}")))
+        synced.map_err(|error| ClusterError::NotYet(format!("node `{name}` is not ready: {error}")))
     }
 
     /// Trusts the CAs of the state, gets the members' key, and shows a certificate of the CA that signs.
-    async fn follow_keys(&self) -> Result<(), Error> {
+    async fn follow_keys(&self) -> Result<(), ClusterError> {
         // Of two callers, the one with the older state must not come last.
         let _alone = self.following.lock().await;
         let Some(cluster) = self.secrets.identity_for(self.node.id) else {
@@ -152,7 +156,7 @@ impl Credentials {
     }
 
     /// Asks the live peers for the key that opens a cluster record, and stores it.
-    async fn fetch_key(&self, cluster: &ClusterIdentity) -> Result<Option<Sealer>, Error> {
+    async fn fetch_key(&self, cluster: &ClusterIdentity) -> Result<Option<Sealer>, ClusterError> {
         let live = self.node.peers.live().borrow().clone();
         for peer in live {
             let Some(sealer) = self.ask_for_key(peer).await else {
@@ -177,8 +181,8 @@ impl Credentials {
     }
 }
 
-fn sealer_in(message: &proto::MembersKey) -> Result<Sealer, Error> {
+fn sealer_in(message: &proto::MembersKey) -> Result<Sealer, ClusterError> {
     let key = message.key.as_ref().try_into();
     key.map(Sealer::new)
-        .map_err(|_| Error::Refused("the key has the wrong length".into()))
+        .map_err(|_| ClusterError::Refused("the key has the wrong length".into()))
 }

@@ -12,10 +12,10 @@ use parking_lot::Mutex;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 
-use crate::Error;
-use crate::node::Node;
+use crate::ClusterError;
+use crate::node::LocalNode;
 use crate::secrets::Secrets;
-use crate::tls::{CertificateHolder, Names, is_peer_name};
+use crate::tls::{CertificateHolder, CertificateNames, is_peer_name};
 
 /// The names for which every node answers, in lower case, and the service addresses. The name or address of a node is never one of them.
 pub fn site_names(state: &State) -> Vec<String> {
@@ -40,7 +40,7 @@ pub fn site_names(state: &State) -> Vec<String> {
 
 /// What clients of the API are shown.
 pub struct ToClients {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     secrets: Arc<Secrets>,
     holder: Arc<CertificateHolder>,
     last: Mutex<Option<Made>>,
@@ -55,7 +55,11 @@ struct Made {
 
 impl ToClients {
     /// Shows what `holder` has, unless a client asks for the site.
-    pub fn new(node: &Arc<Node>, secrets: &Arc<Secrets>, holder: &Arc<CertificateHolder>) -> Self {
+    pub fn new(
+        node: &Arc<LocalNode>,
+        secrets: &Arc<Secrets>,
+        holder: &Arc<CertificateHolder>,
+    ) -> Self {
         Self {
             node: Arc::clone(node),
             secrets: Arc::clone(secrets),
@@ -82,9 +86,13 @@ impl ToClients {
         Arc::clone(&made.certificate)
     }
 
-    fn certify(&self, site: &[String], own: &CertifiedKey) -> Result<Option<CertifiedKey>, Error> {
+    fn certify(
+        &self,
+        site: &[String],
+        own: &CertifiedKey,
+    ) -> Result<Option<CertifiedKey>, ClusterError> {
         let node = &self.node;
-        let names = Names {
+        let names = CertificateNames {
             others: &other_addresses(node),
             ..node.options.names(node.cluster_id, node.id.0)
         };
@@ -119,7 +127,7 @@ impl fmt::Debug for ToClients {
 }
 
 /// Where machines in other networks reach this node. They check its certificate when they fetch secrets.
-pub fn other_addresses(node: &Node) -> Vec<IpAddr> {
+pub fn other_addresses(node: &LocalNode) -> Vec<IpAddr> {
     node.memory.read(|state| {
         let Some(own) = state.member(node.id) else {
             return Vec::new();

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use tokio::task::yield_now;
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::host::Host;
+use crate::host::NodeHost;
 use crate::latency::RecentDurations;
 
 use room::Room;
@@ -26,13 +26,13 @@ const LOOK: Duration = Duration::from_millis(500);
 
 /// What is known of a node's disk. Clones share it.
 #[derive(Clone, Default)]
-pub struct Disk {
+pub struct DataDisk {
     pending: Pending,
     room: Room,
     syncs: Arc<Mutex<RecentDurations>>,
 }
 
-impl Disk {
+impl DataDisk {
     /// Carries out a short write on the present thread, because moving it to another thread would
     /// cost more than the write. If the disk hangs, this blocks one task and its thread; the
     /// runtime has more threads than there are tasks that write. Tasks that this one has just woken
@@ -78,7 +78,7 @@ impl Disk {
     }
 
     /// Looks again and again how much room there is on the disk of `dir`.
-    pub async fn watch_room(self, host: Host, dir: PathBuf) {
+    pub async fn watch_room(self, host: NodeHost, dir: PathBuf) {
         let mut ticks = interval(LOOK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {

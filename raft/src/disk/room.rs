@@ -10,7 +10,7 @@ use std::{fs, io};
 use muster_common::reserve::{DiskSpace, reserve_of};
 use tokio::sync::watch;
 
-use crate::Error;
+use crate::ClusterError;
 
 /// With less free space than this, the node writes no more entries. Running writes and the next
 /// start need the rest.
@@ -121,9 +121,9 @@ pub fn check_for_artifact(dir: &Path, more: u64) -> io::Result<()> {
 
 /// Refuses to open the stores of a data directory when there is no room for it: what their
 /// write-ahead logs hold is written once more then.
-pub fn check_for_start(dir: &Path) -> Result<(), Error> {
+pub fn check_for_start(dir: &Path) -> Result<(), ClusterError> {
     let doing = || {
-        Error::io(format!(
+        ClusterError::io(format!(
             "cannot read how much space is free on the disk of {}",
             dir.display()
         ))
@@ -142,7 +142,7 @@ pub fn check_for_start(dir: &Path) -> Result<(), Error> {
     if left >= needed {
         return Ok(());
     }
-    Err(Error::Io {
+    Err(ClusterError::Io {
         doing: format!("cannot open {}", dir.display()),
         source: io::Error::new(
             io::ErrorKind::StorageFull,

@@ -17,7 +17,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
-use crate::node::{Health, HealthState, Node, View};
+use crate::node::{Health, HealthState, LocalNode, View};
 use crate::rollback::Rollback;
 use crate::wire::proto;
 use progress::{LogSample, ProgressTracker, STALL};
@@ -30,7 +30,7 @@ const SLOW_LINK_BYTES_PER_MS: usize = 1000;
 
 /// Keeps the health verdict of this node up to date.
 pub struct HealthMonitor {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     rollback: Arc<Rollback>,
     pub paths: Arc<Paths>,
     tracker: Mutex<ProgressTracker>,
@@ -39,7 +39,7 @@ pub struct HealthMonitor {
 }
 
 impl HealthMonitor {
-    pub fn new(node: &Arc<Node>, rollback: &Arc<Rollback>) -> Arc<Self> {
+    pub fn new(node: &Arc<LocalNode>, rollback: &Arc<Rollback>) -> Arc<Self> {
         Arc::new(Self {
             node: Arc::clone(node),
             rollback: Arc::clone(rollback),
@@ -182,7 +182,7 @@ impl HealthMonitor {
 }
 
 /// Where the live peers of this node say that they listen.
-fn addresses_of_live_peers(node: &Node, view: &View) -> BTreeMap<u64, String> {
+fn addresses_of_live_peers(node: &LocalNode, view: &View) -> BTreeMap<u64, String> {
     let told = |peer: &u64| Some((*peer, node.peers.live_contact(*peer)?.status.address));
     let addresses = view.nodes.keys().filter_map(told);
     addresses

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::node::{Health, HealthState, Node, View};
+use crate::node::{Health, HealthState, LocalNode, View};
 use crate::peer::{CONNECT_TIMEOUT, DialFailure, SideChannel};
 use crate::wire::proto::{PathProblem, ProbeRequest};
 
@@ -50,7 +50,7 @@ impl BrokenPath {
     }
 
     /// The verdict on a node that needs this path.
-    pub fn health(&self, node: &Node) -> Health {
+    pub fn health(&self, node: &LocalNode) -> Health {
         let (from, to) = (node.name_of(self.from), node.name_of(self.to));
         match self.problem {
             PathProblem::PortBlocked => {
@@ -81,13 +81,13 @@ type ProbeResult = Result<SideChannel, Option<PathProblem>>;
 
 /// What the probes of this node and of its peers have found.
 pub struct Paths {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     /// By the peer that this node has probed.
     problems: Mutex<BTreeMap<u64, PathProblem>>,
 }
 
 impl Paths {
-    pub(super) fn new(node: &Arc<Node>) -> Arc<Self> {
+    pub(super) fn new(node: &Arc<LocalNode>) -> Arc<Self> {
         Arc::new(Self {
             node: Arc::clone(node),
             problems: Mutex::default(),

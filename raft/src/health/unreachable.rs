@@ -1,10 +1,10 @@
 //! Explains why a peer is not heard from, by how the last attempt to dial it failed.
 
-use crate::node::{Contact, Health, HealthState, Node, View};
+use crate::node::{Contact, Health, HealthState, LocalNode, View};
 use crate::peer::DialFailure;
 
 /// The health of a peer: its own verdict, or else why it is down.
-pub fn health_of_peer(node: &Node, peer: u64) -> Health {
+pub fn health_of_peer(node: &LocalNode, peer: u64) -> Health {
     let told = node
         .peers
         .contact(peer)
@@ -13,7 +13,7 @@ pub fn health_of_peer(node: &Node, peer: u64) -> Health {
 }
 
 /// The verdict on a node without a quorum. It names the voters that are missing.
-pub(super) fn no_quorum(node: &Node, view: &View) -> Health {
+pub(super) fn no_quorum(node: &LocalNode, view: &View) -> Health {
     let mut causes = Vec::new();
     for voter in view
         .all_voters()
@@ -47,7 +47,7 @@ pub(super) fn no_quorum(node: &Node, view: &View) -> Health {
 }
 
 /// A live witness that follows a member which this node does not hear.
-fn witness_in_quorum(node: &Node) -> Option<u64> {
+fn witness_in_quorum(node: &LocalNode) -> Option<u64> {
     let members = node.members();
     let follows_silent_member = |contact: Contact| {
         let leader = contact.status.leader;
@@ -64,7 +64,7 @@ fn witness_in_quorum(node: &Node) -> Option<u64> {
     })
 }
 
-fn why_silent(node: &Node, peer: u64) -> String {
+fn why_silent(node: &LocalNode, peer: u64) -> String {
     let address = node.links.address_of(peer).unwrap_or_default();
     let failure = node
         .links

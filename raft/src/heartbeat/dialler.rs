@@ -9,7 +9,7 @@ use tonic::{Code, Status, Streaming};
 use uuid::Uuid;
 
 use super::{Direction, Heartbeats, LOOK, StatusSources, beats};
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::peer::{DialFailure, PeerRefusal, REMOVED};
 use crate::wire::proto;
 use crate::{copies, digests, superseded};
@@ -173,7 +173,7 @@ async fn ask_for_proof(sources: &StatusSources, peer: u64, trusted_cluster: Opti
 
 /// A node that has joined since answers at the address of `peer`. It may be the only one that can tell this node of
 /// its removal.
-async fn ask_newcomer(node: &Node, peer: u64, newcomer: u64) {
+async fn ask_newcomer(node: &LocalNode, peer: u64, newcomer: u64) {
     if node.members().contains(&NodeId(newcomer)) {
         return;
     }
@@ -190,7 +190,7 @@ async fn ask_newcomer(node: &Node, peer: u64, newcomer: u64) {
 }
 
 /// A peer answered with an error. If it refuses this node, wait before the next attempt.
-async fn turned_away(node: &Node, peer: u64, status: &Status) {
+async fn turned_away(node: &LocalNode, peer: u64, status: &Status) {
     // A copy is refused again at its next attempt.
     if status.code() != Code::PermissionDenied || copies::why_refused(node, status).is_some() {
         return;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::latency::Latency;
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::options::Timing;
 use crate::types::Vote;
 
@@ -129,7 +129,7 @@ impl ElectionTimer {
 }
 
 /// Runs the timer for as long as the node runs.
-pub async fn time_elections(node: Arc<Node>) {
+pub async fn time_elections(node: Arc<LocalNode>) {
     let mut timer = ElectionTimer {
         timing: node.options.timing,
         ..ElectionTimer::default()
@@ -156,11 +156,11 @@ pub async fn time_elections(node: Arc<Node>) {
 }
 
 /// Waits until Raft has taken the request, so that requests do not pile up while the disk hangs. False if Raft has ended.
-async fn ask_for_pre_votes(node: &Node) -> bool {
+async fn ask_for_pre_votes(node: &LocalNode) -> bool {
     node.raft.trigger().elect(true).await.is_ok() && node.raft.with_raft_state(|_| ()).await.is_ok()
 }
 
-fn sample(node: &Node) -> ElectionSample {
+fn sample(node: &LocalNode) -> ElectionSample {
     let view = node.view();
     let mut live_voters = view.all_voters();
     live_voters.retain(|voter| node.peers.is_live(*voter));

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::node::{Contact, HealthState, Node, View};
+use crate::node::{Contact, HealthState, LocalNode, View};
 
 /// For an election; after that, time-outs decide.
 const ELECTION: Duration = Duration::from_secs(1);
@@ -27,14 +27,14 @@ pub struct Observer {
 }
 
 /// The leader of this node, if its process has ended.
-pub fn ended_leader(node: &Node) -> Option<u64> {
+pub fn ended_leader(node: &LocalNode) -> Option<u64> {
     let leader = node.view().leader;
     leader.filter(|leader| node.peers.has_ended(*leader))
 }
 
 /// Stands for election when it is this node's turn. Looks whenever this node or another one sees that a
 /// process has ended.
-pub async fn succeed_ended_leader(node: Arc<Node>) {
+pub async fn succeed_ended_leader(node: Arc<LocalNode>) {
     loop {
         tokio::select! {
             () = node.stop.cancelled() => return,
@@ -68,7 +68,7 @@ pub async fn succeed_ended_leader(node: Arc<Node>) {
 }
 
 /// Who sees that the leader has ended, this node among them.
-fn observers(node: &Node, view: &View, leader: u64) -> BTreeMap<u64, Observer> {
+fn observers(node: &LocalNode, view: &View, leader: u64) -> BTreeMap<u64, Observer> {
     // Peers see the same as this node, so that all agree on who stands.
     let is_cut_off = |state| {
         matches!(

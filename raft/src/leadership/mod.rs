@@ -18,9 +18,9 @@ use std::time::Duration;
 use openraft::errors::Fatal;
 use tokio::sync::{Mutex, MutexGuard};
 
-use crate::Error;
+use crate::ClusterError;
 use crate::health::health_of_peer;
-use crate::node::{HealthState, Node, View};
+use crate::node::{HealthState, LocalNode, View};
 
 /// For a change of the voters to end before leadership is handed over.
 const SETTLING: Duration = Duration::from_secs(3);
@@ -29,7 +29,7 @@ const ELECTION: Duration = Duration::from_secs(3);
 
 /// Who leads in this node's place.
 pub struct Leadership {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     /// Held while the voters change and while leadership is handed over. Otherwise a leader could
     /// leave in the middle of a change.
     handover: Mutex<()>,
@@ -39,7 +39,7 @@ pub struct Leadership {
 
 impl Leadership {
     /// Nothing is handed over yet.
-    pub fn new(node: &Arc<Node>) -> Arc<Self> {
+    pub fn new(node: &Arc<LocalNode>) -> Arc<Self> {
         Arc::new(Self {
             node: Arc::clone(node),
             handover: Mutex::default(),
@@ -59,11 +59,11 @@ impl Leadership {
     /// Hands leadership over, and waits until another node leads.
     ///
     /// # Errors
-    /// [`Error::NoLeader`] when a certain node is asked for and this one does not lead, or another one
+    /// [`ClusterError::NoLeader`] when a certain node is asked for and this one does not lead, or another one
     /// was elected: the request is then for the present leader.
-    pub async fn transfer(&self, to: Option<u64>) -> Result<(), Error> {
+    pub async fn transfer(&self, to: Option<u64>) -> Result<(), ClusterError> {
         if to.is_some_and(|to| to != self.node.id.0 && self.node.is_witness(to)) {
-            return Err(Error::Refused(
+            return Err(ClusterError::Refused(
                 "that node is a witness, which leads only while no other node can".into(),
             ));
         }
@@ -71,23 +71,23 @@ impl Leadership {
     }
 
     /// The same, also to a witness.
-    pub async fn transfer_to_any(&self, to: Option<u64>) -> Result<(), Error> {
+    pub async fn transfer_to_any(&self, to: Option<u64>) -> Result<(), ClusterError> {
         let node = &self.node;
         if to == Some(node.id.0) {
             return Ok(());
         }
         let turn = tokio::time::timeout(self.settling_time(), self.handover.lock());
-        let _turn = turn
-            .await
-            .map_err(|_| Error::Refused("the voters are still being changed; try again".into()))?;
+        let _turn = turn.await.map_err(|_| {
+            ClusterError::Refused("the voters are still being changed; try again".into())
+        })?;
         let view = node.exact_view();
         if !view.leading {
-            return to.map_or(Ok(()), |_| Err(Error::NoLeader));
+            return to.map_or(Ok(()), |_| Err(ClusterError::NoLeader));
         }
         let asked = to;
         let to = match to {
             Some(to) if !view.is_voter(to) => {
-                return Err(Error::Refused("that node is not a voter".into()));
+                return Err(ClusterError::Refused("that node is not a voter".into()));
             }
             Some(to) if !node.peers.is_live(to) => {
                 let has_witness = node
@@ -97,14 +97,16 @@ impl Leadership {
                 let advice =
                     "; if only the link between the rooms is down, run this command on the witness";
                 let advice = if has_witness { advice } else { "" };
-                return Err(Error::Refused(format!("that node is not live{advice}")));
+                return Err(ClusterError::Refused(format!(
+                    "that node is not live{advice}"
+                )));
             }
             Some(to) if !self.takes_work(to) => {
-                return Err(Error::Refused("that node is draining".into()));
+                return Err(ClusterError::Refused("that node is draining".into()));
             }
             Some(to) if !self.can_lead(to) => {
                 let reason = health_of_peer(node, to).reason;
-                return Err(Error::Refused(format!(
+                return Err(ClusterError::Refused(format!(
                     "that node is not healthy: {reason}"
                 )));
             }
@@ -113,12 +115,12 @@ impl Leadership {
                 to
             }
             None => self.best_voter(&view).ok_or_else(|| {
-                Error::Refused(
+                ClusterError::Refused(
                     "no other voter is live and healthy, or all of them are draining".into(),
                 )
             })?,
         };
-        let stopped = |error: Fatal<_>| Error::Stopped(error.to_string());
+        let stopped = |error: Fatal<_>| ClusterError::Stopped(error.to_string());
         let trigger = node.raft.trigger();
         trigger.transfer_leader(to).await.map_err(stopped)?;
         let mut view = node.view.clone();
@@ -127,25 +129,25 @@ impl Leadership {
         let election = ELECTION + node.latency().for_election();
         let leader = match tokio::time::timeout(election, view.wait_for(other)).await {
             Ok(Ok(view)) => view.leader,
-            _ => return Err(Error::Timeout),
+            _ => return Err(ClusterError::Timeout),
         };
         match asked {
-            Some(asked) if leader != Some(asked) => Err(Error::NoLeader),
+            Some(asked) if leader != Some(asked) => Err(ClusterError::NoLeader),
             _ => Ok(()),
         }
     }
 
     /// Waits until a voter has the entry `newest`, and nearly all that came after it. Once the hand-over has begun, it has
     /// only a lease to get the rest. If it misses that, writes pause until the next election.
-    async fn wait_caught_up(&self, to: u64, newest: u64) -> Result<(), Error> {
+    async fn wait_caught_up(&self, to: u64, newest: u64) -> Result<(), ClusterError> {
         let mut view = self.node.view.clone();
         let has_newest = |view: &View| view.matched.get(&to) >= Some(&newest);
         let close =
             |view: &Arc<View>| !view.leading || (has_newest(view) && view.has_caught_up(to));
         match tokio::time::timeout(self.settling_time(), view.wait_for(close)).await {
             Ok(Ok(view)) if view.leading => Ok(()),
-            Ok(_) => Err(Error::NoLeader),
-            Err(_) => Err(Error::Refused(
+            Ok(_) => Err(ClusterError::NoLeader),
+            Err(_) => Err(ClusterError::Refused(
                 "that node is still catching up; try again when `muster cluster status` shows it \
                  without a lag"
                     .into(),
@@ -179,7 +181,7 @@ impl Leadership {
 
     /// Hands leadership over if another node can lead. If no other voter is live and stays, this node
     /// keeps it.
-    pub async fn hand_over(&self) -> Result<(), Error> {
+    pub async fn hand_over(&self) -> Result<(), ClusterError> {
         let view = self.node.view();
         if !view.leading || self.best_voter(&view).is_none() {
             return Ok(());
@@ -190,11 +192,11 @@ impl Leadership {
     /// Waits until a change of the voters has ended. During a change the old voters need a majority
     /// too, and without this node they may not have one. Without a quorum the change does not end: this
     /// then gives up after a while, without an error.
-    pub async fn settle(&self) -> Result<(), Error> {
+    pub async fn settle(&self) -> Result<(), ClusterError> {
         let mut view = self.node.view.clone();
         let settled = view.wait_for(|view| !view.voters_change());
         match tokio::time::timeout(self.settling_time(), settled).await {
-            Err(_) if self.node.has_quorum() => Err(Error::Refused(
+            Err(_) if self.node.has_quorum() => Err(ClusterError::Refused(
                 "the voters are still being changed; try again when `muster cluster status` shows every node as voter"
                     .into(),
             )),

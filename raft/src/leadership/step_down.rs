@@ -10,7 +10,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use super::Leadership;
 use crate::health::{BrokenPath, Paths};
-use crate::node::{Contact, HealthState, Node, View};
+use crate::node::{Contact, HealthState, LocalNode, View};
 
 /// Between two looks.
 const LOOK: Duration = Duration::from_millis(100);
@@ -58,7 +58,7 @@ pub async fn step_down_when_stuck(leadership: Arc<Leadership>, paths: Arc<Paths>
 
 /// Hands leadership over, and stays out of elections for a while. If the successor lacks entries, the hand-over fails.
 /// But the heartbeats have stopped by then, so the others elect a leader by themselves.
-async fn step_down(node: &Node, successor: u64) {
+async fn step_down(node: &LocalNode, successor: u64) {
     let reason = node.health.borrow().reason.clone();
     tracing::warn!(
         successor,
@@ -83,7 +83,7 @@ async fn step_down(node: &Node, successor: u64) {
 }
 
 /// The other voters that could take over. A witness would only hand leadership back.
-fn candidates<'a>(node: &'a Node, view: &'a View) -> impl Iterator<Item = u64> + 'a {
+fn candidates<'a>(node: &'a LocalNode, view: &'a View) -> impl Iterator<Item = u64> + 'a {
     let is_willing = |contact: Contact| !contact.status.draining && !contact.is_rolled_back();
     let voters = view.all_voters().into_iter();
     voters.filter(move |voter| {
@@ -94,7 +94,7 @@ fn candidates<'a>(node: &'a Node, view: &'a View) -> impl Iterator<Item = u64> +
 }
 
 /// The candidate with the fewest broken paths to other voters, if it has fewer than this node.
-fn better_connected(node: &Node, view: &View, broken: &[BrokenPath]) -> Option<u64> {
+fn better_connected(node: &LocalNode, view: &View, broken: &[BrokenPath]) -> Option<u64> {
     let voters = view.all_voters();
     let cut_off_from = |voter: u64| {
         let is_broken = |other: &&u64| broken.iter().any(|path| path.connects(voter, **other));
@@ -106,7 +106,7 @@ fn better_connected(node: &Node, view: &View, broken: &[BrokenPath]) -> Option<u
 
 /// Whether a quorum gets the entries of this leader, however slowly. Then the followers are slow or catching up, and
 /// another leader would do no better.
-fn are_entries_arriving(node: &Node, view: &View) -> bool {
+fn are_entries_arriving(node: &LocalNode, view: &View) -> bool {
     let receives = |contact: Contact| {
         contact.status.last_log > view.committed
             || contact.replication().is_some_and(|told| told.progressing)
@@ -116,7 +116,7 @@ fn are_entries_arriving(node: &Node, view: &View) -> bool {
     })
 }
 
-fn can_others_elect(node: &Node, view: &View) -> bool {
+fn can_others_elect(node: &LocalNode, view: &View) -> bool {
     view.is_quorum(|voter| {
         node.peers
             .live_contact(voter)

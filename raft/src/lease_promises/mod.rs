@@ -21,7 +21,7 @@ use muster_storage::model::Lease;
 use muster_storage::{NodeId, State};
 use parking_lot::Mutex;
 
-use crate::node::Node;
+use crate::node::LocalNode;
 #[cfg(feature = "test-support")]
 use crate::test_support::Defect;
 use record::{Moment, Promises};
@@ -31,7 +31,7 @@ const LASTS: u64 = 1000;
 
 /// The leases that this node has confirmed without a write, and what peers say about theirs.
 pub struct LeasePromises {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     synced_revision: AtomicU64,
     promises: Promises,
     /// What this node vouched for last, and when, by the boot clock.
@@ -40,7 +40,7 @@ pub struct LeasePromises {
 
 impl LeasePromises {
     /// Nothing is promised yet; `resumes` says whether the node has run before.
-    pub fn new(node: &Arc<Node>, resumes: bool) -> Arc<Self> {
+    pub fn new(node: &Arc<LocalNode>, resumes: bool) -> Arc<Self> {
         Arc::new(Self {
             node: Arc::clone(node),
             synced_revision: AtomicU64::new(0),

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
 
-use muster_storage::model::{ClientKey, Lease, Record};
+use muster_storage::model::{ClientKey, Lease, StoredRecord};
 use muster_storage::{Command, Revision, State, Timestamp};
 use parking_lot::{Mutex, MutexGuard};
 
@@ -54,14 +54,14 @@ struct Given {
 }
 
 /// Decides whether a promise keeps a returned address from other clients.
-struct Rule<'a> {
+struct PromiseRule<'a> {
     state: &'a State,
     now: Moment,
     /// The margin of leases, in milliseconds.
     margin: u64,
 }
 
-impl Rule<'_> {
+impl PromiseRule<'_> {
     /// The latest time at which a return is written that was sent before `boot` by the boot clock. The
     /// margin covers the differences between the nodes' clocks.
     fn late(&self, boot: u64) -> Timestamp {
@@ -74,7 +74,7 @@ impl Rule<'_> {
     }
 
     /// Whether the client may have returned `lease` before this node promised it.
-    fn forbids(&self, promise: &Promise, lease: &Record<Lease>) -> bool {
+    fn forbids(&self, promise: &Promise, lease: &StoredRecord<Lease>) -> bool {
         lease.object.is_returned()
             && lease.object.client == promise.client
             && lease.updated_at <= self.late(promise.given)
@@ -84,7 +84,7 @@ impl Rule<'_> {
 
 impl Given {
     /// Forgets promises that no longer matter.
-    fn trim(&mut self, rule: &Rule<'_>) {
+    fn trim(&mut self, rule: &PromiseRule<'_>) {
         for _ in 0..self.order.len() {
             let Some((when, address)) = self.order.pop_front() else {
                 return;
@@ -158,7 +158,7 @@ impl Promises {
 
     /// Which returned addresses no client uses any more, as far as this node knows.
     pub fn vouch(&self, state: &State, now: Moment) -> Vouch {
-        let rule = Rule {
+        let rule = PromiseRule {
             state,
             now,
             margin: u64::from(state.settings().lease_margin_secs) * 1000,

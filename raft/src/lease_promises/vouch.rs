@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-use muster_storage::model::{Lease, Record};
+use muster_storage::model::{Lease, StoredRecord};
 use muster_storage::{Command, NodeId, Revision, State, Timestamp};
 
 use crate::wire::proto;
@@ -95,7 +95,7 @@ impl Vouch {
     }
 
     /// Why this node keeps a returned address from other clients.
-    pub fn hold(&self, lease: &Record<Lease>) -> Option<Hold> {
+    pub fn hold(&self, lease: &StoredRecord<Lease>) -> Option<Hold> {
         if lease.revision > self.revision {
             Some(Hold::Unheard)
         } else if self.promised.contains(&lease.object.address) {
@@ -130,7 +130,10 @@ impl VouchedByAll {
     }
 
     /// The members that keep a returned address from other clients.
-    pub fn keepers<'a>(&'a self, lease: &'a Record<Lease>) -> impl Iterator<Item = Keeper> + 'a {
+    pub fn keepers<'a>(
+        &'a self,
+        lease: &'a StoredRecord<Lease>,
+    ) -> impl Iterator<Item = Keeper> + 'a {
         let all = self.0.iter();
         all.filter_map(|(node, vouch)| {
             let why = vouch.hold(lease)?;

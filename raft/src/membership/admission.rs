@@ -9,10 +9,10 @@ use tonic::Status;
 
 use super::Membership;
 use crate::proposals::Author;
-use crate::tls::{Authority, Names, Request, Token};
+use crate::tls::{Authority, CertificateNames, Request, Token};
 use crate::types::Address;
 use crate::wire::proto;
-use crate::{Error, recoveries};
+use crate::{ClusterError, recoveries};
 
 impl Membership {
     /// Makes a join token that lets nodes in for `ttl`. They trust the authority whose certificate has
@@ -22,7 +22,7 @@ impl Membership {
         pin: [u8; 32],
         ttl: Duration,
         author: Author,
-    ) -> Result<String, Error> {
+    ) -> Result<String, ClusterError> {
         let token = Token::generate(pin);
         let command = Command::AddJoinToken(JoinToken {
             hash: Token::hash(&token.secret),
@@ -31,24 +31,24 @@ impl Membership {
         });
         match self.proposals.command(author, command).await?.result {
             Ok(_) => Ok(token.to_string()),
-            Err(rejection) => Err(Error::Refused(rejection.to_string())),
+            Err(rejection) => Err(ClusterError::Refused(rejection.to_string())),
         }
     }
 
     /// Lets a new node in, or asks the leader to.
     pub async fn admit(&self, request: proto::JoinRequest) -> Result<proto::JoinReply, Status> {
         let node = &self.node;
-        let unavailable = |error: Error| Status::unavailable(error.to_string());
+        let unavailable = |error: ClusterError| Status::unavailable(error.to_string());
         node.check_running().map_err(unavailable)?;
         let view = node.view();
         if view.leads_quorum(node.id.0) {
             return match self.admit_as_leader(request).await {
                 Ok(reply) => Ok(reply),
-                Err(Error::TokenRefused) => Ok(proto::JoinReply {
+                Err(ClusterError::TokenRefused) => Ok(proto::JoinReply {
                     token_refused: true,
                     ..Default::default()
                 }),
-                Err(Error::NotAdmitted(problem)) => Ok(proto::JoinReply {
+                Err(ClusterError::NotAdmitted(problem)) => Ok(proto::JoinReply {
                     problem,
                     leader_max_schema: schema::CURRENT.into(),
                     ..Default::default()
@@ -70,7 +70,7 @@ impl Membership {
     async fn admit_as_leader(
         &self,
         request: proto::JoinRequest,
-    ) -> Result<proto::JoinReply, Error> {
+    ) -> Result<proto::JoinReply, ClusterError> {
         let (node, secrets) = (&self.node, &self.secrets);
         let hash = Token::hash(&request.secret);
         // Cheap refusal before anything is written; `apply` decides.
@@ -87,7 +87,7 @@ impl Membership {
         let id = match known {
             // The node had a log and may have lost it, so it must not vote again under its old number.
             Some(id) if node.view().all_voters().contains(&id.0) => {
-                return Err(Error::NotAdmitted(format!(
+                return Err(ClusterError::NotAdmitted(format!(
                     "node {} has been in the cluster with this key before; remove it with `muster cluster remove \
                      {}`, move its data directory aside and join again",
                     id.0, member.name
@@ -103,7 +103,7 @@ impl Membership {
         let cluster = secrets.identity()?;
         let sealer = secrets.sealer(&cluster)?;
         let authority = Authority::open(&cluster, &sealer)?;
-        let names = Names {
+        let names = CertificateNames {
             cluster: node.cluster_id,
             node: id.0,
             name: &member.name,
@@ -133,7 +133,7 @@ impl Membership {
     }
 
     /// A joiner that asks again may have a new address. The cluster has to use that one.
-    async fn update_member(&self, id: NodeId, member: &Member) -> Result<(), Error> {
+    async fn update_member(&self, id: NodeId, member: &Member) -> Result<(), ClusterError> {
         let known = self.node.memory.read(|state| state.member(id).cloned());
         let Some(known) = known else {
             return Ok(());
@@ -153,11 +153,11 @@ impl Membership {
         let outcome = self.proposals.command(author(member), command).await?;
         match outcome.result {
             Ok(_) => Ok(()),
-            Err(rejection) => Err(Error::NotAdmitted(rejection.to_string())),
+            Err(rejection) => Err(ClusterError::NotAdmitted(rejection.to_string())),
         }
     }
 
-    async fn add_member(&self, member: Member, token: Sha256) -> Result<NodeId, Error> {
+    async fn add_member(&self, member: Member, token: Sha256) -> Result<NodeId, ClusterError> {
         let author = author(&member);
         let command = Command::AddMember {
             member: Box::new(member),
@@ -165,11 +165,11 @@ impl Membership {
         };
         match self.proposals.command(author, command).await?.result {
             Ok(Effect::Member(id)) => Ok(id),
-            Ok(_) => Err(Error::NotAdmitted(
+            Ok(_) => Err(ClusterError::NotAdmitted(
                 "the cluster did not give this node a number".into(),
             )),
-            Err(Rejection::TokenRefused) => Err(Error::TokenRefused),
-            Err(rejection) => Err(Error::NotAdmitted(rejection.to_string())),
+            Err(Rejection::TokenRefused) => Err(ClusterError::TokenRefused),
+            Err(rejection) => Err(ClusterError::NotAdmitted(rejection.to_string())),
         }
     }
 }
@@ -179,16 +179,17 @@ fn author(member: &Member) -> Actor {
     Actor(format!("node:{}", member.name))
 }
 
-fn check_token(state: &State, hash: &Sha256) -> Result<(), Error> {
+fn check_token(state: &State, hash: &Sha256) -> Result<(), ClusterError> {
     state
         .join_token(hash)
         .filter(|token| token.expires_at > state.time())
         .map(drop)
-        .ok_or(Error::TokenRefused)
+        .ok_or(ClusterError::TokenRefused)
 }
 
-fn member_of(request: &proto::JoinRequest, key_hash: Sha256) -> Result<Member, Error> {
-    let bad = |what: &str| Error::NotAdmitted(format!("{what} of the joining node is not valid"));
+fn member_of(request: &proto::JoinRequest, key_hash: Sha256) -> Result<Member, ClusterError> {
+    let bad =
+        |what: &str| ClusterError::NotAdmitted(format!("{what} of the joining node is not valid"));
     let port = |port: u32, what: &str| u16::try_from(port).map_err(|_| bad(what));
     let number = |number: u32| u16::try_from(number).map_err(|_| bad("the schema"));
     if request.name.is_empty() || request.name.len() > 253 || !request.name.is_ascii() {

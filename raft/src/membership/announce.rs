@@ -7,14 +7,18 @@ use muster_storage::Command;
 use muster_storage::model::Member;
 
 use crate::credentials::Credentials;
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::proposals::Proposals;
 
 /// Between two looks at the record.
 const LOOK: Duration = Duration::from_secs(1);
 
 /// Updates this node's member record whenever it differs from what is true now.
-pub async fn announce(node: Arc<Node>, proposals: Arc<Proposals>, credentials: Arc<Credentials>) {
+pub async fn announce(
+    node: Arc<LocalNode>,
+    proposals: Arc<Proposals>,
+    credentials: Arc<Credentials>,
+) {
     let mut key = credentials.key_changes();
     loop {
         let known = node.memory.read(|state| state.member(node.id).cloned());

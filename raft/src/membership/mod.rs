@@ -27,18 +27,18 @@ use tokio::time::Instant;
 
 use crate::artifacts::{Artifacts, LastCopy};
 use crate::leadership::Leadership;
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::proposals::{Author, Proposals};
 use crate::secrets::Secrets;
 use crate::wire::proto::{self, manage_request::Change};
-use crate::{Error, requests};
+use crate::{ClusterError, requests};
 
 /// How long to wait for the leader to carry out a request.
 const DEADLINE: Duration = Duration::from_secs(10);
 
 /// The members of the cluster, as this node changes them.
 pub struct Membership {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     proposals: Arc<Proposals>,
     leadership: Arc<Leadership>,
     secrets: Arc<Secrets>,
@@ -52,7 +52,7 @@ pub struct Membership {
 impl Membership {
     /// The membership as this node knows it.
     pub fn new(
-        node: &Arc<Node>,
+        node: &Arc<LocalNode>,
         proposals: &Arc<Proposals>,
         leadership: &Arc<Leadership>,
         secrets: &Arc<Secrets>,
@@ -70,10 +70,10 @@ impl Membership {
     }
 
     /// Sends a request to the leader, which may be this node.
-    pub async fn request(&self, change: Change, author: Author) -> Result<(), Error> {
+    pub async fn request(&self, change: Change, author: Author) -> Result<(), ClusterError> {
         let deadline = Instant::now() + DEADLINE + self.node.latency().for_election();
-        let author =
-            serde_json::to_vec(&author).map_err(|error| Error::Refused(error.to_string()))?;
+        let author = serde_json::to_vec(&author)
+            .map_err(|error| ClusterError::Refused(error.to_string()))?;
         let request = proto::ManageRequest {
             change: Some(change),
             author: author.into(),
@@ -88,7 +88,7 @@ impl Membership {
                     match tokio::time::timeout_at(deadline, fast.manage(request)).await {
                         Ok(Ok(reply)) => reply.into_inner(),
                         Ok(Err(_)) => not_leader(),
-                        Err(_) => return Err(Error::Timeout),
+                        Err(_) => return Err(ClusterError::Timeout),
                     }
                 }
                 None => not_leader(),
@@ -97,7 +97,7 @@ impl Membership {
                 return requests::decode(reply.cause, reply.problem);
             }
             if Instant::now() >= deadline {
-                return Err(Error::NoLeader);
+                return Err(ClusterError::NoLeader);
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
@@ -106,7 +106,7 @@ impl Membership {
     /// Answers a peer that took this node for the leader.
     pub async fn serve(&self, request: proto::ManageRequest) -> proto::ManageReply {
         match self.carry_out(request).await {
-            Err(Error::NoLeader) => not_leader(),
+            Err(ClusterError::NoLeader) => not_leader(),
             result => {
                 let (cause, problem) = requests::encode(result);
                 proto::ManageReply {
@@ -119,25 +119,26 @@ impl Membership {
     }
 
     /// Carries out a request as leader.
-    async fn carry_out(&self, request: proto::ManageRequest) -> Result<(), Error> {
+    async fn carry_out(&self, request: proto::ManageRequest) -> Result<(), ClusterError> {
         if !self.node.view().leading {
-            return Err(Error::NoLeader);
+            return Err(ClusterError::NoLeader);
         }
-        let author: Author = serde_json::from_slice(&request.author)
-            .map_err(|error| Error::Refused(format!("the request has no valid author: {error}")))?;
+        let author: Author = serde_json::from_slice(&request.author).map_err(|error| {
+            ClusterError::Refused(format!("the request has no valid author: {error}"))
+        })?;
         match request.change {
             // A leader does not remove itself. It hands leadership over, and the next leader removes it.
             Some(Change::Remove(node)) if node == self.node.id.0 => {
                 self.check_removable(node)?;
                 self.check_files_stay(node).await?;
                 self.leadership.transfer(None).await?;
-                Err(Error::NoLeader)
+                Err(ClusterError::NoLeader)
             }
             Some(Change::Remove(node)) => self.remove(node, author).await,
             Some(Change::Replace(proto::Replace { dead, new })) => {
                 let is_member = self.node.members().contains(&NodeId(dead));
                 if is_member && self.node.is_witness(new) && !self.node.is_witness(dead) {
-                    return Err(Error::Refused(
+                    return Err(ClusterError::Refused(
                         "a witness cannot replace a node that serves machines; remove it, and join a node without --witness".into(),
                     ));
                 }
@@ -149,27 +150,29 @@ impl Membership {
             Some(Change::TransferToWitness(witness)) => {
                 self.leadership.transfer_to_any(Some(witness)).await
             }
-            None => Err(Error::Refused("the request is empty".into())),
+            None => Err(ClusterError::Refused("the request is empty".into())),
         }
     }
 
     /// Refuses when the others cannot go on without a node.
-    fn check_removable(&self, node: u64) -> Result<(), Error> {
+    fn check_removable(&self, node: u64) -> Result<(), ClusterError> {
         let view = self.node.view();
         let mut left = view.all_voters();
         left.remove(&node);
         if left.is_empty() {
-            return Err(Error::Refused("the last voter cannot be removed".into()));
+            return Err(ClusterError::Refused(
+                "the last voter cannot be removed".into(),
+            ));
         }
         if left.iter().all(|voter| self.node.is_witness(*voter)) {
-            return Err(Error::Refused(
+            return Err(ClusterError::Refused(
                 "without this node only a witness would be left, which serves no machines; add another node first".into(),
             ));
         }
         // A voter that is catching up, or waits for a quorum, will help to commit. One that is stuck will not.
         let replicates = |id: &&u64| **id == self.node.id.0 || self.leadership.can_lead(**id);
         if left.iter().filter(replicates).count() <= left.len() / 2 {
-            return Err(Error::Refused(
+            return Err(ClusterError::Refused(
                 "without this node, the live and healthy voters would not be a majority; bring the others back first"
                     .into(),
             ));
@@ -178,14 +181,14 @@ impl Membership {
     }
 
     /// Refuses while a live node has the last copy of a file. Of a dead node, returns the files that are lost with it.
-    pub async fn check_files_stay(&self, node: u64) -> Result<Vec<LastCopy>, Error> {
+    pub async fn check_files_stay(&self, node: u64) -> Result<Vec<LastCopy>, ClusterError> {
         #[cfg(feature = "test-support")]
         if crate::test_support::Defect::RemoveLastCopy.is_in(self.node.memory.host()) {
             return Ok(Vec::new());
         }
         let last = self.artifacts.last_copies(NodeId(node)).await;
         match last.summary() {
-            Some(files) if last.is_live => Err(Error::Refused(format!(
+            Some(files) if last.is_live => Err(ClusterError::Refused(format!(
                 "only node {} has {files}; keep it running until another node has a copy, and try again. If that does \
                  not happen, run `muster doctor`",
                 self.node.name_of(node)
@@ -195,29 +198,29 @@ impl Membership {
     }
 
     /// Removes a node, and waits until Raft has removed it too.
-    async fn remove(&self, node: u64, author: Author) -> Result<(), Error> {
+    async fn remove(&self, node: u64, author: Author) -> Result<(), ClusterError> {
         self.propose_removal(node, author).await?;
         let mut view = self.node.view.clone();
         let gone = view.wait_for(|view| !view.nodes.contains_key(&node) || !view.leading);
         let gone = tokio::time::timeout(DEADLINE, gone).await.is_ok();
-        gone.then_some(()).ok_or(Error::Timeout)
+        gone.then_some(()).ok_or(ClusterError::Timeout)
     }
 
     /// Removes a node from the state, if the others can go on without it. [`follow_state`] then removes
     /// it from Raft.
-    async fn propose_removal(&self, node: u64, author: Author) -> Result<(), Error> {
+    async fn propose_removal(&self, node: u64, author: Author) -> Result<(), ClusterError> {
         let _removal = self.removal.lock().await;
         self.check_removable(node)?;
         // A new leader may not have applied the last removal, or the last upload.
         if !voters::confirm(&self.node).await {
-            return Err(Error::NoLeader);
+            return Err(ClusterError::NoLeader);
         }
         let lost = self.check_files_stay(node).await?;
         let command = Command::RemoveMember { node: NodeId(node) };
         let outcome = self.proposals.command(author, command).await?;
         outcome
             .result
-            .map_err(|rejection| Error::Refused(rejection.to_string()))?;
+            .map_err(|rejection| ClusterError::Refused(rejection.to_string()))?;
         for file in lost {
             tracing::warn!(
                 node,

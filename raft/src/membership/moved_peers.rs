@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::wire::proto;
 
 /// Between two searches, and the most that one call may take.
 const SEARCH_EVERY: Duration = Duration::from_secs(2);
 
 /// Takes from the status of a peer where to dial the members that this node does not hear.
-pub fn learn_addresses(node: &Node, status: &proto::Status) {
+pub fn learn_addresses(node: &LocalNode, status: &proto::Status) {
     let told = status
         .replication
         .iter()
@@ -28,7 +28,7 @@ pub fn learn_addresses(node: &Node, status: &proto::Status) {
 }
 
 /// Looks at these addresses for members that are not live. Runs as long as the node.
-pub async fn search_moved_peers(node: Arc<Node>, seeds: Vec<String>) {
+pub async fn search_moved_peers(node: Arc<LocalNode>, seeds: Vec<String>) {
     loop {
         sleep(SEARCH_EVERY).await;
         // A quorum keeps the member records up to date.
@@ -47,7 +47,7 @@ pub async fn search_moved_peers(node: Arc<Node>, seeds: Vec<String>) {
 }
 
 /// Uses the address from now on if the peer answers there. TLS proves that it is this peer.
-async fn try_address(node: &Node, peer: u64, address: &str) {
+async fn try_address(node: &LocalNode, peer: u64, address: &str) {
     let Ok(mut channel) = node.links.side_channel(peer, Some(address.to_owned())) else {
         return;
     };

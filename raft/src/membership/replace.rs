@@ -6,13 +6,13 @@
 
 use std::time::Duration;
 
-use muster_storage::event::{Action, Subject};
+use muster_storage::event::{ChangeAction, Subject};
 use muster_storage::{NodeId, State};
 use tokio::time::Instant;
 
 use super::Membership;
 use super::voters::confirm;
-use crate::Error;
+use crate::ClusterError;
 use crate::proposals::Author;
 
 /// How long one request waits for the new node. This is less than the time for which the caller waits
@@ -50,7 +50,7 @@ pub enum Health {
 
 /// What is to be done next.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum ReplacementStep {
     /// Stop, for this reason.
     Refuse(String),
     /// Until the new node votes, or the dead one is out of Raft's membership.
@@ -62,43 +62,43 @@ pub enum Step {
 }
 
 /// The one next step towards `new` in the place of `dead`.
-pub fn next_step(dead: &Seen, new: &Seen) -> Step {
+pub fn next_step(dead: &Seen, new: &Seen) -> ReplacementStep {
     let (was, is) = (&dead.name, &new.name);
     if dead.id == new.id {
-        return Step::Refuse("a node cannot replace itself".into());
+        return ReplacementStep::Refuse("a node cannot replace itself".into());
     }
     if !new.member {
-        return Step::Refuse(not_joined(is).to_string());
+        return ReplacementStep::Refuse(not_joined(is).to_string());
     }
     if dead.member && dead.health == Health::Live {
-        return Step::Refuse(format!(
+        return ReplacementStep::Refuse(format!(
             "node `{was}` is live, so it cannot be replaced; to remove it, run `muster cluster drain {was}`, \
              then `muster cluster remove {was}`"
         ));
     }
     if new.health == Health::Silent {
-        return Step::Refuse(format!(
+        return ReplacementStep::Refuse(format!(
             "node `{is}` is not live; start it, check `muster cluster status`, and run this command again"
         ));
     }
     // Numbers grow.
     if new.id < dead.id {
-        return Step::Refuse(format!(
+        return ReplacementStep::Refuse(format!(
             "node `{is}` was in the cluster before `{was}`, so it cannot take its place; join a new node, or \
              remove `{was}` with `muster cluster remove {was}`"
         ));
     }
     match dead {
-        _ if !new.votes || new.health == Health::Unheard => Step::Wait,
-        Seen { member: true, .. } => Step::Remove,
-        Seen { present: true, .. } => Step::Wait,
-        _ => Step::Done,
+        _ if !new.votes || new.health == Health::Unheard => ReplacementStep::Wait,
+        Seen { member: true, .. } => ReplacementStep::Remove,
+        Seen { present: true, .. } => ReplacementStep::Wait,
+        _ => ReplacementStep::Done,
     }
 }
 
 /// The node that is to replace another one has not joined.
-pub fn not_joined(node: &str) -> Error {
-    Error::Refused(format!(
+pub fn not_joined(node: &str) -> ClusterError {
+    ClusterError::Refused(format!(
         "node `{node}` has not joined yet: create a token with `muster cluster join-token`, start the new node \
          with `muster serve --join HOST:8093 --join-token-file FILE`, and run this command again"
     ))
@@ -109,7 +109,7 @@ pub fn removed(state: &State, node: &str) -> Option<NodeId> {
     let number = node.parse().ok().map(NodeId);
     let changes = state.events_after(state.history_start()).ok()?;
     let gone = changes.filter_map(|change| match (&change.action, &change.subject) {
-        (Action::Deleted, Subject::Member(member)) => Some(member),
+        (ChangeAction::Deleted, Subject::Member(member)) => Some(member),
         _ => None,
     });
     gone.filter(|member| member.name == node || Some(member.id) == number)
@@ -141,58 +141,65 @@ impl Membership {
     }
 
     /// Replaces a node, as leader.
-    pub(super) async fn replace(&self, dead: u64, new: u64, author: Author) -> Result<(), Error> {
+    pub(super) async fn replace(
+        &self,
+        dead: u64,
+        new: u64,
+        author: Author,
+    ) -> Result<(), ClusterError> {
         if !confirm(&self.node).await {
-            return Err(Error::NoLeader);
+            return Err(ClusterError::NoLeader);
         }
         let deadline = Instant::now() + WAIT;
         loop {
             if !self.node.view().leading {
-                return Err(Error::NoLeader);
+                return Err(ClusterError::NoLeader);
             }
             match next_step(&self.look_at(dead), &self.look_at(new)) {
-                Step::Refuse(why) => return Err(Error::Refused(why)),
-                Step::Done => return Ok(()),
-                Step::Remove => {
+                ReplacementStep::Refuse(why) => return Err(ClusterError::Refused(why)),
+                ReplacementStep::Done => return Ok(()),
+                ReplacementStep::Remove => {
                     self.check_nothing_is_lost(dead).await?;
                     tracing::info!(node = new, replaced = dead, "replacing a node");
                     self.remove(dead, author.clone()).await?;
                 }
-                Step::Wait if Instant::now() >= deadline => return Err(self.not_yet(dead, new)),
-                Step::Wait => tokio::time::sleep(LOOK).await,
+                ReplacementStep::Wait if Instant::now() >= deadline => {
+                    return Err(self.not_yet(dead, new));
+                }
+                ReplacementStep::Wait => tokio::time::sleep(LOOK).await,
             }
         }
     }
 
-    async fn check_nothing_is_lost(&self, dead: u64) -> Result<(), Error> {
+    async fn check_nothing_is_lost(&self, dead: u64) -> Result<(), ClusterError> {
         let Some(files) = self.artifacts.last_copies(NodeId(dead)).await.summary() else {
             return Ok(());
         };
         let name = self.look_at(dead).name;
-        Err(Error::Refused(format!(
+        Err(ClusterError::Refused(format!(
             "no live node has {files}. Start node `{name}` so that the others can copy its files, or give them up with \
              `muster cluster remove {name}`"
         )))
     }
 
     /// Why the new node has not replaced the dead one in time.
-    fn not_yet(&self, dead: u64, new: u64) -> Error {
+    fn not_yet(&self, dead: u64, new: u64) -> ClusterError {
         let (dead, new) = (self.look_at(dead), self.look_at(new));
         let (was, is) = (&dead.name, &new.name);
         if new.votes && new.health == Health::Live {
-            return Error::NotYet(format!(
+            return ClusterError::NotYet(format!(
                 "node `{is}` is a voter now, and node `{was}` is being removed; run this command again"
             ));
         }
         if new.health == Health::Unheard {
-            return Error::NotYet(format!(
+            return ClusterError::NotYet(format!(
                 "node `{is}` has not been heard from yet, and nothing was removed. Check that it runs, and run this \
                  command again"
             ));
         }
         let view = self.node.view();
         let matched = view.matched.get(&new.id).copied().unwrap_or(0);
-        Error::NotYet(format!(
+        ClusterError::NotYet(format!(
             "node `{is}` is not a voter yet: it is {} log entries behind. Nothing was removed. Run this command \
              again, with a longer --timeout to wait",
             view.last_log.saturating_sub(matched)

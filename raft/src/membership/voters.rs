@@ -7,7 +7,7 @@ use std::time::Duration;
 use openraft::ChangeMembers;
 
 use super::{DEADLINE, Membership, lost_learners};
-use crate::node::{Node, View};
+use crate::node::{LocalNode, View};
 use crate::types::Address;
 
 /// Between two looks at the membership.
@@ -59,7 +59,7 @@ pub fn next_step(
 }
 
 /// The members by the state, with their addresses.
-pub fn members(node: &Node) -> BTreeMap<u64, Address> {
+pub fn members(node: &LocalNode) -> BTreeMap<u64, Address> {
     node.memory.read(|state| {
         state
             .members()
@@ -71,7 +71,7 @@ pub fn members(node: &Node) -> BTreeMap<u64, Address> {
 /// Waits until this node, as leader, has applied everything that was committed before the call. A
 /// new leader may not have applied the latest entries yet, and would take a node that has just
 /// joined for one that has left.
-pub async fn confirm(node: &Node) -> bool {
+pub async fn confirm(node: &LocalNode) -> bool {
     let confirmed = async {
         match node.own_read_index().await {
             Some(index) => node.wait_applied(index).await,

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use muster_storage::schema::OLDEST;
 
-use crate::Error;
+use crate::ClusterError;
 use crate::store::join_anew;
 
 /// The last version that has the rules of all schemas before [`OLDEST`].
@@ -13,8 +13,8 @@ const LAST_WITH_OLD_RULES: &str = "0.8.0";
 /// How many losses are listed.
 const LISTED_MAX: usize = 50;
 
-fn refused(dir: &Path, schema: u16, what_now: &str) -> Error {
-    Error::NeedsDecision(format!(
+fn refused(dir: &Path, schema: u16, what_now: &str) -> ClusterError {
+    ClusterError::NeedsDecision(format!(
         "the data in {} has schema {schema}, and this version runs only schema {OLDEST} and newer. Nothing was changed.\n{what_now}",
         dir.display()
     ))
@@ -32,7 +32,7 @@ pub fn several_members(
     schema: u16,
     (term, index): (u64, u64),
     others: &[String],
-) -> Error {
+) -> ClusterError {
     let what_now = format!(
         "The cluster has other members ({}), so this node cannot migrate by itself. There are two ways:\n\
          1. Without an outage: run muster {LAST_WITH_OLD_RULES} on all nodes, run this on one, and then upgrade them again:\n{}\n\
@@ -48,7 +48,7 @@ pub fn several_members(
 }
 
 /// The cluster was finalized, but the state of this node is from before that.
-pub fn behind_the_others(dir: &Path, schema: u16) -> Error {
+pub fn behind_the_others(dir: &Path, schema: u16) -> ClusterError {
     let what_now = format!(
         "Its log shows that the cluster was finalized since, so the other nodes need no migration. Run muster \
          {LAST_WITH_OLD_RULES} on this node until it is healthy, and then upgrade it again. If the cluster has gone on to a newer \
@@ -61,7 +61,7 @@ pub fn behind_the_others(dir: &Path, schema: u16) -> Error {
 }
 
 /// The migration would leave something out.
-pub fn losses(dir: &Path, schema: u16, left_out: &[String], is_alone: bool) -> Error {
+pub fn losses(dir: &Path, schema: u16, left_out: &[String], is_alone: bool) -> ClusterError {
     let mut listed = String::from_iter(
         left_out
             .iter()
@@ -86,7 +86,7 @@ pub fn losses(dir: &Path, schema: u16, left_out: &[String], is_alone: bool) -> E
 }
 
 /// Neither rows nor a snapshot have the state, so it would have to be replayed by rules that this version lacks.
-pub fn only_in_the_log(dir: &Path, schema: u16) -> Error {
+pub fn only_in_the_log(dir: &Path, schema: u16) -> ClusterError {
     let what_now = format!(
         "Its state is damaged or missing, and only the rules of that schema can restore it from the log. Run muster \
          {LAST_WITH_OLD_RULES} on this node until it is healthy, run this, and then upgrade again:\n{}\n\
@@ -98,7 +98,7 @@ pub fn only_in_the_log(dir: &Path, schema: u16) -> Error {
 }
 
 /// The node was removed, or had not finished joining.
-pub fn no_member(dir: &Path, schema: u16) -> Error {
+pub fn no_member(dir: &Path, schema: u16) -> ClusterError {
     let what_now = format!(
         "By its own data, this node is not a member of the cluster. Upgrade the other nodes, {}",
         join_anew(dir)

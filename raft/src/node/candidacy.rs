@@ -1,6 +1,6 @@
 //! Whether this node stands for election.
 
-use super::Node;
+use super::LocalNode;
 
 /// The reasons for which a node does not stand for election.
 #[derive(Clone, Copy, Debug, Default)]
@@ -20,7 +20,7 @@ impl Abstentions {
     }
 }
 
-impl Node {
+impl LocalNode {
     /// Why this node does not stand for election.
     pub fn abstentions(&self) -> Abstentions {
         *self.abstentions.lock()

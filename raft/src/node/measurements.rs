@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::Node;
+use super::LocalNode;
 use crate::latency::Latency;
 use crate::wire::proto;
 
@@ -41,7 +41,7 @@ impl From<Measurements> for proto::Measurements {
     }
 }
 
-impl Node {
+impl LocalNode {
     /// What a member has measured. Empty if it is down, or of a version that measures nothing.
     pub fn measurements_of(&self, member: u64) -> Measurements {
         if member != self.id.0 {
@@ -58,7 +58,7 @@ impl Node {
         *self.latency.lock()
     }
 
-    /// Renews [`Node::latency`]; called often.
+    /// Renews [`LocalNode::latency`]; called often.
     pub fn refresh_latency(&self) {
         let mut slowest = Latency::default();
         for member in self.view().nodes.keys() {

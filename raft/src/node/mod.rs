@@ -28,31 +28,31 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use uuid::Uuid;
 
-use crate::Error;
-use crate::disk::Disk;
+use crate::ClusterError;
+use crate::disk::DataDisk;
 use crate::latency::Latency;
-use crate::options::Options;
+use crate::options::NodeOptions;
 use crate::peer::Links;
-use crate::store::{LogStore, Memory, OpenStores, Progress, Raft, note_end};
+use crate::store::{ApplyProgress, LogStore, NodeMemory, OpenStores, Raft, note_end};
 
 /// How long a node that stops waits for snapshots that are being made.
 const JOBS: Duration = Duration::from_secs(10);
 
 /// This node, as all subjects know it.
-pub struct Node {
+pub struct LocalNode {
     pub id: NodeId,
     pub cluster_id: Uuid,
-    pub options: Options,
+    pub options: NodeOptions,
     pub raft: Raft,
     /// Only for reading: Raft writes the entries and the votes.
     pub log: LogStore,
     /// What Raft last reported.
     pub view: watch::Receiver<Arc<View>>,
     /// The state.
-    pub memory: Arc<Memory>,
+    pub memory: Arc<NodeMemory>,
     /// How far the log is applied to the state.
-    pub progress: watch::Receiver<Progress>,
-    pub disk: Disk,
+    pub progress: watch::Receiver<ApplyProgress>,
+    pub disk: DataDisk,
     /// The ways to peers.
     pub links: Arc<Links>,
     pub peers: PeerStatus,
@@ -78,14 +78,14 @@ pub struct Node {
     pub _scratch: Option<tempfile::TempDir>,
 }
 
-impl Node {
+impl LocalNode {
     /// What Raft last reported. This is a copy, not a borrow: two borrows at the same time could
     /// block each other when somebody wants to write the view in between.
     pub fn view(&self) -> Arc<View> {
         Arc::clone(&self.view.borrow())
     }
 
-    /// The view with the present positions in the log. It costs more than [`Node::view`], in which they
+    /// The view with the present positions in the log. It costs more than [`LocalNode::view`], in which they
     /// may be a moment old.
     pub fn exact_view(&self) -> View {
         View::read(&self.raft)
@@ -121,9 +121,9 @@ impl Node {
     }
 
     /// Refuses when this node does not take part any more.
-    pub fn check_running(&self) -> Result<(), Error> {
+    pub fn check_running(&self) -> Result<(), ClusterError> {
         match self.fault() {
-            Some(fault) => Err(Error::Stopped(fault)),
+            Some(fault) => Err(ClusterError::Stopped(fault)),
             None => Ok(()),
         }
     }

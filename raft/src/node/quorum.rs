@@ -7,7 +7,7 @@ use openraft::ReadPolicy;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::Node;
+use super::LocalNode;
 
 /// Longer than an election takes on fast disks and links: without a quorum for as long as this nobody waits any more.
 const ELECTION: Duration = Duration::from_secs(2);
@@ -36,7 +36,7 @@ impl Minority {
     }
 }
 
-impl Node {
+impl LocalNode {
     /// Whether there has been no quorum for longer than an election takes. A slow site gets more time, if enough voters are
     /// live to elect at all.
     pub fn is_in_minority(&self) -> bool {

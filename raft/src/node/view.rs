@@ -142,7 +142,7 @@ impl View {
     }
 }
 
-impl super::Node {
+impl super::LocalNode {
     /// When the present leader last sent this node a heartbeat or entries. It changes too often to be in the view.
     pub fn last_leader_contact(&self) -> Option<Instant> {
         let contact = self.raft.metrics().borrow_watched().last_leader_contact?;

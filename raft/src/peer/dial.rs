@@ -18,7 +18,7 @@ use uuid::Uuid;
 
 use super::breakable::Breakable;
 use super::{CONNECT_TIMEOUT, KEEP_ALIVE, PING_TIMEOUT};
-use crate::Error;
+use crate::ClusterError;
 use crate::tls::{ANY_PEER, Dialler, PeerCertificate, cluster_in, peer_in};
 
 /// Between two attempts at a peer that does not answer.
@@ -164,7 +164,7 @@ impl Gate {
 
 /// Where a peer listens, and which key it must have, if that is known.
 #[derive(Clone)]
-pub struct Target {
+pub struct DialTarget {
     /// `HOST:PORT`.
     pub address: String,
     /// Hash of its public key.
@@ -174,7 +174,7 @@ pub struct Target {
 /// Connects to a peer, which must show the key in its member record, or a key that has replaced it.
 /// The certificate authority alone does not show whether a node is still a member.
 async fn dial_peer(
-    target: Target,
+    target: DialTarget,
     name: ServerName<'static>,
     tls: Dialler,
 ) -> io::Result<Breakable<TlsStream<TcpStream>>> {
@@ -233,12 +233,12 @@ fn endpoint() -> Endpoint {
 /// A channel to a peer that dials when it is needed.
 pub fn peer_channel(
     name: &str,
-    target: impl Fn() -> Option<Target> + Send + Sync + 'static,
+    target: impl Fn() -> Option<DialTarget> + Send + Sync + 'static,
     tls: Dialler,
     gate: Arc<Gate>,
-) -> Result<Channel, Error> {
+) -> Result<Channel, ClusterError> {
     let name = ServerName::try_from(name.to_owned())
-        .map_err(|error| Error::Config(format!("the peer's name is not valid: {error}")))?;
+        .map_err(|error| ClusterError::Config(format!("the peer's name is not valid: {error}")))?;
     let connector = tower::service_fn(move |_: hyper::Uri| {
         let (name, tls, gate) = (name.clone(), tls.clone(), Arc::clone(&gate));
         let target = target();
@@ -258,7 +258,7 @@ pub fn peer_channel(
 }
 
 /// A connection for the calls that need no certificate.
-pub async fn join_channel(address: &str, tls: ClientConfig) -> Result<Channel, Error> {
+pub async fn join_channel(address: &str, tls: ClientConfig) -> Result<Channel, ClusterError> {
     let tls = Arc::new(tls);
     let target = address.to_owned();
     let connector = tower::service_fn(move |_: hyper::Uri| {
@@ -272,7 +272,7 @@ pub async fn join_channel(address: &str, tls: ClientConfig) -> Result<Channel, E
     endpoint()
         .connect_with_connector(connector)
         .await
-        .map_err(|error| Error::Io {
+        .map_err(|error| ClusterError::Io {
             doing: format!("cannot reach {address}"),
             source: io::Error::other(crate::peer::root_cause(&error)),
         })

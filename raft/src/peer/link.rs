@@ -14,11 +14,11 @@ use tonic::{Request, Status};
 use uuid::Uuid;
 
 use super::commits::Commits;
-use super::dial::{Gate, Target, peer_channel};
+use super::dial::{DialTarget, Gate, peer_channel};
 use super::moved::MovedPeers;
 use super::{MESSAGE_BYTES, header};
-use crate::Error;
-use crate::host::Host;
+use crate::ClusterError;
+use crate::host::NodeHost;
 use crate::tls::{Dialler, peer_name};
 use crate::wire::proto::peer_client::PeerClient as GeneratedClient;
 
@@ -44,9 +44,13 @@ pub struct Route {
 }
 
 impl Route {
-    fn new(cluster: Uuid, (from, address): (u64, SocketAddr), to: u64) -> Result<Self, Error> {
+    fn new(
+        cluster: Uuid,
+        (from, address): (u64, SocketAddr),
+        to: u64,
+    ) -> Result<Self, ClusterError> {
         let value = |text: String| {
-            MetadataValue::try_from(text).map_err(|error| Error::Config(error.to_string()))
+            MetadataValue::try_from(text).map_err(|error| ClusterError::Config(error.to_string()))
         };
         Ok(Self {
             cluster: value(cluster.to_string())?,
@@ -70,7 +74,7 @@ impl Interceptor for Route {
 
 /// The link to one peer.
 #[derive(Clone)]
-pub struct Link {
+pub struct PeerLink {
     /// Replication, snapshots, artifacts.
     pub bulk: PeerClient,
     /// Heartbeats, votes, proposals, reads, pulse.
@@ -89,17 +93,17 @@ pub struct SideChannel {
     pub gate: Arc<Gate>,
 }
 
-type Lookup = dyn Fn(u64) -> Option<Target> + Send + Sync;
+type Lookup = dyn Fn(u64) -> Option<DialTarget> + Send + Sync;
 
 /// The links to all peers, made when they are first needed.
 pub struct Links {
     cluster: Uuid,
     me: (u64, SocketAddr),
     tls: Dialler,
-    host: Host,
+    host: NodeHost,
     lookup: Arc<Lookup>,
     moved: Arc<MovedPeers>,
-    links: Mutex<BTreeMap<u64, Link>>,
+    links: Mutex<BTreeMap<u64, PeerLink>>,
     is_leader_silent: AtomicBool,
 }
 
@@ -109,8 +113,8 @@ impl Links {
         cluster: Uuid,
         me: (u64, SocketAddr),
         tls: Dialler,
-        host: Host,
-        lookup: impl Fn(u64) -> Option<Target> + Send + Sync + 'static,
+        host: NodeHost,
+        lookup: impl Fn(u64) -> Option<DialTarget> + Send + Sync + 'static,
     ) -> Self {
         Self {
             cluster,
@@ -125,13 +129,13 @@ impl Links {
     }
 
     /// The link to a peer.
-    pub fn to(&self, peer: u64) -> Result<Link, Error> {
+    pub fn to(&self, peer: u64) -> Result<PeerLink, ClusterError> {
         let mut links = self.links.lock();
         if let Some(link) = links.get(&peer) {
             return Ok(link.clone());
         }
         let gate = Arc::new(Gate::default());
-        let link = Link {
+        let link = PeerLink {
             bulk: self.client(peer, &gate, None)?,
             fast: self.client(peer, &gate, None)?,
             gate,
@@ -143,7 +147,11 @@ impl Links {
     }
 
     /// A new connection to a peer, at `address` if that is given.
-    pub fn side_channel(&self, peer: u64, address: Option<String>) -> Result<SideChannel, Error> {
+    pub fn side_channel(
+        &self,
+        peer: u64,
+        address: Option<String>,
+    ) -> Result<SideChannel, ClusterError> {
         let gate = Arc::new(Gate::default());
         let client = self.client(peer, &gate, address)?;
         Ok(SideChannel { client, gate })
@@ -170,7 +178,7 @@ impl Links {
         peer: u64,
         gate: &Arc<Gate>,
         address: Option<String>,
-    ) -> Result<PeerClient, Error> {
+    ) -> Result<PeerClient, ClusterError> {
         let route = Route::new(self.cluster, self.me, peer)?;
         let wire = self.wire(peer, gate, address)?;
         Ok(GeneratedClient::with_interceptor(wire, route)
@@ -178,16 +186,21 @@ impl Links {
             .max_encoding_message_size(MESSAGE_BYTES))
     }
 
-    fn wire(&self, peer: u64, gate: &Arc<Gate>, address: Option<String>) -> Result<Wire, Error> {
+    fn wire(
+        &self,
+        peer: u64,
+        gate: &Arc<Gate>,
+        address: Option<String>,
+    ) -> Result<Wire, ClusterError> {
         match &self.host {
-            Host::Real => {
+            NodeHost::Real => {
                 let (lookup, moved) = (Arc::clone(&self.lookup), Arc::clone(&self.moved));
                 let target = move || {
                     let known = lookup(peer);
                     let key_hash = known.as_ref().and_then(|known| known.key_hash);
                     let usual = known.map(|known| moved.address(peer, known.address));
                     let address = address.clone().or(usual)?;
-                    Some(Target { address, key_hash })
+                    Some(DialTarget { address, key_hash })
                 };
                 let channel = peer_channel(
                     &peer_name(self.cluster, peer),
@@ -200,7 +213,7 @@ impl Links {
                 Ok(channel.into())
             }
             #[cfg(feature = "test-support")]
-            Host::Simulated(host) => Ok(Wire::Simulated(host.link_to(peer, gate))),
+            NodeHost::Simulated(host) => Ok(Wire::Simulated(host.link_to(peer, gate))),
         }
     }
 
@@ -228,7 +241,7 @@ impl Links {
     }
 
     /// The host that this node runs on.
-    pub fn host(&self) -> &Host {
+    pub fn host(&self) -> &NodeHost {
         &self.host
     }
 

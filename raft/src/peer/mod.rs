@@ -11,10 +11,10 @@ pub(crate) mod refusal;
 pub use breakable::Breakable;
 #[cfg(feature = "test-support")]
 pub use dial::Gate;
-pub use dial::{DialFailure, Target, join_channel};
-pub use link::{Link, Links, PeerClient, SideChannel};
+pub use dial::{DialFailure, DialTarget, join_channel};
+pub use link::{Links, PeerClient, PeerLink, SideChannel};
 pub use muster_common::root_cause;
-pub use network::Network;
+pub use network::PeerNetwork;
 pub use refusal::{PeerRefusal, REMOVED};
 
 use std::time::Duration;

@@ -23,8 +23,8 @@ use openraft::raft::{
 use tokio::sync::mpsc;
 use tonic::{Code, Response, Status};
 
-use super::{CHUNK_BYTES, Link, Links, root_cause};
-use crate::host::Host;
+use super::{CHUNK_BYTES, Links, PeerLink, root_cause};
+use crate::host::NodeHost;
 use crate::store::{RaftSnapshot, Snapshot};
 use crate::types::{Address, TypeConfig, Vote};
 use crate::wire::{Malformed, proto, required_vote};
@@ -32,11 +32,11 @@ use crate::wire::{Malformed, proto, required_vote};
 type Rpc<T> = Result<T, RPCError<TypeConfig>>;
 
 /// Makes openraft's clients.
-pub struct Network {
+pub struct PeerNetwork {
     links: Arc<Links>,
 }
 
-impl Network {
+impl PeerNetwork {
     /// A factory over the node's links.
     pub fn new(links: Arc<Links>) -> Self {
         Self { links }
@@ -53,7 +53,7 @@ impl Network {
     }
 }
 
-impl RaftNetworkFactory<TypeConfig> for Network {
+impl RaftNetworkFactory<TypeConfig> for PeerNetwork {
     type Network = RaftClient;
 
     async fn new_client(&mut self, target: u64, _node: &Address) -> RaftClient {
@@ -67,7 +67,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 
 /// openraft's client for one peer. A leader makes new ones for each term.
 pub struct RaftClient {
-    link: Option<Link>,
+    link: Option<PeerLink>,
     links: Arc<Links>,
     heartbeat: bool,
     /// The last entry that the peer has acknowledged. By this, a follower finds out that it was rolled back.
@@ -89,14 +89,14 @@ fn malformed(error: Malformed) -> RPCError<TypeConfig> {
 }
 
 impl RaftClient {
-    fn link(&self) -> Rpc<Link> {
+    fn link(&self) -> Rpc<PeerLink> {
         self.link
             .clone()
             .ok_or_else(|| RPCError::Unreachable(Unreachable::from_string("no link to the peer")))
     }
 
     /// The link for what this node sends as leader.
-    fn leader_link(&self) -> Rpc<Link> {
+    fn leader_link(&self) -> Rpc<PeerLink> {
         if self.links.is_leader_silent() {
             let why = "this leader has no quorum, and lets the others elect";
             return Err(RPCError::Unreachable(Unreachable::from_string(why)));
@@ -281,7 +281,7 @@ fn is_damage(error: &io::Error) -> bool {
 }
 
 async fn send_pieces(
-    host: &Host,
+    host: &NodeHost,
     vote: &Vote,
     snapshot: Arc<Snapshot>,
     sender: &mpsc::Sender<proto::SnapshotPiece>,

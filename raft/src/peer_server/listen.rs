@@ -23,7 +23,7 @@ use tonic::server::NamedService;
 use tonic::transport::Server;
 use tonic::transport::server::Connected;
 
-use super::Service;
+use super::PeerService;
 use crate::peer::{Breakable, KEEP_ALIVE, MESSAGE_BYTES, PING_TIMEOUT, PeerRefusal};
 use crate::tls::PeerCertificate;
 use crate::wire::proto::peer_server::PeerServer;
@@ -74,7 +74,7 @@ type PeerIo = Breakable<TlsStream<TcpStream>, Origin>;
 /// All but peers get the limits of joiners. Absent when there are too many of these already.
 fn admit(
     stream: TlsStream<TcpStream>,
-    service: &Service,
+    service: &PeerService,
     joiners: Arc<Semaphore>,
     stop: CancellationToken,
 ) -> Option<PeerIo> {
@@ -108,12 +108,12 @@ impl Connected for PeerIo {
 /// [`OPEN_CALLS`] are allowed.
 #[derive(Clone)]
 struct PeerAcceptor {
-    members: PeerServer<Service>,
-    joiners: PeerServer<Service>,
+    members: PeerServer<PeerService>,
+    joiners: PeerServer<PeerService>,
 }
 
 impl NamedService for PeerAcceptor {
-    const NAME: &'static str = <PeerServer<Service> as NamedService>::NAME;
+    const NAME: &'static str = <PeerServer<PeerService> as NamedService>::NAME;
 }
 
 impl tower::Service<http::Request<Body>> for PeerAcceptor {
@@ -187,7 +187,7 @@ impl Places {
 
 async fn accept(
     listener: TcpListener,
-    service: Service,
+    service: PeerService,
     tls: Arc<ServerConfig>,
     connections: mpsc::Sender<io::Result<PeerIo>>,
     stop: CancellationToken,
@@ -244,7 +244,7 @@ async fn accept(
 }
 
 /// Answers members' calls, however they are carried.
-pub fn members_server(service: Service) -> PeerServer<Service> {
+pub fn members_server(service: PeerService) -> PeerServer<PeerService> {
     PeerServer::new(service)
         .max_decoding_message_size(MESSAGE_BYTES)
         .max_encoding_message_size(MESSAGE_BYTES)
@@ -254,7 +254,7 @@ pub fn members_server(service: Service) -> PeerServer<Service> {
 pub async fn serve(
     listener: TcpListener,
     tls: Arc<ServerConfig>,
-    service: Service,
+    service: PeerService,
     stop: CancellationToken,
 ) {
     let (sender, connections) = mpsc::channel(HANDSHAKES_MAX);

@@ -7,4 +7,4 @@ mod service;
 pub use listen::serve;
 #[cfg(feature = "test-support")]
 pub use listen::{Origin, members_server};
-pub use service::Service;
+pub use service::PeerService;

@@ -24,16 +24,16 @@ use crate::types::{TypeConfig, Vote};
 use crate::wire::{ballot_of, proto, required_vote};
 use crate::{artifacts, recoveries, requests};
 
-type Reply<T> = Result<Response<T>, Status>;
+type PeerReply<T> = Result<Response<T>, Status>;
 type Replies<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
 /// Answers peers on behalf of a node.
 #[derive(Clone)]
-pub struct Service {
+pub struct PeerService {
     parts: Arc<Parts>,
 }
 
-impl Service {
+impl PeerService {
     /// A service for this node.
     pub fn new(cluster: &Cluster) -> Self {
         Self {
@@ -126,12 +126,12 @@ impl Service {
         let node = &self.parts.node;
         let memory = &node.memory;
         let known = memory.roster(|roster| match roster.member(NodeId(from)) {
-            Some(member) => Known::Member(member.key_hash),
-            None if !roster.has_cluster() => Known::Nothing,
+            Some(member) => KnownCaller::Member(member.key_hash),
+            None if !roster.has_cluster() => KnownCaller::Nothing,
             // The id of a member is the revision at which it joined. If this node has applied that revision
             // and does not know the member, it was removed. Otherwise it has joined since.
-            None if roster.revision().0 > from => Known::Removed,
-            None => Known::NotYet,
+            None if roster.revision().0 > from => KnownCaller::Removed,
+            None => KnownCaller::NotYet,
         });
         let not_yet = || {
             Err(Status::failed_precondition(
@@ -140,16 +140,18 @@ impl Service {
         };
         let trust = &self.parts.credentials.trust;
         match known {
-            Known::Member(key) if caller.has_key(node.cluster_id, key) => Ok(()),
-            Known::Member(_) => Err(Status::permission_denied(
+            KnownCaller::Member(key) if caller.has_key(node.cluster_id, key) => Ok(()),
+            KnownCaller::Member(_) => Err(Status::permission_denied(
                 "the certificate does not have the member's key",
             )),
-            Known::Removed => Err(PeerRefusal::removed()),
+            KnownCaller::Removed => Err(PeerRefusal::removed()),
             // The connection may be older than a rotation of the CA.
-            Known::Nothing | Known::NotYet if for_raft && trust.has_issued(&caller.certificate) => {
+            KnownCaller::Nothing | KnownCaller::NotYet
+                if for_raft && trust.has_issued(&caller.certificate) =>
+            {
                 Ok(())
             }
-            Known::Nothing | Known::NotYet => not_yet(),
+            KnownCaller::Nothing | KnownCaller::NotYet => not_yet(),
         }
     }
 
@@ -227,7 +229,7 @@ impl Caller {
 }
 
 /// What the state says of a caller.
-enum Known {
+enum KnownCaller {
     /// It is a member with this key.
     Member(Sha256),
     /// This node has no state yet.
@@ -248,8 +250,8 @@ fn digest(bytes: &[u8]) -> Result<Sha256, Status> {
 }
 
 #[tonic::async_trait]
-impl proto::peer_server::Peer for Service {
-    async fn join(&self, request: Request<proto::JoinRequest>) -> Reply<proto::JoinReply> {
+impl proto::peer_server::Peer for PeerService {
+    async fn join(&self, request: Request<proto::JoinRequest>) -> PeerReply<proto::JoinReply> {
         let reply = self.parts.membership.admit(request.into_inner()).await?;
         Ok(Response::new(reply))
     }
@@ -257,7 +259,7 @@ impl proto::peer_server::Peer for Service {
     async fn prove_recovery(
         &self,
         request: Request<proto::ProveRecoveryRequest>,
-    ) -> Reply<proto::RecoveryProof> {
+    ) -> PeerReply<proto::RecoveryProof> {
         let cluster = request.get_ref().cluster.parse();
         let cluster = cluster.map_err(|_| Status::invalid_argument("not the id of a cluster"))?;
         let proof = recoveries::proof_for(&self.parts.node, &self.parts.credentials, cluster).await;
@@ -271,7 +273,7 @@ impl proto::peer_server::Peer for Service {
     async fn append(
         &self,
         request: Request<Streaming<proto::AppendRequest>>,
-    ) -> Reply<Self::AppendStream> {
+    ) -> PeerReply<Self::AppendStream> {
         let (caller, requests) = self.guard_raft(request)?;
         let ended = Arc::new(OnceLock::new());
         let (service, why) = (self.clone(), Arc::clone(&ended));
@@ -304,7 +306,10 @@ impl proto::peer_server::Peer for Service {
         Ok(Response::new(Box::pin(replies.chain(last.take(1)))))
     }
 
-    async fn heartbeat(&self, request: Request<proto::AppendRequest>) -> Reply<proto::AppendReply> {
+    async fn heartbeat(
+        &self,
+        request: Request<proto::AppendRequest>,
+    ) -> PeerReply<proto::AppendReply> {
         let (_, request) = self.guard_raft(request)?;
         let request = self.admit_append(request)?;
         let raft = &self.parts.node.raft;
@@ -312,7 +317,7 @@ impl proto::peer_server::Peer for Service {
         Ok(Response::new(result.into()))
     }
 
-    async fn vote(&self, request: Request<proto::VoteRequest>) -> Reply<proto::VoteReply> {
+    async fn vote(&self, request: Request<proto::VoteRequest>) -> PeerReply<proto::VoteReply> {
         let (_, request) = self.guard_raft(request)?;
         self.parts.rollback.admit_candidate(&request)?;
         let node = &self.parts.node;
@@ -334,7 +339,7 @@ impl proto::peer_server::Peer for Service {
     async fn transfer_leader(
         &self,
         request: Request<proto::TransferRequest>,
-    ) -> Reply<proto::TransferReply> {
+    ) -> PeerReply<proto::TransferReply> {
         let (_, request) = self.guard_raft(request)?;
         self.parts.rollback.admit_handover()?;
         let result = self
@@ -355,7 +360,7 @@ impl proto::peer_server::Peer for Service {
     async fn snapshot(
         &self,
         request: Request<Streaming<proto::SnapshotPiece>>,
-    ) -> Reply<proto::SnapshotReply> {
+    ) -> PeerReply<proto::SnapshotReply> {
         use proto::snapshot_piece::Piece;
         let (_, mut pieces) = self.guard_raft(request)?;
         let Some(Piece::Header(header)) = pieces.message().await?.and_then(|piece| piece.piece)
@@ -414,7 +419,10 @@ impl proto::peer_server::Peer for Service {
         }))
     }
 
-    async fn propose(&self, request: Request<proto::ProposeRequest>) -> Reply<proto::ProposeReply> {
+    async fn propose(
+        &self,
+        request: Request<proto::ProposeRequest>,
+    ) -> PeerReply<proto::ProposeReply> {
         let (from, request) = self.guard(request)?;
         let reply = self.parts.proposals.serve(request).await?;
         // The caller answers only when it has applied the write itself.
@@ -427,7 +435,7 @@ impl proto::peer_server::Peer for Service {
     async fn propose_each(
         &self,
         request: Request<Streaming<proto::ProposeRequest>>,
-    ) -> Reply<Self::ProposeEachStream> {
+    ) -> PeerReply<Self::ProposeEachStream> {
         let caller = self.check(request.metadata(), request.extensions(), false)?;
         let service = self.clone();
         let replies = request.into_inner().then(move |request| {
@@ -440,19 +448,22 @@ impl proto::peer_server::Peer for Service {
     async fn read_index(
         &self,
         request: Request<proto::ReadIndexRequest>,
-    ) -> Reply<proto::ReadIndexReply> {
+    ) -> PeerReply<proto::ReadIndexReply> {
         let (from, _) = self.guard(request)?;
         let index = self.parts.node.own_read_index().await;
         self.parts.node.links.hurry(from);
         Ok(Response::new(proto::ReadIndexReply { index }))
     }
 
-    async fn manage(&self, request: Request<proto::ManageRequest>) -> Reply<proto::ManageReply> {
+    async fn manage(
+        &self,
+        request: Request<proto::ManageRequest>,
+    ) -> PeerReply<proto::ManageReply> {
         let (_, request) = self.guard(request)?;
         Ok(Response::new(self.parts.membership.serve(request).await))
     }
 
-    async fn drain(&self, request: Request<proto::DrainRequest>) -> Reply<proto::ActionReply> {
+    async fn drain(&self, request: Request<proto::DrainRequest>) -> PeerReply<proto::ActionReply> {
         self.guard(request)?;
         Ok(Response::new(self.parts.drain.serve().await))
     }
@@ -460,23 +471,29 @@ impl proto::peer_server::Peer for Service {
     async fn end_drain(
         &self,
         request: Request<proto::EndDrainRequest>,
-    ) -> Reply<proto::ActionReply> {
+    ) -> PeerReply<proto::ActionReply> {
         self.guard(request)?;
         Ok(Response::new(self.parts.drain.serve_end().await))
     }
 
-    async fn renew(&self, request: Request<proto::RenewRequest>) -> Reply<proto::ActionReply> {
+    async fn renew(&self, request: Request<proto::RenewRequest>) -> PeerReply<proto::ActionReply> {
         self.guard(request)?;
         Ok(Response::new(self.parts.credentials.serve().await))
     }
 
-    async fn store_key(&self, request: Request<proto::MembersKey>) -> Reply<proto::ActionReply> {
+    async fn store_key(
+        &self,
+        request: Request<proto::MembersKey>,
+    ) -> PeerReply<proto::ActionReply> {
         let (_, key) = self.guard(request)?;
         let stored = async { self.parts.credentials.store_key(&key) };
         Ok(Response::new(requests::reply(stored).await))
     }
 
-    async fn get_key(&self, request: Request<proto::GetKeyRequest>) -> Reply<proto::MembersKey> {
+    async fn get_key(
+        &self,
+        request: Request<proto::GetKeyRequest>,
+    ) -> PeerReply<proto::MembersKey> {
         // The caller is checked last: if the state has a key from after its removal, it has the removal too.
         let key = self.parts.credentials.key_in_use();
         self.guard(request)?;
@@ -487,7 +504,7 @@ impl proto::peer_server::Peer for Service {
     async fn sync_keys(
         &self,
         request: Request<proto::SyncKeysRequest>,
-    ) -> Reply<proto::ActionReply> {
+    ) -> PeerReply<proto::ActionReply> {
         let (_, request) = self.guard(request)?;
         let synced = self.parts.credentials.sync(Revision(request.revision));
         Ok(Response::new(requests::reply(synced).await))
@@ -496,20 +513,23 @@ impl proto::peer_server::Peer for Service {
     async fn is_draining(
         &self,
         request: Request<proto::IsDrainingRequest>,
-    ) -> Reply<proto::IsDrainingReply> {
+    ) -> PeerReply<proto::IsDrainingReply> {
         self.guard(request)?;
         let draining = self.parts.drain.is_claimed();
         Ok(Response::new(proto::IsDrainingReply { draining }))
     }
 
-    async fn ask(&self, request: Request<proto::AskRequest>) -> Reply<proto::AskReply> {
+    async fn ask(&self, request: Request<proto::AskRequest>) -> PeerReply<proto::AskReply> {
         let (_, request) = self.guard(request)?;
         Ok(Response::new(self.parts.questions.serve(request).await))
     }
 
     type PulseStream = Replies<proto::Beat>;
 
-    async fn pulse(&self, request: Request<Streaming<proto::Beat>>) -> Reply<Self::PulseStream> {
+    async fn pulse(
+        &self,
+        request: Request<Streaming<proto::Beat>>,
+    ) -> PeerReply<Self::PulseStream> {
         let caller = self.check(request.metadata(), request.extensions(), false)?;
         let (service, from) = (self.clone(), caller.id);
         let still = move || service.admit(&caller, false);
@@ -518,12 +538,12 @@ impl proto::peer_server::Peer for Service {
         Ok(Response::new(beats))
     }
 
-    async fn probe(&self, request: Request<proto::ProbeRequest>) -> Reply<proto::ProbeReply> {
+    async fn probe(&self, request: Request<proto::ProbeRequest>) -> PeerReply<proto::ProbeReply> {
         self.guard(request)?;
         Ok(Response::new(proto::ProbeReply {}))
     }
 
-    async fn hold(&self, request: Request<proto::HoldRequest>) -> Reply<proto::HoldReply> {
+    async fn hold(&self, request: Request<proto::HoldRequest>) -> PeerReply<proto::HoldReply> {
         let (from, request) = self.guard(request)?;
         let sha = digest(&request.sha256)?;
         let held = self
@@ -540,14 +560,14 @@ impl proto::peer_server::Peer for Service {
     async fn holdings(
         &self,
         request: Request<proto::HoldingsRequest>,
-    ) -> Reply<proto::HoldingsReply> {
+    ) -> PeerReply<proto::HoldingsReply> {
         self.guard(request)?;
         Ok(Response::new(self.parts.artifacts.serve_holdings()))
     }
 
     type FetchStream = Replies<proto::FetchPiece>;
 
-    async fn fetch(&self, request: Request<proto::FetchRequest>) -> Reply<Self::FetchStream> {
+    async fn fetch(&self, request: Request<proto::FetchRequest>) -> PeerReply<Self::FetchStream> {
         let (_, request) = self.guard(request)?;
         let sha = digest(&request.sha256)?;
         let length = match request.length {

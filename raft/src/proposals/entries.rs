@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use muster_storage::Entry;
+use muster_storage::CommandEntry;
 use openraft::errors::{ClientWriteError, RaftError};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -11,19 +11,19 @@ use super::batch::{BATCH_BYTES, Batches, Limits};
 use super::ticket::{Ticket, Why, are_leases, encode, give_up_late, settle};
 use super::window::SendWindow;
 use crate::cluster_time;
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::types::EntryBytes;
 
 /// Commands in one log entry. Commands inside of bundles count too.
 const ENTRY_COMMANDS_MAX: usize = 1024;
 
 /// Makes entries of the proposals in the queue.
-pub async fn run(node: Arc<Node>, queue: mpsc::Receiver<Ticket>) {
+pub async fn run(node: Arc<LocalNode>, queue: mpsc::Receiver<Ticket>) {
     let window = SendWindow::for_entries();
     let mut batches = Batches::new(
         queue,
         Limits {
-            proposals: Entry::PROPOSALS_MAX,
+            proposals: CommandEntry::PROPOSALS_MAX,
             commands: ENTRY_COMMANDS_MAX,
             bytes: BATCH_BYTES,
         },
@@ -37,7 +37,7 @@ pub async fn run(node: Arc<Node>, queue: mpsc::Receiver<Ticket>) {
     }
 }
 
-async fn write(node: &Node, mut tickets: Vec<Ticket>) {
+async fn write(node: &LocalNode, mut tickets: Vec<Ticket>) {
     let at = cluster_time::stamp(node).await;
     give_up_late(&mut tickets);
     if tickets.is_empty() {

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_storage::{Outcome, Timestamp, schema};
+use muster_storage::{ProposalOutcome, Timestamp, schema};
 use tokio::sync::mpsc;
 use tonic::{Code, Response, Status};
 
@@ -14,7 +14,7 @@ use super::ticket::{
 };
 use super::window::SendWindow;
 use super::{DEADLINE, Proposals};
-use crate::node::Node;
+use crate::node::LocalNode;
 use crate::wire::proto;
 
 /// Proposals in one message to the leader.
@@ -100,7 +100,7 @@ async fn forward(proposals: &Proposals, leader: u64, mut tickets: Vec<Ticket>) {
 }
 
 /// Resolves a moment after another leader is known. In this moment the old one may still answer.
-async fn leader_lost(node: &Node, leader: u64) {
+async fn leader_lost(node: &LocalNode, leader: u64) {
     let mut view = node.view.clone();
     let changed = view
         .wait_for(|view| view.leader.is_some_and(|now| now != leader))
@@ -176,7 +176,7 @@ impl Proposals {
     }
 }
 
-fn decode_result(proposed: proto::Proposed) -> Result<Outcome, Why> {
+fn decode_result(proposed: proto::Proposed) -> Result<ProposalOutcome, Why> {
     use proto::proposed::Result as R;
     match proposed.result {
         Some(R::Outcome(bytes)) => rmp_serde::from_slice(&bytes).map_err(|_| Why::Unknown),
@@ -190,7 +190,7 @@ fn decode_result(proposed: proto::Proposed) -> Result<Outcome, Why> {
     }
 }
 
-fn encode_result(result: Result<Outcome, Why>) -> proto::Proposed {
+fn encode_result(result: Result<ProposalOutcome, Why>) -> proto::Proposed {
     use proto::proposed::Result as R;
     let failure = |failure: proto::Failure| R::Failure(failure.into());
     let result = match result {

@@ -20,12 +20,12 @@ pub use ticket::PROPOSAL_BYTES_MAX;
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_storage::{Command, Outcome, Proposal, RequestId};
+use muster_storage::{Command, Proposal, ProposalOutcome, RequestId};
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
-use crate::Error;
-use crate::node::Node;
+use crate::ClusterError;
+use crate::node::LocalNode;
 use open_calls::OpenCalls;
 use ticket::Ticket;
 
@@ -36,7 +36,7 @@ const DEADLINE: Duration = Duration::from_secs(10);
 
 /// The proposals that wait on this node.
 pub struct Proposals {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     /// Those that this node's services make.
     local: mpsc::Sender<Ticket>,
     /// Those that go into the log if this node leads.
@@ -47,7 +47,7 @@ pub struct Proposals {
 
 impl Proposals {
     /// Starts the workers.
-    pub fn start(node: &Arc<Node>) -> Arc<Self> {
+    pub fn start(node: &Arc<LocalNode>) -> Arc<Self> {
         let (local, made_here) = mpsc::channel(WAITING_MAX);
         let (log_queue, for_the_log) = mpsc::channel(WAITING_MAX);
         let proposals = Arc::new(Self {
@@ -66,7 +66,7 @@ impl Proposals {
         &self,
         author: impl Into<Author>,
         command: Command,
-    ) -> Result<Outcome, Error> {
+    ) -> Result<ProposalOutcome, ClusterError> {
         let Author { actor, origin } = author.into();
         self.propose(Proposal {
             request: RequestId(Uuid::new_v4()),

@@ -12,11 +12,11 @@ use crate::wire::proto::{ProposeReply, ProposeRequest};
 /// The calls that carry no request now. There are never more than were once needed together.
 #[derive(Default)]
 pub struct OpenCalls {
-    idle: Mutex<Vec<Call>>,
+    idle: Mutex<Vec<OpenCall>>,
 }
 
 /// It carries one request at a time.
-struct Call {
+struct OpenCall {
     leader: u64,
     requests: mpsc::Sender<ProposeRequest>,
     replies: Streaming<ProposeReply>,
@@ -33,7 +33,7 @@ impl OpenCalls {
     ) -> Result<ProposeReply, Status> {
         let mut call = match self.take(leader) {
             Some(call) => call,
-            None => Call::open(leader, client).await?,
+            None => OpenCall::open(leader, client).await?,
         };
         call.requests.try_send(request).map_err(not_sent)?;
         let reply = call.replies.message().await?;
@@ -42,14 +42,14 @@ impl OpenCalls {
         Ok(reply)
     }
 
-    fn take(&self, leader: u64) -> Option<Call> {
+    fn take(&self, leader: u64) -> Option<OpenCall> {
         let mut idle = self.idle.lock();
         idle.retain_mut(|call| call.leader == leader && !call.has_ended());
         idle.pop()
     }
 }
 
-impl Call {
+impl OpenCall {
     async fn open(leader: u64, mut client: PeerClient) -> Result<Self, Status> {
         let (requests, to_send) = mpsc::channel(1);
         let opened = client.propose_each(ReceiverStream::new(to_send)).await;

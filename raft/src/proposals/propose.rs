@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use muster_storage::schema;
-use muster_storage::{Command, Outcome, Proposal};
+use muster_storage::{Command, Proposal, ProposalOutcome};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::ticket::{FailedProposal, PROPOSAL_BYTES_MAX, Ticket, Why, octets};
 use super::{DEADLINE, Proposals};
-use crate::Error;
+use crate::ClusterError;
 
 /// Between two looks for a leader.
 const RETRY: Duration = Duration::from_millis(25);
@@ -18,7 +18,7 @@ const LOOK: Duration = Duration::from_millis(500);
 
 impl Proposals {
     /// Proposes, and waits for the outcome.
-    pub async fn propose(&self, mut proposal: Proposal) -> Result<Outcome, Error> {
+    pub async fn propose(&self, mut proposal: Proposal) -> Result<ProposalOutcome, ClusterError> {
         let deadline = Instant::now() + DEADLINE;
         let may_repeat = proposal.remember.is_some() || repeatable(&proposal.command);
         let bytes = octets(&proposal)?;
@@ -31,14 +31,14 @@ impl Proposals {
                 .node
                 .memory
                 .read(|state| state.check_needs(&proposal.command));
-            known.map_err(|rejection| Error::Refused(rejection.to_string()))?;
+            known.map_err(|rejection| ClusterError::Refused(rejection.to_string()))?;
         }
         // Whether an attempt may have been committed.
         let mut open = false;
         loop {
             self.node
                 .check_running()
-                .map_err(|error| if open { Error::Timeout } else { error })?;
+                .map_err(|error| if open { ClusterError::Timeout } else { error })?;
             let (ticket, reply) = Ticket::new(proposal, bytes);
             // A leader has nothing to forward.
             let queue = if self.node.view().leading {
@@ -49,24 +49,26 @@ impl Proposals {
             queue.try_send(ticket).map_err(|error| {
                 metrics::counter!("muster_raft_proposals_shed_total").increment(1);
                 if open {
-                    Error::Timeout
+                    ClusterError::Timeout
                 } else {
-                    Error::of_queue(error)
+                    ClusterError::of_queue(error)
                 }
             })?;
             let setback = match self.answer(reply, deadline).await {
                 // This copy was refused, but an earlier copy may still be accepted.
-                Some(Ok(outcome)) if open && outcome.result.is_err() => return Err(Error::Timeout),
+                Some(Ok(outcome)) if open && outcome.result.is_err() => {
+                    return Err(ClusterError::Timeout);
+                }
                 Some(Ok(outcome)) => return Ok(outcome),
                 Some(Err(setback)) => setback,
-                None => return Err(Error::Timeout),
+                None => return Err(ClusterError::Timeout),
             };
             open |= setback.why == Why::Unknown;
             match setback.why {
-                Why::Unknown if !may_repeat => return Err(Error::Timeout),
+                Why::Unknown if !may_repeat => return Err(ClusterError::Timeout),
                 Why::Unknown | Why::NotLeader => {}
-                _ if open => return Err(Error::Timeout),
-                Why::Overloaded => return Err(Error::Overloaded),
+                _ if open => return Err(ClusterError::Timeout),
+                Why::Overloaded => return Err(ClusterError::Overloaded),
                 Why::TooLarge => return Err(too_large()),
             }
             proposal = setback.proposal;
@@ -76,9 +78,9 @@ impl Proposals {
             let _ = tokio::time::timeout(RETRY, view.changed()).await;
             if Instant::now() >= deadline || self.node.is_in_minority() {
                 return Err(if open {
-                    Error::Timeout
+                    ClusterError::Timeout
                 } else {
-                    Error::NoLeader
+                    ClusterError::NoLeader
                 });
             }
         }
@@ -87,9 +89,9 @@ impl Proposals {
     /// Waits for the answer to a ticket; nothing when that takes too long.
     async fn answer(
         &self,
-        mut reply: oneshot::Receiver<Result<Outcome, FailedProposal>>,
+        mut reply: oneshot::Receiver<Result<ProposalOutcome, FailedProposal>>,
         deadline: Instant,
-    ) -> Option<Result<Outcome, FailedProposal>> {
+    ) -> Option<Result<ProposalOutcome, FailedProposal>> {
         loop {
             let look = deadline.min(Instant::now() + LOOK);
             match tokio::time::timeout_at(look, &mut reply).await {
@@ -125,8 +127,8 @@ fn repeatable(command: &Command) -> bool {
     )
 }
 
-fn too_large() -> Error {
-    Error::Refused(format!(
+fn too_large() -> ClusterError {
+    ClusterError::Refused(format!(
         "the write is larger than {} MiB; split it into several",
         PROPOSAL_BYTES_MAX >> 20
     ))

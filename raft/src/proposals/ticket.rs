@@ -1,12 +1,12 @@
 //! A proposal that waits, and what becomes of it.
 
 use bytes::Bytes;
-use muster_storage::{Command, Entry, Outcome, Proposal, Timestamp, schema};
+use muster_storage::{Command, CommandEntry, Proposal, ProposalOutcome, Timestamp, schema};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::DEADLINE;
-use crate::Error;
+use crate::ClusterError;
 
 /// Octets of one proposal: well below what one message of the peer link may hold.
 pub const PROPOSAL_BYTES_MAX: usize = 32 << 20;
@@ -37,7 +37,7 @@ pub struct Ticket {
     /// Octets of the proposal, encoded.
     pub bytes: usize,
     /// Where the caller waits for the outcome.
-    pub reply: oneshot::Sender<Result<Outcome, FailedProposal>>,
+    pub reply: oneshot::Sender<Result<ProposalOutcome, FailedProposal>>,
     since: Instant,
 }
 
@@ -46,7 +46,10 @@ impl Ticket {
     pub fn new(
         proposal: Proposal,
         bytes: usize,
-    ) -> (Self, oneshot::Receiver<Result<Outcome, FailedProposal>>) {
+    ) -> (
+        Self,
+        oneshot::Receiver<Result<ProposalOutcome, FailedProposal>>,
+    ) {
         let (reply, receiver) = oneshot::channel();
         let ticket = Self {
             proposal,
@@ -87,13 +90,13 @@ pub fn are_leases(tickets: &[Ticket]) -> bool {
 }
 
 /// Octets of a proposal, encoded.
-pub fn octets(proposal: &Proposal) -> Result<usize, Error> {
+pub fn octets(proposal: &Proposal) -> Result<usize, ClusterError> {
     muster_storage::schema::encoded_size(proposal)
-        .map_err(|error| Error::Refused(format!("cannot encode the write: {error}")))
+        .map_err(|error| ClusterError::Refused(format!("cannot encode the write: {error}")))
 }
 
 /// Tells each ticket its result. A ticket without one is told that its outcome is not known.
-pub fn settle(tickets: Vec<Ticket>, results: Vec<Result<Outcome, Why>>) {
+pub fn settle(tickets: Vec<Ticket>, results: Vec<Result<ProposalOutcome, Why>>) {
     let results = results
         .into_iter()
         .chain(std::iter::repeat(Err(Why::Unknown)));
@@ -117,7 +120,7 @@ pub fn encode(at: Timestamp, tickets: &mut [Ticket]) -> Result<Bytes, schema::Co
         );
         std::mem::replace(&mut ticket.proposal, spare)
     };
-    let entry = Entry {
+    let entry = CommandEntry {
         at,
         proposals: tickets.iter_mut().map(take).collect(),
     };

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::node::{Contact, Node};
+use crate::node::{Contact, LocalNode};
 use crate::wire::{Ballot, ballot_of};
 
 /// A node believes in a quorum for up to 1.7 s after the last acknowledgement, and on the slowest link for 3 s. So a
@@ -27,7 +27,7 @@ pub struct Floor {
 ///
 /// - All other voters have answered. A leader that this node has helped to elect got a vote from one of them too.
 /// - A peer is in a quorum without this node. That quorum shares a member with the one of any earlier election.
-pub fn find(node: &Node, detected: Instant) -> Option<Floor> {
+pub fn find(node: &LocalNode, detected: Instant) -> Option<Floor> {
     let view = node.view();
     let heard = |peer: &u64| {
         node.peers
@@ -50,7 +50,7 @@ pub fn find(node: &Node, detected: Instant) -> Option<Floor> {
 
 /// Whether all voters are live, and too few of them are intact to elect a leader. Then those that were rolled back have
 /// to vote, and no other copy of the log exists that they could overrule.
-pub fn is_majority_rolled_back(node: &Node) -> bool {
+pub fn is_majority_rolled_back(node: &LocalNode) -> bool {
     let view = node.view();
     let is_own = |voter: u64| voter == node.id.0;
     let is_intact = |voter| {

@@ -21,7 +21,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 
-use crate::node::{Node, View};
+use crate::node::{LocalNode, View};
 use crate::reads::Reads;
 use crate::wire::{Ballot, ballot_of, proto};
 use floor::Floor;
@@ -39,7 +39,7 @@ struct Recovery {
 
 /// Detects that this node was rolled back, and keeps it harmless until it has caught up.
 pub struct Rollback {
-    node: Arc<Node>,
+    node: Arc<LocalNode>,
     recovery: Mutex<Option<Recovery>>,
     detections: Notify,
     /// The most that each peer has said it had synced.
@@ -48,7 +48,7 @@ pub struct Rollback {
 
 impl Rollback {
     /// `is_unfinished` says that the node was stopped during a recovery.
-    pub fn new(node: &Arc<Node>, is_unfinished: bool) -> Arc<Self> {
+    pub fn new(node: &Arc<LocalNode>, is_unfinished: bool) -> Arc<Self> {
         let rollback = Arc::new(Self {
             node: Arc::clone(node),
             recovery: Mutex::default(),

@@ -18,12 +18,12 @@ use crate::artifacts::{Artifacts, Uploads};
 use crate::cluster::{Cluster, Parts};
 use crate::copies::{self, Copies};
 use crate::credentials::{self, Credentials};
-use crate::disk::Disk;
+use crate::disk::DataDisk;
 use crate::drain::Drain;
 use crate::fork::ForkGuard;
 use crate::health::HealthMonitor;
 use crate::heartbeat::{Heartbeats, StatusSources};
-use crate::host::Host;
+use crate::host::NodeHost;
 use crate::identity::{Files, Identity};
 use crate::leadership::{
     Leadership, hand_over_as_witness, leave_with_faulty_disk, step_down_when_stuck,
@@ -31,29 +31,29 @@ use crate::leadership::{
 };
 use crate::lease_promises::LeasePromises;
 use crate::membership::{self, Membership};
-use crate::node::{self, Health, HealthState, Minority, Node, PeerStatus, View};
-use crate::options::Options;
+use crate::node::{self, Health, HealthState, LocalNode, Minority, PeerStatus, View};
+use crate::options::NodeOptions;
 use crate::outage::Outages;
-use crate::peer::{Links, Network, Target};
-use crate::peer_server::{self, Service};
+use crate::peer::{DialTarget, Links, PeerNetwork};
+use crate::peer_server::{self, PeerService};
 use crate::proposals::Proposals;
 use crate::questions::Questions;
 use crate::reads::Reads;
 use crate::rollback::Rollback;
 use crate::secrets::Secrets;
 use crate::status::UnreachableAddresses;
-use crate::store::{self, Memory, OpenStores, Raft};
+use crate::store::{self, NodeMemory, OpenStores, Raft};
 use crate::tls::{
     self, CertificateHolder, NodeKey, PeerCertificate, PeerTrust, Sealers, peer_name,
 };
 use crate::types::Address;
-use crate::{Error, cluster_time, trim};
+use crate::{ClusterError, cluster_time, trim};
 
 /// What is needed to put a node together.
 #[allow(missing_docs, reason = "public only for tests")]
 pub struct Setup {
-    pub options: Options,
-    pub host: Host,
+    pub options: NodeOptions,
+    pub host: NodeHost,
     pub config: openraft::Config,
     pub identity: Identity,
     pub engine: OpenStores,
@@ -75,7 +75,7 @@ pub struct Setup {
 pub async fn assemble(
     setup: Setup,
     outside: Option<(&Files, TcpListener)>,
-) -> Result<Cluster, Error> {
+) -> Result<Cluster, ClusterError> {
     let Setup {
         mut options,
         host,
@@ -91,23 +91,25 @@ pub async fn assemble(
         bootstrap,
         scratch,
     } = setup;
-    std::fs::create_dir_all(&snapshots)
-        .map_err(Error::io(format!("cannot create {}", snapshots.display())))?;
-    let disk = Disk::default();
+    std::fs::create_dir_all(&snapshots).map_err(ClusterError::io(format!(
+        "cannot create {}",
+        snapshots.display()
+    )))?;
+    let disk = DataDisk::default();
     let (state_machine, log) = {
         let (engine, on) = (engine.0.clone(), host.clone());
         let (dir, no_sync) = (options.data_dir.clone(), options.unsafe_no_sync);
         let disk = disk.clone();
         let opening = move || store::load(&engine, &disk, &on, &dir, snapshots, no_sync);
         let opened = host.blocking(None, move || Ok(opening())).await;
-        opened.map_err(Error::io("cannot read the stored data"))??
+        opened.map_err(ClusterError::io("cannot read the stored data"))??
     };
     let memory = state_machine.memory();
     let log_size = log.size();
     let applied = state_machine.applied();
     let is_rolled_back = log
         .is_rolled_back()
-        .map_err(Error::io("cannot read the log"))?;
+        .map_err(ClusterError::io("cannot read the log"))?;
     let resumes = log.last().is_some() || memory.reach() > 0;
     #[cfg(feature = "test-support")]
     let resumes = resumes && !crate::test_support::Defect::ForgetEarlierLives.is_in(&host);
@@ -139,16 +141,16 @@ pub async fn assemble(
     let raft = Raft::new(
         identity.node_id,
         Arc::new(config),
-        Network::new(Arc::clone(&links)),
+        PeerNetwork::new(Arc::clone(&links)),
         log.clone(),
         state_machine,
     )
     .await
-    .map_err(|error| Error::Corrupt(error.to_string()))?;
+    .map_err(|error| ClusterError::Corrupt(error.to_string()))?;
     let uploads = Uploads::open(blobs.clone(), options.data_dir.clone())
-        .map_err(Error::io("cannot read the unfinished uploads"))?;
+        .map_err(ClusterError::io("cannot read the unfinished uploads"))?;
 
-    let node = Arc::new(Node {
+    let node = Arc::new(LocalNode {
         id: NodeId(identity.node_id),
         cluster_id: identity.cluster_id,
         options,
@@ -183,7 +185,7 @@ pub async fn assemble(
     {
         node.shut_down().await;
         files.set_diverged(&why)?;
-        return Err(Error::Diverged(why));
+        return Err(ClusterError::Diverged(why));
     }
     // Follows Raft to its very end, so that a fault is seen also while the node stops.
     node.tasks
@@ -238,7 +240,7 @@ pub async fn assemble(
     node.spawn(trim::run(Arc::clone(node), log_size));
     if let Some((_, listener)) = outside {
         let tls = Arc::new(parts.credentials.peer_tls()?);
-        let service = Service::new(&cluster);
+        let service = PeerService::new(&cluster);
         node.spawn(peer_server::serve(
             listener,
             tls,
@@ -282,20 +284,20 @@ pub fn meet_peers(cluster: &Cluster) {
 /// Finds out where a peer listens: by the state, or else by Raft, or else by what the cluster said when
 /// this node joined.
 fn lookup(
-    memory: &Arc<Memory>,
+    memory: &Arc<NodeMemory>,
     view: &watch::Receiver<Arc<View>>,
     bootstrap: Vec<(u64, String)>,
-) -> impl Fn(u64) -> Option<Target> + Send + Sync + 'static {
+) -> impl Fn(u64) -> Option<DialTarget> + Send + Sync + 'static {
     let (memory, view) = (Arc::clone(memory), view.clone());
     let bootstrap: BTreeMap<u64, String> = bootstrap.into_iter().collect();
     move |peer: u64| {
         let recorded = memory.roster(|roster| {
-            roster.member(NodeId(peer)).map(|member| Target {
+            roster.member(NodeId(peer)).map(|member| DialTarget {
                 address: Address::of(member).0,
                 key_hash: Some(member.key_hash.0),
             })
         });
-        let by_address = |address: &String| Target {
+        let by_address = |address: &String| DialTarget {
             address: address.clone(),
             key_hash: None,
         };
@@ -307,12 +309,12 @@ fn lookup(
 
 /// Finds out whether a certificate has the recorded key of the member that it names.
 fn has_members_key(
-    memory: &Arc<Memory>,
+    memory: &Arc<NodeMemory>,
     identity: &Identity,
 ) -> impl Fn(&PeerCertificate) -> bool + Send + Sync + 'static {
     let (memory, cluster) = (Arc::downgrade(memory), identity.cluster_id);
     move |certificate| {
-        let named = |memory: Arc<Memory>| {
+        let named = |memory: Arc<NodeMemory>| {
             memory.roster(|roster| {
                 let mut members = roster.members();
                 let member = members.find(|member| certificate.is_for(cluster, member.id.0))?;
@@ -324,10 +326,10 @@ fn has_members_key(
     }
 }
 
-fn check_cluster(memory: &Memory, identity: &Identity) -> Result<(), Error> {
+fn check_cluster(memory: &NodeMemory, identity: &Identity) -> Result<(), ClusterError> {
     let stored = memory.read(|state| state.cluster().map(|cluster| cluster.id));
     match stored {
-        Some(stored) if stored != identity.cluster_id => Err(Error::Corrupt(format!(
+        Some(stored) if stored != identity.cluster_id => Err(ClusterError::Corrupt(format!(
             "node.json names cluster {}, but the data belongs to cluster {stored}",
             identity.cluster_id
         ))),
@@ -336,10 +338,14 @@ fn check_cluster(memory: &Memory, identity: &Identity) -> Result<(), Error> {
 }
 
 /// A member stays what it has joined as. A server may have the last copy of a file, and a witness no room for any.
-fn is_witness(memory: &Memory, identity: &Identity, options: &Options) -> Result<bool, Error> {
+fn is_witness(
+    memory: &NodeMemory,
+    identity: &Identity,
+    options: &NodeOptions,
+) -> Result<bool, ClusterError> {
     let recorded = memory.read(|state| Some(state.member(NodeId(identity.node_id))?.witness));
     if options.witness && recorded == Some(false) {
-        return Err(Error::Config(
+        return Err(ClusterError::Config(
             "this node is a member, and not a witness; leave out --witness (MUSTER_WITNESS), or remove the node and \
              join again with an empty data directory"
                 .into(),
@@ -355,11 +361,11 @@ const HEARING: Duration = Duration::from_millis(50);
 async fn catch_up(parts: Arc<Parts>) {
     let node = &parts.node;
     while let Err(error) = parts.reads.barrier().await {
-        if matches!(error, Error::Stopped(_)) {
+        if matches!(error, ClusterError::Stopped(_)) {
             return;
         }
         // A full queue refuses without waiting. A loop that never waits could not be cancelled by a stop.
-        if matches!(error, Error::Overloaded) {
+        if matches!(error, ClusterError::Overloaded) {
             tokio::time::sleep(HEARING).await;
         }
     }

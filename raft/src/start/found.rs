@@ -9,12 +9,12 @@ use tokio::net::TcpListener;
 use uuid::Uuid;
 
 use super::resume;
-use crate::Error;
+use crate::ClusterError;
 use crate::cluster::Cluster;
-use crate::host::Host;
+use crate::host::NodeHost;
 use crate::identity::{Files, Identity};
 use crate::keyring::Keyring;
-use crate::options::Options;
+use crate::options::NodeOptions;
 use crate::tls::{Authority, NodeKey, Sealer};
 use crate::types::Address;
 
@@ -33,11 +33,11 @@ pub struct NewCluster {
 
 impl NewCluster {
     /// Secrets that no other cluster has.
-    pub fn generate(cluster: Uuid, options: &Options) -> Result<Self, Error> {
+    pub fn generate(cluster: Uuid, options: &NodeOptions) -> Result<Self, ClusterError> {
         let authority = Authority::generate(cluster)?;
         let key = NodeKey::generate()?;
         let names = options.names(cluster, 1);
-        let now = Timestamp(Host::Real.wall());
+        let now = Timestamp(NodeHost::Real.wall());
         Ok(Self {
             certificate_pem: authority.sign(&names, &key.0, now)?.pem,
             sealer: Sealer::generate(),
@@ -50,11 +50,11 @@ impl NewCluster {
 
 /// See [`crate::Start::Found`].
 pub async fn found(
-    options: Options,
+    options: NodeOptions,
     files: &Files,
     admin_password_hash: String,
     listener: TcpListener,
-) -> Result<Cluster, Error> {
+) -> Result<Cluster, ClusterError> {
     files.clear_unfinished()?;
     let mut identity = Identity {
         cluster_id: Uuid::new_v4(),
@@ -94,8 +94,8 @@ pub fn founding(
     new: &NewCluster,
     cluster_id: Uuid,
     admin_password_hash: String,
-    options: &Options,
-) -> Result<Founding, Error> {
+    options: &NodeOptions,
+) -> Result<Founding, ClusterError> {
     Ok(Founding {
         cluster_id,
         ca_pem: new.authority.pem().to_owned(),
@@ -107,19 +107,19 @@ pub fn founding(
 }
 
 /// Makes a node that has just been put together a cluster of one.
-pub async fn propose_founding(cluster: &Cluster, founding: Founding) -> Result<(), Error> {
+pub async fn propose_founding(cluster: &Cluster, founding: Founding) -> Result<(), ClusterError> {
     let node = &cluster.parts.node;
     let address = Address::of(&founding.member);
     node.raft
         .initialize(BTreeMap::from([(node.id.0, address)]))
         .await
-        .map_err(|error| Error::Stopped(error.to_string()))?;
+        .map_err(|error| ClusterError::Stopped(error.to_string()))?;
     let mut view = node.view.clone();
     let leading = view.wait_for(|view| view.leading);
     match tokio::time::timeout(FOUNDING, leading).await {
         Ok(Ok(_)) => {}
         _ => {
-            return Err(Error::Stopped(
+            return Err(ClusterError::Stopped(
                 "the first node was not elected as leader".into(),
             ));
         }
@@ -130,7 +130,7 @@ pub async fn propose_founding(cluster: &Cluster, founding: Founding) -> Result<(
         .await?
         .result
         .map(drop)
-        .map_err(|rejection| Error::Refused(rejection.to_string()))
+        .map_err(|rejection| ClusterError::Refused(rejection.to_string()))
 }
 
 /// Stops a node whose start was given up.

@@ -7,12 +7,12 @@ use muster_storage::schema;
 use tonic::Status;
 
 use crate::identity::{Files, Identity};
-use crate::options::Options;
+use crate::options::NodeOptions;
 use crate::peer::join_channel;
 use crate::tls::{self, NodeKey, Request, Sealer, Sealers, Token};
 use crate::wire::proto;
 use crate::wire::proto::peer_client::PeerClient;
-use crate::{Error, recoveries};
+use crate::{ClusterError, recoveries};
 
 /// Between two rounds of asking.
 const PAUSE_MAX: Duration = Duration::from_secs(3);
@@ -29,10 +29,10 @@ pub struct Admission {
 /// the token is refused.
 pub async fn join(
     files: &Files,
-    options: &Options,
+    options: &NodeOptions,
     peers: &[String],
     token: &str,
-) -> Result<Admission, Error> {
+) -> Result<Admission, ClusterError> {
     let token: Token = token.parse()?;
     let key = match files.node_key()? {
         Some(pem) => NodeKey::from_pem(&pem)?,
@@ -65,9 +65,9 @@ pub async fn join(
         for peer in peers {
             match ask(peer, &token, request.clone()).await {
                 Ok(reply) => return settle(files, &token, reply),
-                Err(Error::TokenRefused) => return Err(Error::TokenRefused),
+                Err(ClusterError::TokenRefused) => return Err(ClusterError::TokenRefused),
                 // The reason may go away, for example when an old node with the same name is removed.
-                Err(error @ Error::NotAdmitted(_)) => {
+                Err(error @ ClusterError::NotAdmitted(_)) => {
                     tracing::error!(%peer, %error, "cannot join the cluster")
                 }
                 Err(error) => {
@@ -83,38 +83,43 @@ async fn ask(
     peer: &str,
     token: &Token,
     request: proto::JoinRequest,
-) -> Result<proto::JoinReply, Error> {
+) -> Result<proto::JoinReply, ClusterError> {
     let version = request.version.clone();
     let channel = join_channel(peer, tls::join_client(token.pin)?).await?;
     let call = PeerClient::new(channel);
     let mut call = call.max_decoding_message_size(16 << 20);
     let reply = tokio::time::timeout(Duration::from_secs(15), call.join(request)).await;
-    let status = |status: Status| Error::Io {
+    let status = |status: Status| ClusterError::Io {
         doing: format!("cannot join through {peer}"),
         source: std::io::Error::other(status.message().to_owned()),
     };
     let reply = reply
-        .map_err(|_| Error::Timeout)?
+        .map_err(|_| ClusterError::Timeout)?
         .map_err(status)?
         .into_inner();
     if reply.token_refused {
-        Err(Error::TokenRefused)
+        Err(ClusterError::TokenRefused)
     } else if reply.problem.is_empty() {
         Ok(reply)
     } else if reply.leader_max_schema < schema::CURRENT.into() {
-        Err(Error::NotAdmitted(format!(
+        Err(ClusterError::NotAdmitted(format!(
             "a node of {version} can join only when the leader has this version too; upgrade the other nodes first, or \
              join with their version. The leader said: {}",
             reply.problem
         )))
     } else {
-        Err(Error::NotAdmitted(reply.problem))
+        Err(ClusterError::NotAdmitted(reply.problem))
     }
 }
 
-fn settle(files: &Files, token: &Token, reply: proto::JoinReply) -> Result<Admission, Error> {
-    let bad =
-        |what: &str| Error::NotAdmitted(format!("{what} in the cluster's answer is not valid"));
+fn settle(
+    files: &Files,
+    token: &Token,
+    reply: proto::JoinReply,
+) -> Result<Admission, ClusterError> {
+    let bad = |what: &str| {
+        ClusterError::NotAdmitted(format!("{what} in the cluster's answer is not valid"))
+    };
     if tls::pin(&reply.ca_pem)? != token.pin {
         return Err(bad("the authority"));
     }

@@ -12,12 +12,12 @@ use muster_storage::blobs::Blobs;
 use tokio::net::TcpListener;
 
 use crate::cluster::Cluster;
-use crate::host::Host;
+use crate::host::NodeHost;
 use crate::identity::{Files, Identity};
 use crate::migration::{MigrationConsent, migrate};
-use crate::options::{Options, Start};
+use crate::options::{NodeOptions, Start};
 use crate::tls::NodeKey;
-use crate::{Error, store};
+use crate::{ClusterError, store};
 #[cfg(not(feature = "test-support"))]
 use assemble::{Setup, assemble};
 use found::found;
@@ -33,24 +33,24 @@ impl Cluster {
     /// Starts a node: resumes what its directory holds, or founds or joins a cluster.
     ///
     /// Joining waits until a member answers, however long that takes.
-    pub async fn start(mut options: Options) -> Result<Self, Error> {
+    pub async fn start(mut options: NodeOptions) -> Result<Self, ClusterError> {
         let files = Files::open(&options.data_dir)?;
         let known = files.identity()?.filter(|identity| identity.complete);
         if let Some(identity) = known {
             if let Some(why) = files.diverged()? {
-                return Err(Error::Diverged(why));
+                return Err(ClusterError::Diverged(why));
             }
             let dir = options.data_dir.clone();
             let migrated =
                 tokio::task::spawn_blocking(move || migrate(&dir, MigrationConsent::default()));
             migrated
                 .await
-                .map_err(|error| Error::Stopped(error.to_string()))??;
+                .map_err(|error| ClusterError::Stopped(error.to_string()))??;
             let listener = listen(&mut options).await?;
             return resume(options, &files, identity, Vec::new(), listener).await;
         }
         match options.start.clone() {
-            Start::Resume => Err(Error::NoCluster(options.data_dir)),
+            Start::Resume => Err(ClusterError::NoCluster(options.data_dir)),
             Start::Found {
                 admin_password_hash,
             } => {
@@ -68,14 +68,14 @@ impl Cluster {
     }
 }
 
-async fn listen(options: &mut Options) -> Result<TcpListener, Error> {
+async fn listen(options: &mut NodeOptions) -> Result<TcpListener, ClusterError> {
     let any = match options.advertise {
         IpAddr::V4(_) => IpAddr::V4(Ipv4Addr::UNSPECIFIED),
         IpAddr::V6(_) => IpAddr::V6(Ipv6Addr::UNSPECIFIED),
     };
     let address = SocketAddr::new(any, options.peer_port);
     let doing = || {
-        Error::io(format!(
+        ClusterError::io(format!(
             "cannot listen for peers on port {}",
             options.peer_port
         ))
@@ -86,19 +86,19 @@ async fn listen(options: &mut Options) -> Result<TcpListener, Error> {
 }
 
 async fn resume(
-    options: Options,
+    options: NodeOptions,
     files: &Files,
     mut identity: Identity,
     bootstrap: Vec<(u64, String)>,
     listener: TcpListener,
-) -> Result<Cluster, Error> {
+) -> Result<Cluster, ClusterError> {
     let dir = files.dir().to_owned();
-    let doing = || Error::io(format!("cannot open {}", dir.display()));
+    let doing = || ClusterError::io(format!("cannot open {}", dir.display()));
     let open_dir = dir.clone();
     let opened = tokio::task::spawn_blocking(move || store::open(&open_dir, &identity));
     let engine = opened
         .await
-        .map_err(|error| Error::Stopped(error.to_string()))??;
+        .map_err(|error| ClusterError::Stopped(error.to_string()))??;
     if identity.complete && !identity.has_log {
         identity.has_log = true;
         files.set_identity(&identity)?;
@@ -119,7 +119,7 @@ async fn resume(
         bootstrap,
         scratch: None,
         config: options.raft_config()?,
-        host: Host::Real,
+        host: NodeHost::Real,
         options,
     };
     assemble(setup, Some((files, listener))).await

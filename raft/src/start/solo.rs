@@ -11,9 +11,9 @@ use uuid::Uuid;
 use super::assemble::{Setup, assemble};
 use super::found::{NewCluster, founding, propose_founding};
 use crate::cluster::Cluster;
-use crate::host::Host;
+use crate::host::NodeHost;
 use crate::identity::Identity;
-use crate::options::{Limits, Options, Start, Timing};
+use crate::options::{Limits, NodeOptions, Start, Timing};
 use crate::store::OpenStores;
 
 impl Cluster {
@@ -62,7 +62,7 @@ async fn solo(blobs_dir: Option<PathBuf>) -> Cluster {
 #[allow(clippy::expect_used)]
 async fn solo_on(engine: Engine, blobs_dir: Option<PathBuf>, schema: u16) -> Cluster {
     let scratch = tempfile::tempdir().expect("a temporary directory");
-    let options = Options {
+    let options = NodeOptions {
         data_dir: scratch.path().to_owned(),
         node_name: "solo".into(),
         advertise: IpAddr::V4(Ipv4Addr::LOCALHOST),
@@ -100,7 +100,7 @@ async fn solo_on(engine: Engine, blobs_dir: Option<PathBuf>, schema: u16) -> Clu
         bootstrap: Vec::new(),
         scratch: Some(scratch),
         config: options.raft_config().expect("a valid configuration"),
-        host: Host::Real,
+        host: NodeHost::Real,
         options,
     };
     let cluster = assemble(setup, None).await.expect("a node in memory");

@@ -4,16 +4,16 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use muster_storage::engine::{Engine, Log, RocksLog, RocksRows, Rows, load_state};
+use muster_storage::engine::{Engine, LogEngine, RocksLog, RocksRows, Rows, load_state};
 use prost::Message;
 use serde::Serialize;
 
 use super::inspect::{copy_of, decode, purged};
 use super::open::{join_anew, log_error, log_lost};
 use super::{LogStore, Snapshot, check_end, claim, note};
-use crate::Error;
-use crate::disk::Disk;
-use crate::host::Host;
+use crate::ClusterError;
+use crate::disk::DataDisk;
+use crate::host::NodeHost;
 use crate::identity::{Files, Identity};
 use crate::tls::NodeKey;
 use crate::types::LogId;
@@ -42,15 +42,15 @@ impl Damage {
 
 /// Reads everything in the directory of a stopped node, and says what is damaged. Nothing there is
 /// changed.
-pub fn damages(dir: &Path) -> Result<Vec<Damage>, Error> {
+pub fn damages(dir: &Path) -> Result<Vec<Damage>, ClusterError> {
     let files = Files::at(dir);
     let mut found = check_identity(&files);
     let identity = files.identity().ok().flatten();
     if found.is_empty() && !identity.is_some_and(|identity| identity.complete) {
-        return Err(Error::NoCluster(dir.to_owned()));
+        return Err(ClusterError::NoCluster(dir.to_owned()));
     }
     let copy = copy_of(dir)?;
-    let doing = || Error::io(format!("cannot read {}", dir.display()));
+    let doing = || ClusterError::io(format!("cannot read {}", dir.display()));
     let rows = RocksRows::open(&copy.path().join("state")).map_err(doing())?;
     let snapshots = Snapshot::check(&dir.join("snapshots"), &rows).map_err(doing())?;
 
@@ -94,7 +94,7 @@ fn check_identity(files: &Files) -> Vec<Damage> {
         None => Err(files.bad("node.key", "the file is missing")),
     };
     let diverged = || match files.diverged()? {
-        Some(why) => Err(Error::Diverged(why)),
+        Some(why) => Err(ClusterError::Diverged(why)),
         None => Ok(()),
     };
     let identity = files.identity();
@@ -114,7 +114,11 @@ fn check_identity(files: &Files) -> Vec<Damage> {
     .collect()
 }
 
-fn open_log(dir: &Path, copy: &Path, identity: Option<Identity>) -> Result<Arc<dyn Log>, Error> {
+fn open_log(
+    dir: &Path,
+    copy: &Path,
+    identity: Option<Identity>,
+) -> Result<Arc<dyn LogEngine>, ClusterError> {
     let log = copy.join("log");
     if !log.join("CURRENT").exists() {
         let problem = format!(
@@ -123,7 +127,7 @@ fn open_log(dir: &Path, copy: &Path, identity: Option<Identity>) -> Result<Arc<d
         );
         return Err(log_lost(dir, &problem));
     }
-    let open = || -> io::Result<Arc<dyn Log>> {
+    let open = || -> io::Result<Arc<dyn LogEngine>> {
         let log = RocksLog::open_existing(&log)?;
         if let Some(identity) = identity {
             claim(&log, &identity.mark(), identity.has_log)?;
@@ -141,7 +145,7 @@ fn applied(rows: &dyn Rows) -> io::Result<Option<LogId>> {
 
 /// Reads every entry, even those that are applied already, because the node may have to send them
 /// to a peer.
-fn check_log(log: Arc<dyn Log>, rows: &RocksRows) -> io::Result<()> {
+fn check_log(log: Arc<dyn LogEngine>, rows: &RocksRows) -> io::Result<()> {
     let mut next = 0;
     loop {
         let page = log.read(next..u64::MAX, PAGE_BYTES)?;
@@ -160,7 +164,8 @@ fn check_log(log: Arc<dyn Log>, rows: &RocksRows) -> io::Result<()> {
             log,
             rows: Engine::memory().rows,
         };
-        LogStore::open(&engine, &Disk::default(), &Host::Real, true)?.check_vote(applied)?;
+        LogStore::open(&engine, &DataDisk::default(), &NodeHost::Real, true)?
+            .check_vote(applied)?;
     }
     Ok(())
 }

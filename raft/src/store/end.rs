@@ -4,12 +4,12 @@
 
 use std::io;
 
-use muster_storage::engine::{Engine, Log, Rows};
+use muster_storage::engine::{Engine, LogEngine, Rows};
 
 use super::note;
 
 /// Index of the last entry, purged or not, and the vote as stored.
-fn end(log: &dyn Log) -> io::Result<Vec<u8>> {
+fn end(log: &dyn LogEngine) -> io::Result<Vec<u8>> {
     let last = log.bounds()?.map_or(0, |bounds| *bounds.end());
     let vote = log.note(note::VOTE)?.unwrap_or_default();
     Ok([&last.to_be_bytes()[..], &vote].concat())
@@ -24,7 +24,7 @@ pub fn note_end(engine: &Engine) -> io::Result<()> {
 }
 
 /// Refuses a log that does not end as it did when the node was stopped.
-pub fn check_end(log: &dyn Log, rows: &dyn Rows) -> io::Result<()> {
+pub fn check_end(log: &dyn LogEngine, rows: &dyn Rows) -> io::Result<()> {
     match rows.note(note::LOG_END)? {
         Some(noted) if !noted.is_empty() && noted != end(log)? => Err(io::Error::new(
             io::ErrorKind::InvalidData,

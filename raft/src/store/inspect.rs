@@ -6,15 +6,17 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
 
-use muster_storage::engine::{Engine, Log, RocksLog, RocksRows, Rows, load_state};
-use muster_storage::{Change, Command, Entry, Outcome, Proposal, Revision, State, schema};
+use muster_storage::engine::{Engine, LogEngine, RocksLog, RocksRows, Rows, load_state};
+use muster_storage::{
+    Command, CommandEntry, Proposal, ProposalOutcome, Revision, State, StateChange, schema,
+};
 use openraft::EntryPayload;
 use prost::Message;
 use tempfile::TempDir;
 
 use super::rules_change::older_founding;
 use super::{OpenStores, Snapshot, note, open};
-use crate::Error;
+use crate::ClusterError;
 use crate::types::LogId;
 use crate::wire::proto;
 
@@ -43,17 +45,17 @@ pub struct Unapplied {
 impl Inspection {
     /// Opens the directory of a stopped node, or a copy of one, and verifies what can be: checksums,
     /// that the log has no hole, that every row can be read, and the digest over all rows.
-    pub fn open(dir: &Path) -> Result<Self, Error> {
+    pub fn open(dir: &Path) -> Result<Self, ClusterError> {
         check_is_node(dir)?;
         let copy = copy_of(dir)?;
         let doing = format!("cannot read {}", dir.display());
-        let engine = Engine::open(copy.path()).map_err(Error::io(doing.clone()))?;
+        let engine = Engine::open(copy.path()).map_err(ClusterError::io(doing.clone()))?;
         Self::of(engine, Some(copy), &doing)
     }
 
     /// Reads the state that a start would begin with: the snapshot if it is ahead or the rows are damaged, and an empty one
     /// if neither can be read. It needs no copy, because it opens the stores only for reading.
-    pub(crate) fn open_newest(dir: &Path) -> Result<Self, Error> {
+    pub(crate) fn open_newest(dir: &Path) -> Result<Self, ClusterError> {
         let doing = format!("cannot read {}", dir.display());
         let log =
             RocksLog::open_for_reading(&dir.join("log")).map_err(|it| open::log_error(dir, it))?;
@@ -64,8 +66,10 @@ impl Inspection {
         let rows = &*engine.0.rows;
         let (mut state, mut applied) = load(rows, &doing).unwrap_or_default();
         let snapshot = Snapshot::files_beyond(&dir.join("snapshots"), rows, applied);
-        if let Some(files) = snapshot.map_err(Error::io(&doing))? {
-            let rows = rows.open_checkpoint(&files).map_err(Error::io(&doing))?;
+        if let Some(files) = snapshot.map_err(ClusterError::io(&doing))? {
+            let rows = rows
+                .open_checkpoint(&files)
+                .map_err(ClusterError::io(&doing))?;
             (state, applied) = load(&*rows, &doing)?;
         }
         Ok(Self {
@@ -77,17 +81,17 @@ impl Inspection {
     }
 
     /// Opens the directory of a stopped node itself, and keeps every other process out of it.
-    pub fn open_in_place(dir: &Path) -> Result<Self, Error> {
+    pub fn open_in_place(dir: &Path) -> Result<Self, ClusterError> {
         check_is_node(dir)?;
         let doing = format!(
             "cannot open {} (is muster still running on it?)",
             dir.display()
         );
-        let engine = Engine::open_existing(dir).map_err(Error::io(doing.clone()))?;
+        let engine = Engine::open_existing(dir).map_err(ClusterError::io(doing.clone()))?;
         Self::of(engine, None, &doing)
     }
 
-    fn of(engine: Engine, copy: Option<TempDir>, doing: &str) -> Result<Self, Error> {
+    fn of(engine: Engine, copy: Option<TempDir>, doing: &str) -> Result<Self, ClusterError> {
         let engine = OpenStores(engine);
         let (state, applied) = load(&*engine.0.rows, doing)?;
         Ok(Self {
@@ -109,17 +113,17 @@ impl Inspection {
     }
 
     /// Indexes of the first and last entry of the log.
-    pub fn log(&self) -> Result<Option<RangeInclusive<u64>>, Error> {
+    pub fn log(&self) -> Result<Option<RangeInclusive<u64>>, ClusterError> {
         self.engine
             .0
             .log
             .bounds()
-            .map_err(Error::io("cannot read the log"))
+            .map_err(ClusterError::io("cannot read the log"))
     }
 
     /// Term and index of the last entry of the log: by it the furthest of several nodes is told.
-    pub fn last(&self) -> Result<(u64, u64), Error> {
-        let reading = || Error::io("cannot read the log");
+    pub fn last(&self) -> Result<(u64, u64), ClusterError> {
+        let reading = || ClusterError::io("cannot read the log");
         let log = &self.engine.0.log;
         let last = match log.bounds().map_err(reading())? {
             Some(bounds) => {
@@ -151,15 +155,15 @@ impl Inspection {
     ///
     /// # Errors
     /// Fails if an entry cannot be read, is damaged or has a newer schema. Passes on any error of `seen`.
-    pub fn replay<E: From<Error>>(
+    pub fn replay<E: From<ClusterError>>(
         &self,
-        mut seen: impl FnMut(&State, &[Arc<Change>]) -> Result<(), E>,
+        mut seen: impl FnMut(&State, &[Arc<StateChange>]) -> Result<(), E>,
     ) -> Result<State, E> {
         self.replay_proposals(|state, _, _, changes| seen(state, changes))
     }
 
     /// The same, with what a migration or a recovery has to tell.
-    pub(crate) fn apply_unapplied(&self) -> Result<Unapplied, Error> {
+    pub(crate) fn apply_unapplied(&self) -> Result<Unapplied, ClusterError> {
         let (mut refused, mut joined, mut is_finalized) = (Vec::new(), Vec::new(), false);
         let state = self.replay_proposals(|_, proposal, outcome, _| {
             match (&proposal.command, &outcome.result) {
@@ -173,7 +177,7 @@ impl Inspection {
                 )),
                 _ => {}
             }
-            Ok::<_, Error>(())
+            Ok::<_, ClusterError>(())
         })?;
         Ok(Unapplied {
             state,
@@ -183,9 +187,9 @@ impl Inspection {
         })
     }
 
-    fn replay_proposals<E: From<Error>>(
+    fn replay_proposals<E: From<ClusterError>>(
         &self,
-        mut seen: impl FnMut(&State, &Proposal, &Outcome, &[Arc<Change>]) -> Result<(), E>,
+        mut seen: impl FnMut(&State, &Proposal, &ProposalOutcome, &[Arc<StateChange>]) -> Result<(), E>,
     ) -> Result<State, E> {
         let mut state = self.state.clone();
         state.migrate();
@@ -208,20 +212,21 @@ impl Inspection {
     }
 
     /// The schema with which the log founds the cluster, if the state is still empty and this version lacks those rules.
-    pub(crate) fn older_founding(&self) -> Result<Option<u16>, Error> {
+    pub(crate) fn older_founding(&self) -> Result<Option<u16>, ClusterError> {
         let mut schema = None;
         if self.state.cluster().is_none() {
             self.each_entry(0, |_, entry| {
                 schema = schema.or(entry.as_ref().and_then(older_founding));
-                Ok::<_, Error>(())
+                Ok::<_, ClusterError>(())
             })?;
         }
         Ok(schema)
     }
 
     /// Fails if entries are neither in the state nor in the log.
-    pub(crate) fn check_reach(&self, dir: &Path) -> Result<(), Error> {
-        let purged = purged(&*self.engine.0.log).map_err(Error::io("cannot read the log"))?;
+    pub(crate) fn check_reach(&self, dir: &Path) -> Result<(), ClusterError> {
+        let purged =
+            purged(&*self.engine.0.log).map_err(ClusterError::io("cannot read the log"))?;
         open::check_reach(self.applied, purged, dir)
     }
 
@@ -230,15 +235,15 @@ impl Inspection {
     ///
     /// # Errors
     /// Fails if an entry cannot be read, is damaged or has a newer schema. Passes on any error of `f`.
-    pub fn each_entry<E: From<Error>>(
+    pub fn each_entry<E: From<ClusterError>>(
         &self,
         from: u64,
-        mut f: impl FnMut(u64, Option<Entry>) -> Result<(), E>,
+        mut f: impl FnMut(u64, Option<CommandEntry>) -> Result<(), E>,
     ) -> Result<(), E> {
         let mut next = from;
         loop {
             let page = self.engine.0.log.read(next..u64::MAX, PAGE_BYTES);
-            let page = page.map_err(Error::io("cannot read the log"))?;
+            let page = page.map_err(ClusterError::io("cannot read the log"))?;
             let Some((last, _)) = page.last() else {
                 return Ok(());
             };
@@ -251,9 +256,9 @@ impl Inspection {
 }
 
 /// The state in these rows, and the index of its last entry.
-fn load(rows: &dyn Rows, doing: &str) -> Result<(State, u64), Error> {
+fn load(rows: &dyn Rows, doing: &str) -> Result<(State, u64), ClusterError> {
     let state = load_state(rows).map_err(corrupt)?;
-    let note = |name| rows.note(name).map_err(Error::io(doing));
+    let note = |name| rows.note(name).map_err(ClusterError::io(doing));
     if note(note::DIGEST)?.is_some_and(|digest| digest != state.digest().0) {
         return Err(corrupt(
             "the stored state does not match the digest that was written with it",
@@ -267,7 +272,7 @@ fn load(rows: &dyn Rows, doing: &str) -> Result<(State, u64), Error> {
 }
 
 /// The index of the last entry that the log no longer has.
-pub(super) fn purged(log: &dyn Log) -> io::Result<u64> {
+pub(super) fn purged(log: &dyn LogEngine) -> io::Result<u64> {
     let noted = log.note(note::PURGED)?.unwrap_or_default();
     let id = proto::LogId::decode(&*noted);
     Ok(id
@@ -275,34 +280,35 @@ pub(super) fn purged(log: &dyn Log) -> io::Result<u64> {
         .index)
 }
 
-fn check_is_node(dir: &Path) -> Result<(), Error> {
+fn check_is_node(dir: &Path) -> Result<(), ClusterError> {
     for part in ["log", "state"] {
         if !dir.join(part).is_dir() {
-            return Err(Error::NoCluster(dir.to_owned()));
+            return Err(ClusterError::NoCluster(dir.to_owned()));
         }
     }
     Ok(())
 }
 
-pub(super) fn decode(bytes: &[u8]) -> Result<Option<Entry>, Error> {
-    let entry = super::log::decode(bytes.to_vec()).map_err(Error::io("cannot read the log"))?;
+pub(super) fn decode(bytes: &[u8]) -> Result<Option<CommandEntry>, ClusterError> {
+    let entry =
+        super::log::decode(bytes.to_vec()).map_err(ClusterError::io("cannot read the log"))?;
     match entry.payload {
         EntryPayload::Normal(bytes) => schema::decode_entry(&bytes.0).map(Some).map_err(corrupt),
         EntryPayload::Blank | EntryPayload::Membership(_) => Ok(None),
     }
 }
 
-fn corrupt(error: impl std::fmt::Display) -> Error {
-    Error::Corrupt(error.to_string())
+fn corrupt(error: impl std::fmt::Display) -> ClusterError {
+    ClusterError::Corrupt(error.to_string())
 }
 
 /// Copies log and rows, and what a crash may have left beside the rows.
-pub(super) fn copy_of(dir: &Path) -> Result<TempDir, Error> {
-    let copy = TempDir::new().map_err(Error::io("cannot create a directory for a copy"))?;
+pub(super) fn copy_of(dir: &Path) -> Result<TempDir, ClusterError> {
+    let copy = TempDir::new().map_err(ClusterError::io("cannot create a directory for a copy"))?;
     for part in ["log", "state", "state.new", "state.old"] {
         if dir.join(part).is_dir() {
             let doing = format!("cannot copy {} to {}", dir.display(), copy.path().display());
-            copy_dir(&dir.join(part), &copy.path().join(part)).map_err(Error::io(doing))?;
+            copy_dir(&dir.join(part), &copy.path().join(part)).map_err(ClusterError::io(doing))?;
         }
     }
     Ok(copy)

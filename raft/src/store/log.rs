@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use futures::Stream;
-use muster_storage::engine::{Engine, Log, Rows};
+use muster_storage::engine::{Engine, LogEngine, Rows};
 use openraft::entry::RaftEntry;
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::{EntryPayload, LogState, OptionalSend, RaftLogReader};
@@ -19,8 +19,8 @@ use tokio::sync::oneshot;
 
 use super::note;
 use super::sync::{Syncer, Waiter};
-use crate::disk::Disk;
-use crate::host::Host;
+use crate::disk::DataDisk;
+use crate::host::NodeHost;
 use crate::types::{LogEntry, LogId, TypeConfig, Vote};
 use crate::wire::proto;
 
@@ -36,11 +36,11 @@ pub struct LogStore {
 }
 
 struct Inner {
-    log: Arc<dyn Log>,
+    log: Arc<dyn LogEngine>,
     rows: Arc<dyn Rows>,
-    disk: Disk,
+    disk: DataDisk,
     syncer: Syncer,
-    known: Mutex<Known>,
+    known: Mutex<LogCache>,
     size: Arc<Size>,
 }
 
@@ -79,7 +79,7 @@ impl Size {
 
 /// What is kept in memory, so that it need not be read from the disk.
 #[derive(Default)]
-struct Known {
+struct LogCache {
     vote: Option<Vote>,
     committed: Option<LogId>,
     purged: Option<LogId>,
@@ -117,7 +117,7 @@ pub(super) fn decode(bytes: Vec<u8>) -> io::Result<LogEntry> {
         .try_into()?)
 }
 
-impl Known {
+impl LogCache {
     fn push(&mut self, entry: LogEntry) {
         let next = self.tail.back().map(|last| last.index().wrapping_add(1));
         if next.is_some_and(|next| next != entry.index()) {
@@ -159,7 +159,7 @@ impl Known {
 
 /// Notes in a log which node it belongs to, before the node promises anything. If the log cannot be
 /// new, but has neither this note nor a vote, it has lost what the node promised.
-pub fn claim(log: &dyn Log, identity: &str, must_exist: bool) -> io::Result<()> {
+pub fn claim(log: &dyn LogEngine, identity: &str, must_exist: bool) -> io::Result<()> {
     match log.note(note::IDENTITY)? {
         Some(known) if known == identity.as_bytes() => return Ok(()),
         Some(_) => {
@@ -184,8 +184,8 @@ impl LogStore {
     /// Takes the log of an engine into use.
     pub fn open(
         engine: &Engine,
-        disk: &Disk,
-        host: &Host,
+        disk: &DataDisk,
+        host: &NodeHost,
         unsafe_no_sync: bool,
     ) -> io::Result<Self> {
         let log = Arc::clone(&engine.log);
@@ -210,12 +210,12 @@ impl LogStore {
                 last = last.max(Some(decode(bytes)?.log_id));
             }
         }
-        let known = Known {
+        let known = LogCache {
             vote: vote.map_err(invalid)?.map(Into::into),
             committed: id(note::COMMITTED)?,
             purged,
             last,
-            ..Known::default()
+            ..LogCache::default()
         };
         Ok(Self {
             inner: Arc::new(Inner {
@@ -299,7 +299,7 @@ impl LogStore {
         self.known().purged.map_or(0, |id| id.index())
     }
 
-    fn known(&self) -> MutexGuard<'_, Known> {
+    fn known(&self) -> MutexGuard<'_, LogCache> {
         self.inner.known.lock()
     }
 

@@ -19,12 +19,12 @@ use super::roster::Roster;
 use super::shared::SharedState;
 use super::{RaftSnapshot, Snapshot};
 use crate::clock::Clock;
-use crate::host::Host;
+use crate::host::NodeHost;
 use crate::types::LogId;
 
 /// How far this node has applied the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Progress {
+pub struct ApplyProgress {
     /// Index of the last applied log entry.
     pub applied: u64,
     /// Revision of the state.
@@ -34,14 +34,14 @@ pub struct Progress {
 }
 
 /// The state of this node, shared by everyone who reads it.
-pub struct Memory {
+pub struct NodeMemory {
     pub(super) state: SharedState,
-    pub(super) progress: watch::Sender<Progress>,
+    pub(super) progress: watch::Sender<ApplyProgress>,
     /// Marked when an entry has changed something other than leases.
     pub(super) urgent: watch::Sender<()>,
     pub(super) rows: Arc<dyn Rows>,
     pub(super) clock: Clock,
-    pub(super) host: Host,
+    pub(super) host: NodeHost,
     pub(super) marks: Marks,
     /// Work on snapshots, outside of openraft's own tasks.
     pub(super) jobs: TaskTracker,
@@ -52,7 +52,7 @@ pub struct Memory {
     pub(super) current: Mutex<Option<Arc<Snapshot>>>,
 }
 
-impl Memory {
+impl NodeMemory {
     /// Reads the state as of now. `f` must be short: entries wait for it.
     pub fn read<T>(&self, f: impl FnOnce(&State) -> T) -> T {
         f(&self.state.read())
@@ -74,7 +74,7 @@ impl Memory {
         let digest = self.state.write(|state| {
             let (at, revision) = (state.time(), state.revision());
             let proposals = vec![proposal];
-            state.apply(revision, &muster_storage::Entry { at, proposals });
+            state.apply(revision, &muster_storage::CommandEntry { at, proposals });
             state.digest()
         });
         self.progress
@@ -82,7 +82,7 @@ impl Memory {
     }
 
     /// How far this node has applied the log, and a way to wait for more.
-    pub fn progress(&self) -> watch::Receiver<Progress> {
+    pub fn progress(&self) -> watch::Receiver<ApplyProgress> {
         self.progress.subscribe()
     }
 
@@ -107,7 +107,7 @@ impl Memory {
     }
 
     /// The host that this node runs on.
-    pub fn host(&self) -> &Host {
+    pub fn host(&self) -> &NodeHost {
         &self.host
     }
 
@@ -158,7 +158,7 @@ impl Memory {
     /// Tells those who wait that everything up to an entry is applied.
     pub(super) fn advance(&self, applied: LogId) {
         let (revision, digest) = self.read(|state| (state.revision(), state.digest()));
-        self.progress.send_replace(Progress {
+        self.progress.send_replace(ApplyProgress {
             applied: applied.index(),
             revision,
             digest,

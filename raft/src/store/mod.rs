@@ -18,7 +18,7 @@ pub use check::{Damage, damages};
 pub use end::{check_end, forget_end, note_end};
 pub use inspect::{Inspection, Unapplied};
 pub use log::{LogStore, Size, claim};
-pub use memory::{Memory, Progress};
+pub use memory::{ApplyProgress, NodeMemory};
 pub use open::{OpenStores, join_anew, load, open};
 pub use rules_change::{RulesChange, founds_older_cluster};
 pub use snapshot::{Receiver, Snapshot};

@@ -8,9 +8,9 @@ use muster_storage::State;
 use muster_storage::engine::{Engine, RocksLog, RocksRows, Rows};
 
 use super::{LogStore, Snapshot, StateMachine, check_end, claim, forget_end};
-use crate::Error;
-use crate::disk::{self, Disk};
-use crate::host::Host;
+use crate::ClusterError;
+use crate::disk::{self, DataDisk};
+use crate::host::NodeHost;
 use crate::identity::Identity;
 
 /// Opened stores, which are closed when this value is dropped. Otherwise a store might be closed
@@ -25,10 +25,10 @@ impl Drop for OpenStores {
 
 /// Opens the stores. If a node had a log before, it does not get a new one, because it would have
 /// lost its votes and what it has acknowledged.
-pub fn open(dir: &Path, identity: &Identity) -> Result<OpenStores, Error> {
+pub fn open(dir: &Path, identity: &Identity) -> Result<OpenStores, ClusterError> {
     disk::check_for_start(dir)?;
     let known = identity.complete && identity.has_log;
-    let doing = || Error::io(format!("cannot open {}", dir.display()));
+    let doing = || ClusterError::io(format!("cannot open {}", dir.display()));
     let log = dir.join("log");
     if known && !log.join("CURRENT").exists() {
         let problem = format!("{} had a log, but it is missing now", log.display());
@@ -52,15 +52,15 @@ pub fn open(dir: &Path, identity: &Identity) -> Result<OpenStores, Error> {
 /// promised, so it must be complete. Rows can be restored from the snapshot and the log.
 pub fn load(
     engine: &Engine,
-    disk: &Disk,
-    host: &Host,
+    disk: &DataDisk,
+    host: &NodeHost,
     dir: &Path,
     snapshots: PathBuf,
     unsafe_no_sync: bool,
-) -> Result<(StateMachine, LogStore), Error> {
+) -> Result<(StateMachine, LogStore), ClusterError> {
     let log = LogStore::open(engine, disk, host, unsafe_no_sync)
         .map_err(|error| log_error(dir, error))?;
-    let reading = || Error::io("cannot read the stored data");
+    let reading = || ClusterError::io("cannot read the stored data");
     let open = |snapshots| StateMachine::open(engine, disk, snapshots, host.clone());
     let state_machine = match open(snapshots.clone()) {
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
@@ -77,7 +77,7 @@ pub fn load(
     let memory = state_machine.memory();
     // A snapshot that is ahead replaces the rows.
     if memory.read(State::needs_migration) && memory.reach() == memory.progress().borrow().applied {
-        return Err(Error::Refused(format!(
+        return Err(ClusterError::Refused(format!(
             "the data in {} is too old for this version; run `muster node migrate`",
             dir.display()
         )));
@@ -91,17 +91,17 @@ pub fn load(
 }
 
 /// What is wrong with a log, and what to do.
-pub fn log_error(dir: &Path, error: io::Error) -> Error {
+pub fn log_error(dir: &Path, error: io::Error) -> ClusterError {
     let log = dir.join("log");
     match error.kind() {
         io::ErrorKind::InvalidData => log_lost(dir, &format!("{}: {error}", log.display())),
-        _ => Error::io(format!("cannot open {}", log.display()))(error),
+        _ => ClusterError::io(format!("cannot open {}", log.display()))(error),
     }
 }
 
 /// The log does not hold what this node promised.
-pub fn log_lost(dir: &Path, problem: &str) -> Error {
-    Error::Corrupt(format!(
+pub fn log_lost(dir: &Path, problem: &str) -> ClusterError {
+    ClusterError::Corrupt(format!(
         "{problem}. A node that has lost its votes or log entries must not take part: {}",
         join_anew(dir)
     ))
@@ -114,14 +114,14 @@ fn put_aside(
     snapshots: &Path,
     purged: u64,
     why: &io::Error,
-) -> Result<(), Error> {
+) -> Result<(), ClusterError> {
     let state = dir.join("state");
-    let doing = || Error::io(format!("cannot move {} aside", state.display()));
+    let doing = || ClusterError::io(format!("cannot move {} aside", state.display()));
     let spare = Snapshot::find(snapshots).map_err(doing())?;
     let spare = spare.and_then(|snapshot| snapshot.sound(rows));
     let last = spare.and_then(|snapshot| snapshot.manifest().last);
     if last.map_or(0, |last| last.index) < purged {
-        return Err(Error::Corrupt(format!(
+        return Err(ClusterError::Corrupt(format!(
             "{}: {why}. The log and the snapshot do not reach back far enough to restore it: {}",
             state.display(),
             join_anew(dir)
@@ -138,11 +138,11 @@ fn put_aside(
 
 /// Entries that the log no longer has must be in the rows, or in a snapshot. Otherwise lost rows
 /// would look like a state in which nothing was ever written.
-pub(super) fn check_reach(reach: u64, purged: u64, dir: &Path) -> Result<(), Error> {
+pub(super) fn check_reach(reach: u64, purged: u64, dir: &Path) -> Result<(), ClusterError> {
     if reach >= purged {
         return Ok(());
     }
-    Err(Error::Corrupt(format!(
+    Err(ClusterError::Corrupt(format!(
         "{} ends at log entry {reach}, but the log begins after entry {purged}, so data has been lost: {}",
         dir.join("state").display(),
         join_anew(dir)

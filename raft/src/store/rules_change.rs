@@ -4,7 +4,7 @@
 use std::io;
 
 use muster_storage::engine::Rows;
-use muster_storage::{Command, Entry, schema};
+use muster_storage::{Command, CommandEntry, schema};
 use openraft::EntryPayload;
 
 use super::note;
@@ -39,7 +39,7 @@ impl RulesChange {
 }
 
 /// The schema with which an entry founds a cluster, if this version lacks its rules.
-pub fn older_founding(entry: &Entry) -> Option<u16> {
+pub fn older_founding(entry: &CommandEntry) -> Option<u16> {
     entry.proposals.iter().find_map(|it| match &it.command {
         Command::Found(founding) => {
             Some(founding.member.max_schema).filter(|it| *it < schema::OLDEST)

@@ -11,7 +11,7 @@ use muster_storage::engine::{Engine, load_state};
 use muster_storage::event::Subject;
 use muster_storage::model::Object;
 use muster_storage::state::RowWrite;
-use muster_storage::{Command, Outcome, Revision, State, schema};
+use muster_storage::{Command, ProposalOutcome, Revision, State, schema};
 use openraft::entry::RaftEntry;
 use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
@@ -21,12 +21,12 @@ use tokio::sync::watch;
 use tokio_util::task::TaskTracker;
 
 use super::marks::Marks;
-use super::memory::{Memory, Progress};
+use super::memory::{ApplyProgress, NodeMemory};
 use super::shared::SharedState;
 use super::{RaftSnapshot, RulesChange, Snapshot, note};
 use crate::clock::Clock;
-use crate::disk::Disk;
-use crate::host::Host;
+use crate::disk::DataDisk;
+use crate::host::NodeHost;
 use crate::threads::aside_unless;
 use crate::types::{LogId, Outcomes, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::wire::proto;
@@ -39,8 +39,8 @@ const SMALL_BYTES: usize = 128 << 10;
 
 /// The state machine that openraft drives.
 pub struct StateMachine {
-    memory: Arc<Memory>,
-    disk: Disk,
+    memory: Arc<NodeMemory>,
+    disk: DataDisk,
     applied: Option<LogId>,
     membership: StoredMembership,
     /// Whether the rows have this membership already.
@@ -73,7 +73,12 @@ impl StateMachine {
     /// # Errors
     /// Of kind `InvalidData` when the rows are damaged, `Unsupported` when a newer muster wrote them;
     /// and when the disk fails.
-    pub fn open(engine: &Engine, disk: &Disk, snapshots: PathBuf, host: Host) -> io::Result<Self> {
+    pub fn open(
+        engine: &Engine,
+        disk: &DataDisk,
+        snapshots: PathBuf,
+        host: NodeHost,
+    ) -> io::Result<Self> {
         let rows = Arc::clone(&engine.rows);
         let applied = rows.note(note::APPLIED)?;
         let applied = applied
@@ -103,12 +108,12 @@ impl StateMachine {
             found => found,
         };
         let current = current.map(Arc::new);
-        let progress = Progress {
+        let progress = ApplyProgress {
             applied: applied.map_or(0, |id| id.index()),
             revision: state.revision(),
             digest: state.digest(),
         };
-        let memory = Arc::new(Memory {
+        let memory = Arc::new(NodeMemory {
             state: SharedState::new(state),
             progress: watch::Sender::new(progress),
             urgent: watch::Sender::new(()),
@@ -132,7 +137,7 @@ impl StateMachine {
     }
 
     /// The state, for readers.
-    pub fn memory(&self) -> Arc<Memory> {
+    pub fn memory(&self) -> Arc<NodeMemory> {
         Arc::clone(&self.memory)
     }
 
@@ -185,7 +190,7 @@ impl StateMachine {
         index: u64,
         bytes: &[u8],
         rows: &mut Vec<RowWrite>,
-    ) -> io::Result<Vec<Outcome>> {
+    ) -> io::Result<Vec<ProposalOutcome>> {
         // The node stops at an entry that it cannot decode. If it skipped the entry, its state
         // would differ.
         let is_small = bytes.len() <= SMALL_BYTES;
@@ -344,7 +349,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
 /// Makes snapshots beside the applying of entries.
 pub struct Builder {
-    memory: Arc<Memory>,
+    memory: Arc<NodeMemory>,
 }
 
 impl Builder {

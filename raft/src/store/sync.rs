@@ -6,15 +6,15 @@
 use std::io;
 use std::sync::{Arc, Weak};
 
-use muster_storage::engine::Log;
+use muster_storage::engine::LogEngine;
 use openraft::storage::IOFlushed;
 use tokio::sync::mpsc::error::SendError;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use crate::disk::Disk;
-use crate::host::Host;
+use crate::disk::DataDisk;
+use crate::host::NodeHost;
 use crate::types::TypeConfig;
 
 /// Who waits for the sync.
@@ -48,9 +48,9 @@ impl Syncer {
     /// Starts the thread. With `unsafe_no_sync` it reports success without syncing, so that a test
     /// of power cuts can be seen to bite.
     pub fn start(
-        log: &Arc<dyn Log>,
-        disk: Disk,
-        host: &Host,
+        log: &Arc<dyn LogEngine>,
+        disk: DataDisk,
+        host: &NodeHost,
         unsafe_no_sync: bool,
     ) -> io::Result<Self> {
         let (queue, waiters) = unbounded_channel();
@@ -61,12 +61,12 @@ impl Syncer {
             failed: None,
         };
         match host {
-            Host::Real => {
+            NodeHost::Real => {
                 let thread = std::thread::Builder::new().name("muster-log-sync".into());
                 thread.spawn(move || worker.run(waiters))?;
             }
             #[cfg(feature = "test-support")]
-            Host::Simulated(host) => host.spawn_syncer(worker, waiters),
+            NodeHost::Simulated(host) => host.spawn_syncer(worker, waiters),
         }
         Ok(Self { queue })
     }
@@ -85,8 +85,8 @@ impl Syncer {
 pub struct SyncWorker {
     /// Nobody joins the thread, so it must not be the one that closes RocksDB. That would race with RocksDB's static
     /// destructors at exit, and abort the process.
-    log: Weak<dyn Log>,
-    disk: Disk,
+    log: Weak<dyn LogEngine>,
+    disk: DataDisk,
     unsafe_no_sync: bool,
     /// After a failed sync the page cache cannot be trusted, so the node promises nothing any more.
     failed: Option<io::Error>,

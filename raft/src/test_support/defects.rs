@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use muster_storage::{Outcome, Revision, State, schema};
+use muster_storage::{ProposalOutcome, Revision, State, schema};
 use tonic::Status;
 
-use crate::host::Host;
-use crate::node::Node;
+use crate::host::NodeHost;
+use crate::node::LocalNode;
 use crate::types::EntryBytes;
 
 /// A deliberate bug in this crate. Only a node on a simulated host can have one.
@@ -39,22 +39,22 @@ pub enum Defect {
 
 impl Defect {
     /// Whether the node on this host has the bug.
-    pub(crate) fn is_in(self, host: &Host) -> bool {
+    pub(crate) fn is_in(self, host: &NodeHost) -> bool {
         match host {
-            Host::Simulated(host) => host.defect() == Some(self),
-            Host::Real => false,
+            NodeHost::Simulated(host) => host.defect() == Some(self),
+            NodeHost::Real => false,
         }
     }
 }
 
 /// With [`Defect::TrustWallClock`]: the time for an entry.
-pub fn trusted_wall(node: &Node) -> Option<u64> {
+pub fn trusted_wall(node: &LocalNode) -> Option<u64> {
     let host = node.memory.host();
     Defect::TrustWallClock.is_in(host).then(|| host.wall())
 }
 
 /// With [`Defect::AckBeforeCommit`]: what an entry would do if it were committed next. It is still proposed.
-pub fn outcomes_before_commit(node: &Node, entry: &Bytes) -> Option<Vec<Outcome>> {
+pub fn outcomes_before_commit(node: &LocalNode, entry: &Bytes) -> Option<Vec<ProposalOutcome>> {
     if !Defect::AckBeforeCommit.is_in(node.memory.host()) {
         return None;
     }
@@ -69,7 +69,7 @@ pub fn outcomes_before_commit(node: &Node, entry: &Bytes) -> Option<Vec<Outcome>
 
 /// The call, which has a deadline with [`Defect::DropLateAnswers`].
 pub async fn drop_late_answer<T>(
-    host: &Host,
+    host: &NodeHost,
     is_heartbeat: bool,
     call: impl Future<Output = Result<T, Status>>,
 ) -> Result<T, Status> {

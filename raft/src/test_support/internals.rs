@@ -23,7 +23,7 @@ pub mod credentials {
     pub use crate::credentials::is_due;
 }
 pub mod digests {
-    pub use crate::digests::{Verdict, judge};
+    pub use crate::digests::{DigestVerdict, judge};
 }
 pub mod disk_room {
     pub use muster_common::reserve::{DiskSpace, RESERVE_MIN, reserve_of};
@@ -53,18 +53,18 @@ pub mod keyring {
 
     pub use crate::keyring::NONCE;
     use crate::tls::Sealer;
-    use crate::{Error, Keyring};
+    use crate::{ClusterError, Keyring};
 
     pub fn generate(cluster: Uuid) -> Keyring {
         Keyring::generate(cluster)
     }
-    pub fn open(cluster: &ClusterIdentity, sealer: &Sealer) -> Result<Keyring, Error> {
+    pub fn open(cluster: &ClusterIdentity, sealer: &Sealer) -> Result<Keyring, ClusterError> {
         Keyring::open(cluster, sealer)
     }
     pub fn of_cluster(keyring: Keyring, cluster: Uuid) -> Keyring {
         keyring.of_cluster(cluster)
     }
-    pub fn sealed(keyring: &Keyring, sealer: &Sealer) -> Result<Vec<SealedKey>, Error> {
+    pub fn sealed(keyring: &Keyring, sealer: &Sealer) -> Result<Vec<SealedKey>, ClusterError> {
         keyring.sealed(sealer)
     }
     pub fn with_new_key(keyring: Keyring) -> Keyring {
@@ -92,7 +92,7 @@ pub mod membership_lost_learners {
     pub use crate::membership::lost_learners::{PATIENCE, Silent};
 }
 pub mod membership_replace {
-    pub use crate::membership::replace::{Health, Seen, Step, next_step};
+    pub use crate::membership::replace::{Health, ReplacementStep, Seen, next_step};
 }
 pub mod membership_voters {
     pub use crate::membership::voters::next_step;

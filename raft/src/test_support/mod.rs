@@ -13,12 +13,12 @@ pub use host::SimulatedHost;
 pub use wire::{SimulatedLink, Wire};
 
 pub use crate::cluster::Parts;
-pub use crate::disk::Disk;
-pub use crate::host::Host;
+pub use crate::disk::DataDisk;
+pub use crate::host::NodeHost;
 pub use crate::identity::Identity;
 pub use crate::membership::members;
 pub use crate::peer::{CONNECT_TIMEOUT, Gate, KEEP_ALIVE, PING_TIMEOUT, REMOVED, root_cause};
-pub use crate::peer_server::{Origin, Service, members_server};
+pub use crate::peer_server::{Origin, PeerService, members_server};
 pub use crate::proposals::PROPOSAL_BYTES_MAX;
 pub use crate::start::{NewCluster, Setup, assemble, founding, meet_peers, propose_founding};
 pub use crate::store::{LogStore, OpenStores, StateMachine, SyncWorker, Waiter, note};
@@ -44,16 +44,16 @@ impl crate::Cluster {
         id: u64,
         credential: &Credential,
         peer: muster_storage::NodeId,
-    ) -> Result<crate::peer::PeerClient, crate::Error> {
+    ) -> Result<crate::peer::PeerClient, crate::ClusterError> {
         let (node, trust) = (&self.parts.node, &self.parts.credentials.trust);
         let address = node.links.address_of(peer.0);
         let links = crate::peer::Links::new(
             node.cluster_id,
             (id, node.options.peer_address()),
             crate::tls::peer_client(&crate::tls::CertificateHolder::new(credential)?, trust)?,
-            Host::Real,
+            NodeHost::Real,
             move |_| {
-                Some(crate::peer::Target {
+                Some(crate::peer::DialTarget {
                     address: address.clone()?,
                     key_hash: None,
                 })

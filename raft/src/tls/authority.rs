@@ -23,7 +23,7 @@ use sha2::{Digest, Sha256 as Hasher};
 use uuid::Uuid;
 
 use super::{KeySuccession, ca_succession, parse_pem};
-use crate::Error;
+use crate::ClusterError;
 
 /// Seals secrets that are replicated, under a key that only members hold.
 #[derive(Clone)]
@@ -50,7 +50,7 @@ impl Sealer {
     }
 
     /// Seals `secret`; `purpose` must be named again to open it.
-    pub fn seal(&self, secret: &[u8], purpose: &str) -> Result<Octets, Error> {
+    pub fn seal(&self, secret: &[u8], purpose: &str) -> Result<Octets, ClusterError> {
         let nonce: [u8; 12] = rand::random();
         let payload = Payload {
             msg: secret,
@@ -58,14 +58,14 @@ impl Sealer {
         };
         let sealed = ChaCha20Poly1305::new(&self.key.into())
             .encrypt(&Nonce::from(nonce), payload)
-            .map_err(|_| Error::Corrupt("cannot encrypt a secret".into()))?;
+            .map_err(|_| ClusterError::Corrupt("cannot encrypt a secret".into()))?;
         Ok(Octets([&nonce[..], &sealed].concat()))
     }
 
     /// Opens what [`Sealer::seal`] made.
-    pub fn open(&self, sealed: &Octets, purpose: &str) -> Result<Vec<u8>, Error> {
+    pub fn open(&self, sealed: &Octets, purpose: &str) -> Result<Vec<u8>, ClusterError> {
         let bad = || {
-            Error::Corrupt(
+            ClusterError::Corrupt(
                 "cannot decrypt a secret with this node's keyring; copy the file `keyring` from another node"
                     .into(),
             )
@@ -83,7 +83,7 @@ impl Sealer {
 
 /// What a node's certificate says.
 #[derive(Clone, Debug)]
-pub struct Names<'a> {
+pub struct CertificateNames<'a> {
     /// Its cluster.
     pub cluster: Uuid,
     /// Its number.
@@ -142,8 +142,8 @@ pub struct Certificate {
     pub until: Option<Timestamp>,
 }
 
-pub fn bad(error: rcgen::Error) -> Error {
-    Error::Corrupt(format!("certificate: {error}"))
+pub fn bad(error: rcgen::Error) -> ClusterError {
+    ClusterError::Corrupt(format!("certificate: {error}"))
 }
 
 fn key_hash(key: &impl PublicKeyData) -> Sha256 {
@@ -159,12 +159,12 @@ pub struct Authority {
 
 impl Authority {
     /// Makes a new one.
-    pub fn generate(cluster: Uuid) -> Result<Self, Error> {
+    pub fn generate(cluster: Uuid) -> Result<Self, ClusterError> {
         Self::named(format!("Muster cluster {cluster}"))
     }
 
     /// Makes one that is to replace this one, and signs its key. Clients trust both for a while, so its name differs.
-    pub fn generate_successor(&self, cluster: Uuid) -> Result<Self, Error> {
+    pub fn generate_successor(&self, cluster: Uuid) -> Result<Self, ClusterError> {
         let name = format!("Muster cluster {cluster} {:08x}", rand::random::<u32>());
         let next = Self::named(name)?;
         let (old, new) = (self.issuer.key(), next.issuer.key());
@@ -172,12 +172,12 @@ impl Authority {
         Ok(Self { succession, ..next })
     }
 
-    fn named(name: String) -> Result<Self, Error> {
+    fn named(name: String) -> Result<Self, ClusterError> {
         Self::with_key(name, KeyPair::generate().map_err(bad)?)
     }
 
     /// Makes one with this common name and this key.
-    pub fn with_key(name: String, key: KeyPair) -> Result<Self, Error> {
+    pub fn with_key(name: String, key: KeyPair) -> Result<Self, ClusterError> {
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, name);
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -192,13 +192,16 @@ impl Authority {
     }
 
     /// Opens the authority of a cluster, whose sealed key is replicated.
-    pub fn open(cluster: &state::ClusterIdentity, sealer: &Sealer) -> Result<Self, Error> {
+    pub fn open(cluster: &state::ClusterIdentity, sealer: &Sealer) -> Result<Self, ClusterError> {
         let key = Self::open_key(cluster, sealer)?;
         Self::of(&cluster.ca_pem, key, &cluster.ca_succession)
     }
 
     /// Decrypts only its key.
-    pub fn open_key(cluster: &state::ClusterIdentity, sealer: &Sealer) -> Result<Vec<u8>, Error> {
+    pub fn open_key(
+        cluster: &state::ClusterIdentity,
+        sealer: &Sealer,
+    ) -> Result<Vec<u8>, ClusterError> {
         sealer.open(&cluster.ca_key_sealed, &purpose(cluster.id))
     }
 
@@ -206,7 +209,7 @@ impl Authority {
     pub fn open_next(
         cluster: &state::ClusterIdentity,
         sealer: &Sealer,
-    ) -> Result<Option<Self>, Error> {
+    ) -> Result<Option<Self>, ClusterError> {
         let Some(next) = &cluster.next_ca else {
             return Ok(None);
         };
@@ -214,9 +217,9 @@ impl Authority {
         Self::of(&next.pem, key, &next.succession).map(Some)
     }
 
-    fn of(pem: &str, key: Vec<u8>, succession: &str) -> Result<Self, Error> {
-        let key =
-            String::from_utf8(key).map_err(|_| Error::Corrupt("the CA key is not text".into()))?;
+    fn of(pem: &str, key: Vec<u8>, succession: &str) -> Result<Self, ClusterError> {
+        let key = String::from_utf8(key)
+            .map_err(|_| ClusterError::Corrupt("the CA key is not text".into()))?;
         let key = KeyPair::from_pem(&key).map_err(bad)?;
         Ok(Self {
             succession: KeySuccession::parse(succession, key_hash(&key).0)?,
@@ -236,7 +239,7 @@ impl Authority {
     }
 
     /// Its private key, sealed for replication.
-    pub fn sealed_key(&self, sealer: &Sealer, cluster: Uuid) -> Result<Octets, Error> {
+    pub fn sealed_key(&self, sealer: &Sealer, cluster: Uuid) -> Result<Octets, ClusterError> {
         sealer.seal(
             self.issuer.key().serialize_pem().as_bytes(),
             &purpose(cluster),
@@ -246,31 +249,31 @@ impl Authority {
     /// A certificate for a key that is at hand, good from now on.
     pub fn sign(
         &self,
-        names: &Names<'_>,
+        names: &CertificateNames<'_>,
         key: &KeyPair,
         now: Timestamp,
-    ) -> Result<Certificate, Error> {
+    ) -> Result<Certificate, ClusterError> {
         self.certify(names, key, end(now))
     }
 
     /// A certificate for the key of a request; what else the request says is ignored.
     pub fn sign_request(
         &self,
-        names: &Names<'_>,
+        names: &CertificateNames<'_>,
         request: &Request,
         now: Timestamp,
-    ) -> Result<Certificate, Error> {
+    ) -> Result<Certificate, ClusterError> {
         self.certify(names, &request.0.public_key, end(now))
     }
 
     /// A certificate for a node and for the names of its site, which only clients of the API accept.
     pub fn sign_for_site(
         &self,
-        names: &Names<'_>,
+        names: &CertificateNames<'_>,
         site: &[String],
         key: &Arc<dyn SigningKey>,
         now: Timestamp,
-    ) -> Result<CertifiedKey, Error> {
+    ) -> Result<CertifiedKey, ClusterError> {
         let public = key.public_key().ok_or(rcgen::Error::CouldNotParseKeyPair);
         let public = public
             .and_then(|it| SubjectPublicKeyInfo::from_der(&it))
@@ -286,10 +289,10 @@ impl Authority {
     /// A certificate that ends at a given time.
     pub fn certify(
         &self,
-        names: &Names<'_>,
+        names: &CertificateNames<'_>,
         key: &impl PublicKeyData,
         until: Timestamp,
-    ) -> Result<Certificate, Error> {
+    ) -> Result<Certificate, ClusterError> {
         let certificate = node_params(names, until)?.signed_by(key, &self.issuer);
         Ok(Certificate {
             pem: certificate.map_err(bad)?.pem(),
@@ -307,7 +310,10 @@ fn purpose(cluster: Uuid) -> String {
     format!("muster CA key of {cluster}")
 }
 
-fn node_params(names: &Names<'_>, until: Timestamp) -> Result<CertificateParams, Error> {
+fn node_params(
+    names: &CertificateNames<'_>,
+    until: Timestamp,
+) -> Result<CertificateParams, ClusterError> {
     let as_peer = [peer_name(names.cluster, names.node), ANY_PEER.to_owned()];
     let mut params = server_params(names, &as_peer, until)?;
     params
@@ -318,10 +324,10 @@ fn node_params(names: &Names<'_>, until: Timestamp) -> Result<CertificateParams,
 
 /// For a server with the name and addresses of a node, and with `more` names or addresses.
 fn server_params(
-    names: &Names<'_>,
+    names: &CertificateNames<'_>,
     more: &[String],
     until: Timestamp,
-) -> Result<CertificateParams, Error> {
+) -> Result<CertificateParams, ClusterError> {
     let own = [names.name.to_owned(), "localhost".to_owned()];
     let mut params = CertificateParams::new([more, &own].concat()).map_err(bad)?;
     let mut addresses = vec![
@@ -358,14 +364,14 @@ pub struct Request(CertificateSigningRequestParams);
 
 impl Request {
     /// Reads and checks one that arrived.
-    pub fn parse(der: &[u8]) -> Result<Self, Error> {
+    pub fn parse(der: &[u8]) -> Result<Self, ClusterError> {
         CertificateSigningRequestParams::from_der(&CertificateSigningRequestDer::from(der))
             .map(Self)
-            .map_err(|error| Error::NotAdmitted(format!("certificate request: {error}")))
+            .map_err(|error| ClusterError::NotAdmitted(format!("certificate request: {error}")))
     }
 
     /// Makes one for `key`.
-    pub fn make(key: &KeyPair) -> Result<Vec<u8>, Error> {
+    pub fn make(key: &KeyPair) -> Result<Vec<u8>, ClusterError> {
         let request = CertificateParams::default()
             .serialize_request(key)
             .map_err(bad)?;
@@ -383,12 +389,12 @@ pub struct NodeKey(pub KeyPair);
 
 impl NodeKey {
     /// Makes a new one.
-    pub fn generate() -> Result<Self, Error> {
+    pub fn generate() -> Result<Self, ClusterError> {
         KeyPair::generate().map(Self).map_err(bad)
     }
 
     /// Reads a stored one.
-    pub fn from_pem(pem: &str) -> Result<Self, Error> {
+    pub fn from_pem(pem: &str) -> Result<Self, ClusterError> {
         KeyPair::from_pem(pem).map(Self).map_err(bad)
     }
 

@@ -7,7 +7,7 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use uuid::Uuid;
 
 use super::key_succession::{KeySuccession, key_hash, leads};
-use crate::Error;
+use crate::ClusterError;
 
 /// The name in every link. A restored or recovered cluster continues the succession that it has inherited.
 const NAME: &str = "ca.muster.internal";
@@ -23,7 +23,7 @@ pub fn extend(
     cluster: Uuid,
     old: &KeyPair,
     new: &KeyPair,
-) -> Result<KeySuccession, Error> {
+) -> Result<KeySuccession, ClusterError> {
     line.extend_with_pairs(NAME, Some(name_in(cluster)), old, new)
 }
 

@@ -17,10 +17,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::holder::{CertificateHolder, ToPeers};
 use super::{PeerCertificate, PeerTrust};
-use crate::Error;
+use crate::ClusterError;
 
-pub fn bad(error: impl std::fmt::Display) -> Error {
-    Error::Corrupt(format!("certificate: {error}"))
+pub fn bad(error: impl std::fmt::Display) -> ClusterError {
+    ClusterError::Corrupt(format!("certificate: {error}"))
 }
 
 fn provider() -> Arc<CryptoProvider> {
@@ -47,7 +47,7 @@ impl TimeProvider for NoClock {
 pub fn peer_server(
     holder: &Arc<CertificateHolder>,
     trust: &PeerTrust,
-) -> Result<ServerConfig, Error> {
+) -> Result<ServerConfig, ClusterError> {
     let mut config = ServerConfig::builder_with_details(provider(), Arc::new(NoClock))
         .with_protocol_versions(&[&TLS13])
         .map_err(bad)?
@@ -74,7 +74,10 @@ impl Dialler {
 }
 
 /// The client side of the peer link.
-pub fn peer_client(holder: &Arc<CertificateHolder>, trust: &PeerTrust) -> Result<Dialler, Error> {
+pub fn peer_client(
+    holder: &Arc<CertificateHolder>,
+    trust: &PeerTrust,
+) -> Result<Dialler, ClusterError> {
     let mut config = ClientConfig::builder_with_details(provider(), Arc::new(NoClock))
         .with_protocol_versions(&[&TLS13])
         .map_err(bad)?
@@ -90,7 +93,7 @@ pub fn peer_client(holder: &Arc<CertificateHolder>, trust: &PeerTrust) -> Result
 }
 
 /// The server side of the API.
-pub fn api_server(shown: impl ResolvesServerCert + 'static) -> Result<ServerConfig, Error> {
+pub fn api_server(shown: impl ResolvesServerCert + 'static) -> Result<ServerConfig, ClusterError> {
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .map_err(bad)?
@@ -101,7 +104,7 @@ pub fn api_server(shown: impl ResolvesServerCert + 'static) -> Result<ServerConf
 }
 
 /// The joiner's first call: trusts any node under an authority with this hash.
-pub fn join_client(pin: [u8; 32]) -> Result<ClientConfig, Error> {
+pub fn join_client(pin: [u8; 32]) -> Result<ClientConfig, ClusterError> {
     anonymous_client(PinVerifier(pin))
 }
 
@@ -126,11 +129,11 @@ impl Trust for ShownCertificate {
 }
 
 /// For one connection that asks for a proof of recovery. The caller must judge the certificate.
-pub fn proof_client(shown: &ShownCertificate) -> Result<ClientConfig, Error> {
+pub fn proof_client(shown: &ShownCertificate) -> Result<ClientConfig, ClusterError> {
     anonymous_client(shown.clone())
 }
 
-fn anonymous_client(trust: impl Trust + 'static) -> Result<ClientConfig, Error> {
+fn anonymous_client(trust: impl Trust + 'static) -> Result<ClientConfig, ClusterError> {
     let verifier = Verifier(trust);
     let mut config = ClientConfig::builder_with_details(provider(), Arc::new(NoClock))
         .with_protocol_versions(&[&TLS13])

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::config::bad;
 use super::{Certificate, KeySuccession, NodeKey, crypto, parse_pem};
-use crate::Error;
+use crate::ClusterError;
 
 /// What a node identifies itself with.
 #[allow(missing_docs, reason = "public only for tests")]
@@ -41,12 +41,12 @@ struct Shown {
 
 impl CertificateHolder {
     /// Holds a first certificate.
-    pub fn new(credential: &Credential) -> Result<Arc<Self>, Error> {
+    pub fn new(credential: &Credential) -> Result<Arc<Self>, ClusterError> {
         Ok(Arc::new(Self(RwLock::new(shown(credential)?))))
     }
 
     /// Shows another certificate for the same key.
-    pub fn renew(&self, credential: &Credential) -> Result<(), Error> {
+    pub fn renew(&self, credential: &Credential) -> Result<(), ClusterError> {
         let new = shown(credential)?;
         let mut shown = self.0.write();
         *shown = Shown {
@@ -58,7 +58,7 @@ impl CertificateHolder {
 
     /// Shows a certificate for another key, and closes the connections that were made with the old key.
     /// Peers reject the old key once they know the new one.
-    pub fn replace(&self, credential: &Credential) -> Result<(), Error> {
+    pub fn replace(&self, credential: &Credential) -> Result<(), ClusterError> {
         let new = shown(credential)?;
         let mut shown = self.0.write();
         std::mem::replace(&mut *shown, new).replaced.cancel();
@@ -81,7 +81,7 @@ impl CertificateHolder {
     }
 }
 
-fn shown(credential: &Credential) -> Result<Shown, Error> {
+fn shown(credential: &Credential) -> Result<Shown, ClusterError> {
     let certificate = parse_pem(&credential.certificate.pem)?;
     let chain = vec![certificate, parse_pem(&credential.ca_pem)?];
     let mut longer = chain.clone();

@@ -17,7 +17,7 @@ use sha2::{Digest, Sha256};
 
 use super::authority::{END, NodeKey, bad, set_end};
 use super::crypto;
-use crate::Error;
+use crate::ClusterError;
 
 /// Earlier keys that are shown. A node that expects an older one has to join again.
 pub const KEPT: usize = 32;
@@ -30,10 +30,11 @@ pub struct KeySuccession(Vec<CertificateDer<'static>>);
 impl KeySuccession {
     /// Reads a stored succession from the present key on. Before that there may be a key that was never
     /// used.
-    pub fn parse(text: &str, present: [u8; 32]) -> Result<Self, Error> {
+    pub fn parse(text: &str, present: [u8; 32]) -> Result<Self, ClusterError> {
         let lines = text.lines().map(|line| STANDARD.decode(line));
         let stored: Result<Vec<_>, _> = lines.collect();
-        let stored = stored.map_err(|error| Error::Corrupt(format!("succession: {error}")))?;
+        let stored =
+            stored.map_err(|error| ClusterError::Corrupt(format!("succession: {error}")))?;
         let stored = stored.into_iter().map(CertificateDer::from);
         let known = stored.skip_while(|certificate| key_hash(certificate) != Some(present));
         Ok(Self(known.collect()))
@@ -49,7 +50,7 @@ impl KeySuccession {
     }
 
     /// The succession with a new key. `name` is the name by which peers know the node.
-    pub fn extend(&self, name: &str, old: &NodeKey, new: &NodeKey) -> Result<Self, Error> {
+    pub fn extend(&self, name: &str, old: &NodeKey, new: &NodeKey) -> Result<Self, ClusterError> {
         self.extend_with_pairs(name, None, &old.0, &new.0)
     }
 
@@ -59,7 +60,7 @@ impl KeySuccession {
         alias: Option<String>,
         old: &KeyPair,
         new: &KeyPair,
-    ) -> Result<Self, Error> {
+    ) -> Result<Self, ClusterError> {
         let names = Vec::from_iter([name.to_owned()].into_iter().chain(alias));
         let mut params = CertificateParams::new(names).map_err(bad)?;
         params.distinguished_name.push(DnType::CommonName, name);

@@ -12,7 +12,7 @@ mod sealers;
 pub(crate) mod token;
 
 pub use authority::{
-    ANY_PEER, Authority, Certificate, LIFE, Names, NodeKey, Request, Sealer, cluster_in,
+    ANY_PEER, Authority, Certificate, CertificateNames, LIFE, NodeKey, Request, Sealer, cluster_in,
     is_peer_name, peer_in, peer_name,
 };
 pub use config::{
@@ -34,16 +34,16 @@ use rustls::server::ParsedCertificate;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use crate::Error;
+use crate::ClusterError;
 
 /// Hash by which a join token pins the authority. Of several, that is the first, which signs.
-pub fn pin(ca_pem: &str) -> Result<[u8; 32], Error> {
+pub fn pin(ca_pem: &str) -> Result<[u8; 32], ClusterError> {
     Ok(Sha256::digest(parse_pem(ca_pem)?).into())
 }
 
-fn parse_pem(pem: &str) -> Result<CertificateDer<'static>, Error> {
+fn parse_pem(pem: &str) -> Result<CertificateDer<'static>, ClusterError> {
     CertificateDer::from_pem_slice(pem.as_bytes())
-        .map_err(|error| Error::Corrupt(format!("certificate: {error}")))
+        .map_err(|error| ClusterError::Corrupt(format!("certificate: {error}")))
 }
 
 /// The certificate that a peer presented, and of which it has the key. It is read at every call

@@ -21,7 +21,7 @@ use uuid::Uuid;
 use super::config::{any_time, bad};
 use super::key_succession::key_hash;
 use super::{KeySuccession, PeerCertificate};
-use crate::Error;
+use crate::ClusterError;
 
 /// The CAs that are trusted at a moment.
 struct Authorities {
@@ -35,7 +35,7 @@ struct Authorities {
 }
 
 impl Authorities {
-    fn new(pem: &str, former_keys: Vec<[u8; 32]>) -> Result<Arc<Self>, Error> {
+    fn new(pem: &str, former_keys: Vec<[u8; 32]>) -> Result<Arc<Self>, ClusterError> {
         let (mut roots, mut keys) = (RootCertStore::empty(), Vec::new());
         for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {
             let certificate = certificate.map_err(bad)?;
@@ -69,7 +69,7 @@ impl PeerTrust {
         cluster: Uuid,
         pem: &str,
         is_of_member: impl Fn(&PeerCertificate) -> bool + Send + Sync + 'static,
-    ) -> Result<Self, Error> {
+    ) -> Result<Self, ClusterError> {
         Ok(Self {
             cluster,
             authorities: Arc::new(RwLock::new(Authorities::new(pem, Vec::new())?)),
@@ -83,7 +83,7 @@ impl PeerTrust {
     }
 
     /// Trusts other CAs from now on. `succession` is that of the first one.
-    pub fn set(&self, pem: &str, succession: &str) -> Result<(), Error> {
+    pub fn set(&self, pem: &str, succession: &str) -> Result<(), ClusterError> {
         let present = key_hash(&super::parse_pem(pem)?).unwrap_or_default();
         let former_keys = KeySuccession::parse(succession, present)?.former_keys();
         *self.authorities.write() = Authorities::new(pem, former_keys)?;

@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use super::authority::{END, NodeKey, bad, peer_name, set_end};
 use super::key_succession::{KeySuccession, is_signed, key_hash, leads};
-use crate::Error;
+use crate::ClusterError;
 use crate::wire::proto::{ProofSigner, RecoveryProof};
 
 /// That a member of a cluster was recovered.
@@ -36,7 +36,11 @@ impl RecoveryClaim {
     }
 
     /// Signs the claim. With the succession, peers can check it that still have an earlier key on record.
-    pub fn sign(self, key: &NodeKey, succession: &KeySuccession) -> Result<RecoveryProof, Error> {
+    pub fn sign(
+        self,
+        key: &NodeKey,
+        succession: &KeySuccession,
+    ) -> Result<RecoveryProof, ClusterError> {
         let mut params = CertificateParams::new([self.name()]).map_err(bad)?;
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
         set_end(&mut params, END);
@@ -49,7 +53,11 @@ impl RecoveryClaim {
     }
 
     /// Makes the key with which the nodes of the new cluster bind the proof to their own keys.
-    pub fn delegate(self, members_key: &NodeKey, new_cluster: Uuid) -> Result<ProofSigner, Error> {
+    pub fn delegate(
+        self,
+        members_key: &NodeKey,
+        new_cluster: Uuid,
+    ) -> Result<ProofSigner, ClusterError> {
         let (key, new_cluster) = (NodeKey::generate()?, new_cluster.to_string());
         let name = self.name_in_binding(&new_cluster);
         let line = KeySuccession::default().extend(&name, members_key, &key)?;
@@ -67,7 +75,7 @@ impl RecoveryClaim {
         proof: RecoveryProof,
         signer: &ProofSigner,
         node_key: &NodeKey,
-    ) -> Result<RecoveryProof, Error> {
+    ) -> Result<RecoveryProof, ClusterError> {
         let key = NodeKey::from_pem(&signer.key_pem)?;
         let line = KeySuccession::parse(&signer.succession, key.hash().0)?;
         let name = self.name_in_binding(&signer.new_cluster);

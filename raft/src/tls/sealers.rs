@@ -6,7 +6,7 @@
 use muster_storage::state::ClusterIdentity;
 
 use super::{Authority, Sealer};
-use crate::Error;
+use crate::ClusterError;
 
 /// The most keys that a peer can make this node store.
 const KEYS_MAX: usize = 64;
@@ -50,9 +50,9 @@ impl Sealers {
     /// The key that is in use in a state.
     ///
     /// # Errors
-    /// [`Error::NotYet`] if the node has missed a rotation.
-    pub fn opening(&self, cluster: &ClusterIdentity) -> Result<Sealer, Error> {
-        let mut problem = Error::NotYet(
+    /// [`ClusterError::NotYet`] if the node has missed a rotation.
+    pub fn opening(&self, cluster: &ClusterIdentity) -> Result<Sealer, ClusterError> {
+        let mut problem = ClusterError::NotYet(
             "this node lacks the cluster's present keyring; it gets it from another node when it reaches one, or you \
              can copy the file `keyring` from there"
                 .into(),

@@ -7,7 +7,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use sha2::{Digest, Sha256};
 
-use crate::Error;
+use crate::ClusterError;
 
 const PREFIX: &str = "muster1-";
 
@@ -43,17 +43,22 @@ impl fmt::Display for Token {
 }
 
 impl FromStr for Token {
-    type Err = Error;
+    type Err = ClusterError;
 
-    fn from_str(text: &str) -> Result<Self, Error> {
-        let encoded = text.trim().strip_prefix(PREFIX).ok_or(Error::BadToken)?;
+    fn from_str(text: &str) -> Result<Self, ClusterError> {
+        let encoded = text
+            .trim()
+            .strip_prefix(PREFIX)
+            .ok_or(ClusterError::BadToken)?;
         let bytes = URL_SAFE_NO_PAD
             .decode(encoded)
-            .map_err(|_| Error::BadToken)?;
-        let (secret, pin) = bytes.split_first_chunk::<32>().ok_or(Error::BadToken)?;
+            .map_err(|_| ClusterError::BadToken)?;
+        let (secret, pin) = bytes
+            .split_first_chunk::<32>()
+            .ok_or(ClusterError::BadToken)?;
         Ok(Self {
             secret: *secret,
-            pin: pin.try_into().map_err(|_| Error::BadToken)?,
+            pin: pin.try_into().map_err(|_| ClusterError::BadToken)?,
         })
     }
 }

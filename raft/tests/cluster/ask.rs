@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use muster_raft::{Cluster, Error};
+use muster_raft::{Cluster, ClusterError};
 
 use crate::common::{Three, sees_dead, until};
 
@@ -25,8 +25,8 @@ fn answers(node: &Cluster) {
 async fn a_node_answers_whichever_asks_and_says_why_it_does_not() {
     let three = Three::start().await;
     let [a, b, c] = [0, 1, 2].map(|i| three.nodes[i].clone());
-    let refused = |answer: Result<Bytes, Error>, reason: &str| {
-        let said = matches!(&answer, Err(Error::Refused(why)) if why.contains(reason));
+    let refused = |answer: Result<Bytes, ClusterError>, reason: &str| {
+        let said = matches!(&answer, Err(ClusterError::Refused(why)) if why.contains(reason));
         assert!(said, "{answer:?}");
     };
     refused(a.ask(b.node_id(), Bytes::new()).await, "still starting");
@@ -52,7 +52,10 @@ async fn a_node_answers_whichever_asks_and_says_why_it_does_not() {
     .await;
     refused(a.ask(c.node_id(), "?".into()).await, "is not live");
     let nobody = a.ask(muster_storage::NodeId(4711), "?".into()).await;
-    assert!(matches!(nobody, Err(Error::NoSuchNode(_))), "{nobody:?}");
+    assert!(
+        matches!(nobody, Err(ClusterError::NoSuchNode(_))),
+        "{nobody:?}"
+    );
     // Two of three are left: none of them can be spared.
     refused(b.check_spare().await.map(|()| Bytes::new()), "voters");
     three.stop().await;

@@ -5,10 +5,10 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::time::Duration;
 
-use muster_raft::{Backup, Cluster, Error, Inspection, Purpose, Start, restore};
+use muster_raft::{Backup, Cluster, ClusterError, Inspection, Purpose, Start, restore};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Artifact, JoinToken, Object, Sha256, Token};
-use muster_storage::state::Row;
+use muster_storage::state::StateRow;
 use muster_storage::{Actor, Command, State, Timestamp};
 
 use crate::common::{found, has, options, proposal, until, write};
@@ -75,10 +75,13 @@ fn kept(state: &State) -> BTreeMap<Vec<u8>, Vec<u8>> {
     let rows = state.rows().unwrap().into_iter();
     let rows = rows.filter_map(|row| Some((row.key, row.value?)));
     rows.filter(|(key, value)| {
-        let (_, row) = Row::decode(key, value).unwrap();
+        let (_, row) = StateRow::decode(key, value).unwrap();
         matches!(
             row,
-            Row::Object(_) | Row::Lease(_) | Row::Report(_) | Row::Remembered(_)
+            StateRow::Object(_)
+                | StateRow::Lease(_)
+                | StateRow::Report(_)
+                | StateRow::Remembered(_)
         )
     })
     .collect()
@@ -111,12 +114,12 @@ async fn a_new_cluster_is_made_of_a_backup() {
         Vec::new()
     })
     .err();
-    assert!(matches!(why, Some(Error::Refused(_))), "{why:?}");
+    assert!(matches!(why, Some(ClusterError::Refused(_))), "{why:?}");
     let restored = restore(&file, dirs[1].path(), PASSPHRASE, "new", |_| Vec::new()).unwrap();
     assert!(restored.missing.is_empty());
     let again = restore(&file, dirs[1].path(), PASSPHRASE, "new", |_| Vec::new()).err();
     assert!(
-        matches!(&again, Some(Error::Refused(why)) if why.contains("not empty")),
+        matches!(&again, Some(ClusterError::Refused(why)) if why.contains("not empty")),
         "{again:?}"
     );
     let inspection = Inspection::open(dirs[1].path()).unwrap();

@@ -20,7 +20,7 @@ fn runtime() -> Runtime {
 }
 
 /// Work that blocks its thread until it is released.
-struct Work {
+struct BlockingWork {
     begun: oneshot::Sender<()>,
     released: mpsc::Receiver<()>,
 }
@@ -31,17 +31,17 @@ struct Hold {
     release: mpsc::Sender<()>,
 }
 
-fn long_work() -> (Work, Hold) {
+fn long_work() -> (BlockingWork, Hold) {
     let (tell, begun) = oneshot::channel();
     let (release, released) = mpsc::channel();
-    let work = Work {
+    let work = BlockingWork {
         begun: tell,
         released,
     };
     (work, Hold { begun, release })
 }
 
-impl Work {
+impl BlockingWork {
     fn run(self) {
         self.begun.send(()).unwrap();
         let _ = self.released.recv_timeout(LONGEST);

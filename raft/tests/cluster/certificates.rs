@@ -6,7 +6,7 @@ use std::time::Duration;
 use muster_raft::test_support::{
     Authority, Credential, KeySuccession, LIFE, NodeKey, proto, root_cause,
 };
-use muster_raft::{Cluster, Error};
+use muster_raft::{Cluster, ClusterError};
 use muster_storage::Timestamp;
 use muster_storage::model::Sha256;
 use rustls::RootCertStore;
@@ -258,14 +258,14 @@ async fn no_key_is_taken_that_could_not_be_made_known() {
     .await;
     let all = leader.renew_certificates(None).await;
     assert!(
-        matches!(&all, Err(Error::Refused(why)) if why.contains("not live")),
+        matches!(&all, Err(ClusterError::Refused(why)) if why.contains("not live")),
         "{all:?}"
     );
     other.stop().await;
     until("there is no quorum", || !leader.has_quorum()).await;
     let key = leader.parts().credentials.key_hash();
     let alone = leader.renew_certificates(Some(leader.node_id())).await;
-    assert!(matches!(alone, Err(Error::NoLeader)), "{alone:?}");
+    assert!(matches!(alone, Err(ClusterError::NoLeader)), "{alone:?}");
     assert_eq!(leader.parts().credentials.key_hash(), key);
     three.stop().await;
 }

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use muster_raft::{Cluster, Error, Start};
+use muster_raft::{Cluster, ClusterError, Start};
 use muster_storage::event::Subject;
 use muster_storage::model::AlertKind;
 use tempfile::TempDir;
@@ -54,7 +54,7 @@ async fn a_copy_is_refused_while_the_node_runs() {
             .await
             .err();
         assert!(
-            matches!(&refused, Some(Error::Diverged(why)) if why.contains("is a copy")),
+            matches!(&refused, Some(ClusterError::Diverged(why)) if why.contains("is a copy")),
             "{refused:?}"
         );
     }

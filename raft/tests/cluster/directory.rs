@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use muster_raft::{Cluster, Error, Inspection};
+use muster_raft::{Cluster, ClusterError, Inspection};
 
 use crate::common::{found, has, options, until, write};
 
@@ -18,11 +18,14 @@ async fn a_node_whose_log_was_emptied_does_not_start() {
     let kept = dir.path().join("kept");
     fs::rename(&log, &kept).unwrap();
     let refused = Cluster::start(options.clone()).await.err();
-    assert!(matches!(refused, Some(Error::Corrupt(_))), "{refused:?}");
+    assert!(
+        matches!(refused, Some(ClusterError::Corrupt(_))),
+        "{refused:?}"
+    );
     fs::create_dir(&log).unwrap();
     let refused = Cluster::start(options.clone()).await.err();
     assert!(
-        matches!(&refused, Some(Error::Corrupt(why)) if why.contains("join again")),
+        matches!(&refused, Some(ClusterError::Corrupt(why)) if why.contains("join again")),
         "{refused:?}"
     );
     // Nothing was made in its place, and with its log it goes on.
@@ -76,7 +79,7 @@ async fn lost_state_is_put_back_from_log_and_snapshot_or_the_node_does_not_start
     fs::remove_dir_all(dir.path().join("snapshots")).unwrap();
     let refused = Cluster::start(options).await.err();
     assert!(
-        matches!(&refused, Some(Error::Corrupt(why)) if why.contains("join again")),
+        matches!(&refused, Some(ClusterError::Corrupt(why)) if why.contains("join again")),
         "{refused:?}"
     );
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use muster_raft::{Cluster, Error, Start};
+use muster_raft::{Cluster, ClusterError, Start};
 use muster_storage::Actor;
 
 use crate::common::{Three, has, options, put, until, write};
@@ -12,7 +12,7 @@ async fn is_out(node: &Cluster) {
     assert!(!node.has_quorum());
     assert!(matches!(
         node.propose(put("wrong")).await,
-        Err(Error::Stopped(why)) if why.contains("join again")
+        Err(ClusterError::Stopped(why)) if why.contains("join again")
     ));
 }
 
@@ -41,7 +41,10 @@ async fn a_follower_that_differs_is_out_until_it_joins_anew() {
     // Its directory is no good any more, and says so.
     three.nodes[wrong].stop().await;
     let again = Cluster::start(three.resumed(wrong)).await.err();
-    assert!(matches!(again, Some(Error::Diverged(_))), "{again:?}");
+    assert!(
+        matches!(again, Some(ClusterError::Diverged(_))),
+        "{again:?}"
+    );
 
     let leader = &three.nodes[leader];
     leader

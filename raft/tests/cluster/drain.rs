@@ -1,6 +1,6 @@
 //! Nodes that are made ready to be stopped, by whichever node is asked.
 
-use muster_raft::{Cluster, Error};
+use muster_raft::{Cluster, ClusterError};
 use muster_storage::NodeId;
 
 use crate::common::{Three, sees_dead, until, write};
@@ -30,7 +30,7 @@ async fn any_node_drains_any_node_one_after_the_other() {
             let refused = asked.drain(second.node_id()).await;
             let reason = format!("node `{}` is draining", drained.node_name());
             assert!(
-                matches!(&refused, Err(Error::Refused(why)) if why.contains(&reason)),
+                matches!(&refused, Err(ClusterError::Refused(why)) if why.contains(&reason)),
                 "{refused:?}"
             );
         }
@@ -76,7 +76,7 @@ async fn leadership_does_not_go_to_a_node_that_is_draining() {
     .await;
     let refused = leader.transfer(Some(draining.node_id())).await;
     assert!(
-        matches!(&refused, Err(Error::Refused(why)) if why.contains("draining")),
+        matches!(&refused, Err(ClusterError::Refused(why)) if why.contains("draining")),
         "{refused:?}"
     );
     leader.transfer(None).await.unwrap();
@@ -90,20 +90,23 @@ async fn a_drain_that_cannot_be_or_would_harm_is_refused() {
     let leader = three.leader();
     let [leader, dead, asked] = [0, 1, 2].map(|i| &three.nodes[(leader + i) % 3]);
     let unknown = asked.drain(NodeId(u64::MAX)).await;
-    assert!(matches!(unknown, Err(Error::NoSuchNode(_))), "{unknown:?}");
+    assert!(
+        matches!(unknown, Err(ClusterError::NoSuchNode(_))),
+        "{unknown:?}"
+    );
     dead.stop().await;
     for node in [leader, asked] {
         until("the dead one is seen", || sees_dead(node, dead.node_id())).await;
     }
     let refused = asked.drain(dead.node_id()).await;
     assert!(
-        matches!(&refused, Err(Error::Refused(why)) if why.contains("not live")),
+        matches!(&refused, Err(ClusterError::Refused(why)) if why.contains("not live")),
         "{refused:?}"
     );
     for node in [leader, asked] {
         let refused = asked.drain(node.node_id()).await;
         assert!(
-            matches!(&refused, Err(Error::Refused(why)) if why.contains("nothing could be written")),
+            matches!(&refused, Err(ClusterError::Refused(why)) if why.contains("nothing could be written")),
             "{refused:?}"
         );
         assert!(!node.is_draining());

@@ -5,8 +5,8 @@ use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use muster_raft::{Cluster, Error};
-use muster_storage::engine::{Engine, Log, MemoryLog, MemoryRows};
+use muster_raft::{Cluster, ClusterError};
+use muster_storage::engine::{Engine, LogEngine, MemoryLog, MemoryRows};
 use muster_storage::{Command, Proposal};
 
 use crate::common::proposal;
@@ -18,7 +18,7 @@ struct Failing {
     fails: AtomicBool,
 }
 
-impl Log for Failing {
+impl LogEngine for Failing {
     fn bounds(&self) -> io::Result<Option<RangeInclusive<u64>>> {
         self.log.bounds()
     }
@@ -73,7 +73,10 @@ async fn a_node_whose_disk_fails_acknowledges_nothing_more() {
     log.fails.store(true, Ordering::Release);
     let error = cluster.propose(join_token()).await.err();
     assert!(
-        matches!(error, Some(Error::Timeout | Error::Stopped(_))),
+        matches!(
+            error,
+            Some(ClusterError::Timeout | ClusterError::Stopped(_))
+        ),
         "{error:?}"
     );
     let mut view = cluster.parts().node.view.clone();
@@ -82,6 +85,6 @@ async fn a_node_whose_disk_fails_acknowledges_nothing_more() {
     assert!(cluster.fault().unwrap().contains("no space left"));
     assert!(matches!(
         cluster.propose(join_token()).await,
-        Err(Error::Stopped(_))
+        Err(ClusterError::Stopped(_))
     ));
 }

@@ -3,7 +3,7 @@
 use std::fs;
 
 use muster_raft::test_support::{Authority, Credential, KeySuccession, NodeKey, REMOVED, proto};
-use muster_raft::{Cluster, Error, Purpose, Start, restore};
+use muster_raft::{Cluster, ClusterError, Purpose, Start, restore};
 use muster_storage::model::Sha256;
 use uuid::Uuid;
 
@@ -174,7 +174,7 @@ async fn a_backup_from_the_middle_of_a_rotation_can_finish_it() {
     let other = new
         .finish_ca_rotation(Sha256([1; 32]), new.actor().into())
         .await;
-    assert!(matches!(other, Err(Error::Refused(_))), "{other:?}");
+    assert!(matches!(other, Err(ClusterError::Refused(_))), "{other:?}");
     new.finish_ca_rotation(next, new.actor().into())
         .await
         .unwrap();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use muster_raft::{Cluster, Error, Start};
+use muster_raft::{Cluster, ClusterError, Start};
 use muster_storage::{Actor, Command};
 
 use crate::common::{Three, found, has, options, proposal, put, sees_dead, until, write};
@@ -26,10 +26,10 @@ async fn a_wrong_token_is_refused() {
         token: good,
     };
     let refused = Cluster::start(options(dirs[1].path(), "b", start)).await;
-    assert!(matches!(refused.err(), Some(Error::TokenRefused)));
+    assert!(matches!(refused.err(), Some(ClusterError::TokenRefused)));
     assert!(!muster_raft::belongs_to_cluster(dirs[1].path()).unwrap());
     let resumed = Cluster::start(options(dirs[1].path(), "b", Start::Resume)).await;
-    assert!(matches!(resumed.err(), Some(Error::NoCluster(_))));
+    assert!(matches!(resumed.err(), Some(ClusterError::NoCluster(_))));
     founder.stop().await;
 }
 
@@ -50,7 +50,7 @@ async fn a_removed_node_is_out() {
         three.nodes[leader]
             .remove("nobody", Actor("test".into()))
             .await,
-        Err(Error::NoSuchNode(_))
+        Err(ClusterError::NoSuchNode(_))
     ));
     three.stop().await;
 }
@@ -77,7 +77,7 @@ async fn a_removed_leader_hands_over_first_and_learns_that_it_is_out() {
     assert!(!gone.has_quorum());
     assert!(matches!(
         gone.propose(put("late")).await,
-        Err(Error::Stopped(_))
+        Err(ClusterError::Stopped(_))
     ));
     three.stop().await;
 }
@@ -111,7 +111,7 @@ async fn a_token_ends_by_the_clusters_time() {
         token,
     };
     let late = Cluster::start(options(dir.path(), "late", start)).await;
-    assert!(matches!(late.err(), Some(Error::TokenRefused)));
+    assert!(matches!(late.err(), Some(ClusterError::TokenRefused)));
     three.stop().await;
 }
 
@@ -162,7 +162,10 @@ async fn a_dead_learner_is_seen_and_can_be_removed() {
     .await;
     let name = format!("n{learner}");
     leader.remove(&name, Actor("test".into())).await.unwrap();
-    assert!(matches!(leader.find(&name), Err(Error::NoSuchNode(_))));
+    assert!(matches!(
+        leader.find(&name),
+        Err(ClusterError::NoSuchNode(_))
+    ));
     three.stop().await;
 }
 
@@ -178,7 +181,7 @@ async fn a_removal_that_would_leave_no_majority_is_refused() {
     .await;
     let refused = leader.remove(other.node_name(), Actor("test".into())).await;
     assert!(
-        matches!(&refused, Err(Error::Refused(why)) if why.contains("not be a majority")),
+        matches!(&refused, Err(ClusterError::Refused(why)) if why.contains("not be a majority")),
         "{refused:?}"
     );
     // The dead one can go, and then the other of two cannot.

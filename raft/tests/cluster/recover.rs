@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use muster_raft::{Cluster, Error, Purpose, Start, Survivor};
+use muster_raft::{Cluster, ClusterError, Purpose, Start, Survivor};
 use muster_storage::{Actor, State};
 
 use crate::common::{Three, has, options, until, write};
@@ -23,7 +23,7 @@ async fn a_survivor_goes_on_and_the_lost_ones_do_not_come_back() {
     let dir = three.dirs[survivor].path().to_owned();
     let running = Survivor::open(&dir).err();
     assert!(
-        matches!(&running, Some(Error::Io { doing, .. }) if doing.contains("still running")),
+        matches!(&running, Some(ClusterError::Io { doing, .. }) if doing.contains("still running")),
         "{running:?}"
     );
     three.stop().await;

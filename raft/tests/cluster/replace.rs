@@ -1,6 +1,6 @@
 //! A node whose disk is gone, and the one that takes its place.
 
-use muster_raft::{Cluster, Error};
+use muster_raft::{Cluster, ClusterError};
 use muster_storage::Actor;
 
 use crate::common::{Three, sees_dead, until, voters, write};
@@ -13,7 +13,7 @@ async fn replace(asked: &Cluster, dead: &Cluster, new: &Cluster) {
             .await
         {
             Ok(()) => return,
-            Err(Error::NotYet(_)) => {}
+            Err(ClusterError::NotYet(_)) => {}
             Err(error) => panic!("{error}"),
         }
     }
@@ -67,7 +67,10 @@ async fn a_new_node_takes_the_place_of_a_dead_one() {
     let unknown = asked
         .replace("n9", new.node_name(), Actor("test".into()))
         .await;
-    assert!(matches!(unknown, Err(Error::NoSuchNode(_))), "{unknown:?}");
+    assert!(
+        matches!(unknown, Err(ClusterError::NoSuchNode(_))),
+        "{unknown:?}"
+    );
     // The third of three may now be away.
     asked.stop().await;
     write(&leader, "with-the-new-one").await;
@@ -99,7 +102,7 @@ async fn a_replacement_that_would_harm_is_refused() {
     let refused = async |dead: &str, new: &str, words: &str| {
         let refused = asked.replace(dead, new, Actor("test".into())).await;
         assert!(
-            matches!(&refused, Err(Error::Refused(why)) if why.contains(words)),
+            matches!(&refused, Err(ClusterError::Refused(why)) if why.contains(words)),
             "{refused:?}"
         );
     };
@@ -116,7 +119,7 @@ async fn a_replacement_that_would_harm_is_refused() {
     until("there is no quorum", || !leader.has_quorum()).await;
     let alone = asked.replace(was, is, Actor("test".into())).await;
     assert!(
-        matches!(&alone, Err(Error::NoLeader | Error::Timeout)),
+        matches!(&alone, Err(ClusterError::NoLeader | ClusterError::Timeout)),
         "{alone:?}"
     );
     three.stop().await;

@@ -1,6 +1,6 @@
 //! Entries reach every node, and what was acknowledged outlives the loss of nodes.
 
-use muster_raft::{Cluster, Error, Limits};
+use muster_raft::{Cluster, ClusterError, Limits};
 use muster_storage::model::ObjectKind;
 
 use crate::common::{Three, found, has, options, put, until, write};
@@ -135,7 +135,7 @@ pub async fn keep_writing(
                 assert!(outcome.result.is_ok());
                 acknowledged.push(name);
             }
-            Err(Error::Stopped(_)) => break,
+            Err(ClusterError::Stopped(_)) => break,
             Err(_) => {}
         }
     }
@@ -217,7 +217,7 @@ async fn a_minority_says_so_soon() {
         refused = three.nodes[left].propose(put("a")) => refused,
     };
     assert!(
-        matches!(refused, Err(Error::NoLeader | Error::Timeout)),
+        matches!(refused, Err(ClusterError::NoLeader | ClusterError::Timeout)),
         "{refused:?}"
     );
     three.nodes[left].stop().await;

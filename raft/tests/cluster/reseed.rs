@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use muster_raft::{Cluster, Inspection, Limits, Options, Start};
+use muster_raft::{Cluster, Inspection, Limits, NodeOptions, Start};
 use muster_storage::{Actor, State};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -134,7 +134,7 @@ async fn a_transfer_that_is_interrupted_begins_anew() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_node_learns_from_a_leader_that_its_snapshot_does_not_know() {
     let dirs: Vec<_> = (0..3).map(|_| tempfile::tempdir().unwrap()).collect();
-    let options = |i: usize, start| Options {
+    let options = |i: usize, start| NodeOptions {
         limits: LIMITS,
         ..options(dirs[i].path(), &format!("n{i}"), start)
     };

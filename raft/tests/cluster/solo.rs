@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use muster_raft::test_support::PROPOSAL_BYTES_MAX;
-use muster_raft::{Cluster, Error};
+use muster_raft::{Cluster, ClusterError};
 use muster_storage::model::ObjectKind;
 use muster_storage::{Actor, Command, Effect, NodeId, Proposal, Revision};
 
@@ -43,7 +43,7 @@ async fn solo_proposes_reads_and_follows() {
     cluster.stop().await;
     assert!(matches!(
         cluster.propose(put("b")).await,
-        Err(Error::Stopped(_))
+        Err(ClusterError::Stopped(_))
     ));
 }
 
@@ -96,6 +96,9 @@ async fn what_is_too_large_for_the_peer_link_is_refused_before_it_is_written() {
     };
     let before = cluster.read(muster_storage::State::revision);
     let refused = cluster.propose(proposal).await;
-    assert!(matches!(refused, Err(Error::Refused(_))), "{refused:?}");
+    assert!(
+        matches!(refused, Err(ClusterError::Refused(_))),
+        "{refused:?}"
+    );
     assert_eq!(cluster.read(muster_storage::State::revision), before);
 }

@@ -1,6 +1,8 @@
 //! openraft's own suite for storages, against ours, on disk and in memory.
 
-use muster_raft::test_support::{Disk, Host, LogStore, StateMachine, TypeConfig, note, proto};
+use muster_raft::test_support::{
+    DataDisk, LogStore, NodeHost, StateMachine, TypeConfig, note, proto,
+};
 use muster_storage::engine::Engine;
 use openraft::StorageError;
 use openraft::errors::ErrorSource;
@@ -20,9 +22,10 @@ fn build(
 ) -> Result<(LogStore, StateMachine), StorageError<TypeConfig>> {
     let snapshots = dir.path().join("snapshots");
     std::fs::create_dir_all(&snapshots).map_err(failed)?;
-    let log = LogStore::open(engine, &Disk::default(), &Host::Real, false).map_err(failed)?;
-    let state_machine =
-        StateMachine::open(engine, &Disk::default(), snapshots, Host::Real).map_err(failed)?;
+    let log =
+        LogStore::open(engine, &DataDisk::default(), &NodeHost::Real, false).map_err(failed)?;
+    let state_machine = StateMachine::open(engine, &DataDisk::default(), snapshots, NodeHost::Real)
+        .map_err(failed)?;
     Ok((log, state_machine))
 }
 

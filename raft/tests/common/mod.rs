@@ -5,18 +5,18 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 use std::time::Duration;
 
-use muster_raft::{Cluster, Error, Limits, Options, Role, Start, Timing};
+use muster_raft::{Cluster, ClusterError, Limits, NodeOptions, Role, Start, Timing};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, Profile};
-use muster_storage::{Actor, Command, NodeId, Outcome, Proposal, RequestId};
+use muster_storage::{Actor, Command, NodeId, Proposal, ProposalOutcome, RequestId};
 use tempfile::TempDir;
 use uuid::Uuid;
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A node on `dir` with free ports.
-pub fn options(dir: &Path, name: &str, start: Start) -> Options {
-    Options {
+pub fn options(dir: &Path, name: &str, start: Start) -> NodeOptions {
+    NodeOptions {
         data_dir: dir.to_owned(),
         node_name: name.into(),
         advertise: IpAddr::V4(Ipv4Addr::LOCALHOST),
@@ -63,12 +63,12 @@ pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
 }
 
 /// Proposes until it is taken; for writes that may be made twice.
-pub async fn write(cluster: &Cluster, name: &str) -> Outcome {
+pub async fn write(cluster: &Cluster, name: &str) -> ProposalOutcome {
     let writing = async {
         loop {
             match cluster.propose(put(name)).await {
                 Ok(outcome) => return outcome,
-                Err(Error::Timeout | Error::NoLeader) => {}
+                Err(ClusterError::Timeout | ClusterError::NoLeader) => {}
                 Err(error) => panic!("{error}"),
             }
         }
@@ -159,7 +159,7 @@ impl Three {
     }
 
     /// How a stopped node starts again.
-    pub fn resumed(&self, i: usize) -> Options {
+    pub fn resumed(&self, i: usize) -> NodeOptions {
         let mut options = options(self.dirs[i].path(), &format!("n{i}"), Start::Resume);
         options.limits = self.limits;
         options

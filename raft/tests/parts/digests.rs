@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use muster_raft::test_support::internals::digests::{Verdict, judge};
+use muster_raft::test_support::internals::digests::{DigestVerdict, judge};
 use muster_storage::state::Digest;
 
 /// Digests of nodes 1, 2 … by a letter each; a dot for one that said nothing.
@@ -14,13 +14,13 @@ fn said(digests: &str) -> BTreeMap<u64, Digest> {
 }
 
 /// What node 1 judges: digests, voters, leader, live peers; and how.
-type Row<'a> = (&'a str, &'a [u64], Option<u64>, &'a [u64], Verdict);
+type DigestCase<'a> = (&'a str, &'a [u64], Option<u64>, &'a [u64], DigestVerdict);
 
 #[test]
 fn the_majority_is_right_and_without_one_the_leader() {
-    use Verdict::{Out, Same};
-    let others = |ids: &[u64]| Verdict::Others(ids.iter().copied().collect());
-    let rows: [Row<'_>; 15] = [
+    use DigestVerdict::{Out, Same};
+    let others = |ids: &[u64]| DigestVerdict::Others(ids.iter().copied().collect());
+    let rows: [DigestCase<'_>; 15] = [
         ("aaa", &[1, 2, 3], Some(2), &[2, 3], Same),
         ("a..", &[1, 2, 3], Some(2), &[2, 3], Same),
         (".aa", &[1, 2, 3], Some(2), &[2, 3], Same),

@@ -9,8 +9,8 @@ const WITNESS: u64 = 0;
 fn of_a_majority_that_sees_the_end_the_one_with_the_longest_log_stands() {
     let five: &[&[u64]] = &[&[1, 2, 3, 4, 5]];
     // Voters, who sees the end with which log, who of them drains, who stands.
-    type Case<'a> = (&'a [&'a [u64]], &'a [(u64, u64)], &'a [u64], Option<u64>);
-    let cases: [Case; 11] = [
+    type EndedLeaderCase<'a> = (&'a [&'a [u64]], &'a [(u64, u64)], &'a [u64], Option<u64>);
+    let cases: [EndedLeaderCase; 11] = [
         (&[&[WITNESS, 2, 3]], &[(WITNESS, 7), (2, 7)], &[], Some(2)),
         (
             &[&[WITNESS, 2, 3]],

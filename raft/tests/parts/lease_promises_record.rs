@@ -8,7 +8,7 @@ use muster_raft::test_support::internals::lease_promises_vouch::Vouch;
 use muster_storage::command::{Bind, DhcpClient, PutMode};
 use muster_storage::model::{Mac, Object};
 use muster_storage::{
-    Actor, Command, Entry, NodeId, Proposal, RequestId, Revision, State, Timestamp,
+    Actor, Command, CommandEntry, NodeId, Proposal, RequestId, Revision, State, Timestamp,
 };
 use serde_json::json;
 use uuid::Uuid;
@@ -22,7 +22,7 @@ const MARGIN: u64 = 10_000;
 const LATE: u64 = Command::RELEASE_MS + MARGIN;
 
 /// A node's state and clocks, with a lease that is bound. Its boot clock begins with the lease.
-struct Node {
+struct PromisingNode {
     state: State,
     index: u64,
     time: Timestamp,
@@ -30,7 +30,7 @@ struct Node {
     promises: Promises,
 }
 
-impl Node {
+impl PromisingNode {
     fn new(resumes: bool) -> Self {
         let mut node = Self {
             state: State::default(),
@@ -53,7 +53,7 @@ impl Node {
 
     fn apply(&mut self, command: Command) {
         self.index += 1;
-        let entry = Entry {
+        let entry = CommandEntry {
             at: self.time,
             proposals: vec![Proposal::new(
                 RequestId(Uuid::from_u128(self.index.into())),
@@ -142,14 +142,14 @@ const OTHER: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 11);
 
 #[test]
 fn what_nobody_confirmed_is_vouched_for() {
-    let mut node = Node::new(false);
+    let mut node = PromisingNode::new(false);
     node.release();
     assert!(node.vouches());
 }
 
 #[test]
 fn a_release_that_was_written_after_a_confirmation_waits_for_its_end() {
-    let mut node = Node::new(false);
+    let mut node = PromisingNode::new(false);
     node.confirm();
     node.pass(300);
     node.release();
@@ -162,7 +162,7 @@ fn a_release_that_was_written_after_a_confirmation_waits_for_its_end() {
 
 #[test]
 fn one_that_was_written_long_after_is_the_clients_last_word() {
-    let mut node = Node::new(false);
+    let mut node = PromisingNode::new(false);
     node.confirm();
     node.pass(LATE + 1);
     node.release();
@@ -171,7 +171,7 @@ fn one_that_was_written_long_after_is_the_clients_last_word() {
 
 #[test]
 fn a_correction_of_the_time_makes_no_release_older() {
-    let mut node = Node::new(false);
+    let mut node = PromisingNode::new(false);
     node.confirm();
     let to = node.time.plus_secs(600);
     node.apply(Command::CorrectTime { to });
@@ -182,7 +182,7 @@ fn a_correction_of_the_time_makes_no_release_older() {
 
 #[test]
 fn a_client_that_tells_this_node_or_is_bound_anew_ends_the_promise() {
-    let mut told = Node::new(false);
+    let mut told = PromisingNode::new(false);
     told.pass(5);
     told.confirm();
     told.release();
@@ -191,7 +191,7 @@ fn a_client_that_tells_this_node_or_is_bound_anew_ends_the_promise() {
     told.end(6);
     assert!(told.vouches());
 
-    let mut bound = Node::new(false);
+    let mut bound = PromisingNode::new(false);
     bound.confirm();
     bound.release();
     assert!(!bound.vouches());
@@ -201,7 +201,7 @@ fn a_client_that_tells_this_node_or_is_bound_anew_ends_the_promise() {
 
 #[test]
 fn what_an_earlier_life_may_have_confirmed_is_not_vouched_for() {
-    let mut node = Node::new(true);
+    let mut node = PromisingNode::new(true);
     node.pass(LATE);
     node.release();
     assert!(!node.vouches());
@@ -215,7 +215,7 @@ fn what_an_earlier_life_may_have_confirmed_is_not_vouched_for() {
 
 #[test]
 fn a_shorter_promise_takes_nothing_back() {
-    let mut node = Node::new(false);
+    let mut node = PromisingNode::new(false);
     node.confirm();
     let lease = node.state.lease(ADDRESS).expect("a lease").object.clone();
     node.promises.give(&lease, 1, node.boot);
@@ -226,8 +226,8 @@ fn a_shorter_promise_takes_nothing_back() {
 
 #[test]
 fn what_is_of_no_consequence_is_forgotten() {
-    let mut node = Node::new(false);
-    let known = |node: &Node| node.promises.remembered().0;
+    let mut node = PromisingNode::new(false);
+    let known = |node: &PromisingNode| node.promises.remembered().0;
     node.confirm();
     node.confirm();
     node.pass(LATE);
@@ -255,7 +255,7 @@ fn what_is_of_no_consequence_is_forgotten() {
 #[test]
 fn an_address_that_is_kept_keeps_no_other() {
     for resumes in [false, true] {
-        let mut node = Node::new(resumes);
+        let mut node = PromisingNode::new(resumes);
         node.confirm();
         node.release();
         node.pass(LATE + 1);
@@ -271,7 +271,7 @@ fn an_address_that_is_kept_keeps_no_other() {
 /// A node names a bounded number of addresses, and vouches for nothing that was given back after them.
 #[test]
 fn more_promises_than_can_be_named_end_what_is_vouched_for() {
-    let mut node = Node::new(false);
+    let mut node = PromisingNode::new(false);
     let subnet = serde_json::from_value(json!({
         "name": "lab", "cidr": "192.0.0.0/16", "pools": ["192.0.2.10-192.0.99.0"],
         "lease_secs": LEASE, "match": "mac",

@@ -1,6 +1,8 @@
 //! Tests of `membership/replace.rs`.
 
-use muster_raft::test_support::internals::membership_replace::{Health, Seen, Step, next_step};
+use muster_raft::test_support::internals::membership_replace::{
+    Health, ReplacementStep, Seen, next_step,
+};
 
 fn seen(id: u64) -> Seen {
     Seen {
@@ -38,16 +40,16 @@ fn the_new_node_votes_before_the_dead_one_goes() {
         ..seen.clone()
     };
     for (dead, new, expected) in [
-        (&dead, &learner, Step::Wait),
-        (&dead, &unheard(&learner), Step::Wait),
-        (&dead, &unheard(&new), Step::Wait),
+        (&dead, &learner, ReplacementStep::Wait),
+        (&dead, &unheard(&learner), ReplacementStep::Wait),
+        (&dead, &unheard(&new), ReplacementStep::Wait),
         // Dead for longer than the leader runs.
-        (&unheard(&dead), &new, Step::Remove),
-        (&dead, &new, Step::Remove),
+        (&unheard(&dead), &new, ReplacementStep::Remove),
+        (&dead, &new, ReplacementStep::Remove),
         // The leader died after it had removed the dead node from the state.
-        (&struck, &new, Step::Wait),
-        (&gone, &learner, Step::Wait),
-        (&gone, &new, Step::Done),
+        (&struck, &new, ReplacementStep::Wait),
+        (&gone, &learner, ReplacementStep::Wait),
+        (&gone, &new, ReplacementStep::Done),
     ] {
         assert_eq!(next_step(dead, new), expected, "{dead:?} by {new:?}");
     }
@@ -78,7 +80,7 @@ fn what_would_harm_is_refused_with_what_to_do_instead() {
     ] {
         let step = next_step(dead, new);
         assert!(
-            matches!(&step, Step::Refuse(why) if why.contains(words)),
+            matches!(&step, ReplacementStep::Refuse(why) if why.contains(words)),
             "{step:?} without {words}"
         );
     }

@@ -13,7 +13,9 @@ use muster_storage::command::PutMode;
 use muster_storage::engine::{Engine, RocksRows, Rows, digest_of};
 use muster_storage::model::Object;
 use muster_storage::state::RowWrite;
-use muster_storage::{Actor, Command, Entry, Proposal, RequestId, Revision, State, Timestamp};
+use muster_storage::{
+    Actor, Command, CommandEntry, Proposal, RequestId, Revision, State, Timestamp,
+};
 use prost::Message as _;
 use tempfile::TempDir;
 
@@ -32,7 +34,7 @@ fn put(name: &str) -> Proposal {
 /// Rows of a state in which some profiles were put, as a node writes them.
 fn write_rows(rows: &dyn Rows, names: &[&str]) {
     let mut state = State::default();
-    let entry = Entry {
+    let entry = CommandEntry {
         at: Timestamp(1),
         proposals: names.iter().map(|name| put(name)).collect(),
     };

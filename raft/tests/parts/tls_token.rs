@@ -1,6 +1,6 @@
 //! Tests of `tls/token.rs`.
 
-use muster_raft::Error;
+use muster_raft::ClusterError;
 use muster_raft::test_support::internals::tls_token::Token;
 
 #[test]
@@ -9,6 +9,6 @@ fn text_comes_back_whole_and_garbage_does_not() {
     let text = format!(" {token}\n");
     assert!(text.parse::<Token>().unwrap() == token);
     for bad in ["", "muster1-", "muster1-AAAA", "other", "muster1-ä"] {
-        assert!(matches!(bad.parse::<Token>(), Err(Error::BadToken)));
+        assert!(matches!(bad.parse::<Token>(), Err(ClusterError::BadToken)));
     }
 }

@@ -1,7 +1,7 @@
 //! Tests of `upgrade.rs`.
 
 use muster_raft::test_support::internals::upgrade::{Schemas, judge, unsure};
-use muster_raft::{Health, HealthState, NodeStatus, Role, Status};
+use muster_raft::{Health, HealthState, NodeStatus, RaftStatus, Role};
 use muster_storage::{NodeId, Revision};
 use uuid::Uuid;
 
@@ -28,8 +28,8 @@ fn node(id: u64, version: &str) -> NodeStatus {
 }
 
 /// Led by n2.
-fn cluster(versions: [&str; 3]) -> Status {
-    Status {
+fn cluster(versions: [&str; 3]) -> RaftStatus {
+    RaftStatus {
         broken_paths: Vec::new(),
         cluster_id: Uuid::nil(),
         leader: Some(NodeId(2)),
@@ -39,7 +39,7 @@ fn cluster(versions: [&str; 3]) -> Status {
     }
 }
 
-fn left(status: &Status, to: Option<&str>) -> Vec<String> {
+fn left(status: &RaftStatus, to: Option<&str>) -> Vec<String> {
     judge(status, Schemas::default(), to.map(str::to_owned)).left
 }
 
@@ -120,8 +120,8 @@ fn what_was_begun_is_ended_first() {
 
 #[test]
 fn nothing_is_taken_down_while_anything_is_amiss() {
-    type Change = fn(&mut Status);
-    let cases: [(Change, &str); 7] = [
+    type StatusEdit = fn(&mut RaftStatus);
+    let cases: [(StatusEdit, &str); 7] = [
         (
             |status| {
                 status.nodes.last_mut().unwrap().health =

@@ -11,8 +11,8 @@ mod texts;
 mod writes;
 
 pub use rights::Rights;
-pub use rule::{Rule, Verb};
-pub use target::{Labels, Part, Scope, Target};
+pub use rule::{AccessRule, Verb};
+pub use target::{AccessTarget, Labels, Scope, TargetPart};
 pub use writes::Denied;
 
 /// The first user of a cluster, and the role that may do everything. Root is this user on the socket of a node.

@@ -14,7 +14,7 @@ pub use keys::KeyCommand;
 pub use lifecycle::LifecycleCommand;
 pub use machines::{Claimant, DiscoveryCommand, MachineRename, PowerCommand};
 pub use old_lease::OldLease;
-pub use outcome::{Effect, Outcome, Rejection, TokenUse};
+pub use outcome::{Effect, ProposalOutcome, Rejection, TokenUse};
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -24,9 +24,9 @@ use uuid::Uuid;
 
 use crate::journal::{Act, Delivery, JournalFile, Origin};
 use crate::{
-    Alert, AppliedBootenv, AppliedFields, Arch, Attempt, ExternalLease, Identity, JoinToken, Lock,
-    Mac, Member, NodeId, Object, ObjectKind, Octets, ProviderKeys, Revision, SealedKey, Seen,
-    SetName, Sha256, Timestamp, Token, Verdict,
+    Alert, AppliedBootenv, AppliedFields, Arch, Attempt, ExternalLease, Identity, InstallVerdict,
+    JoinToken, Lock, Mac, Member, NodeId, Object, ObjectKind, Octets, ProviderKeys, Revision,
+    SealedKey, Seen, SetName, Sha256, Timestamp, Token,
 };
 
 /// The id of a proposal, by which a retry is recognised. The proposer chooses it at random.
@@ -98,10 +98,11 @@ pub enum Remember {
     },
 }
 
-/// One log entry: up to [`Entry::PROPOSALS_MAX`] proposals and the leader's time.
+/// One log entry: up to [`CommandEntry::PROPOSALS_MAX`] proposals and the leader's time.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Entry {
+#[serde(rename = "Entry")]
+pub struct CommandEntry {
     /// The leader's clock when it made the entry, with [`State::time_set_back`](crate::State::time_set_back) in it. If
     /// this clock goes back, the time of the state does not.
     pub at: Timestamp,
@@ -109,7 +110,7 @@ pub struct Entry {
     pub proposals: Vec<Proposal>,
 }
 
-impl Entry {
+impl CommandEntry {
     /// The most proposals in an entry. A revision has room for 256 positions per log index.
     pub const PROPOSALS_MAX: usize = 256;
 }
@@ -330,7 +331,7 @@ pub enum Command {
         body: String,
         /// The result of its install. Absent if the machine did not send a valid token.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        verdict: Option<Verdict>,
+        verdict: Option<InstallVerdict>,
         /// The node that received the callback.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         node: Option<NodeId>,

@@ -12,7 +12,8 @@ use crate::{
 /// One change in the state, with the revision that made it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Change {
+#[serde(rename = "Change")]
+pub struct StateChange {
     /// The revision of the proposal. One proposal can make several changes.
     pub revision: Revision,
     /// The time of the log entry.
@@ -20,7 +21,7 @@ pub struct Change {
     /// Who made the change.
     pub actor: Actor,
     /// Whether the subject was created, updated or deleted.
-    pub action: Action,
+    pub action: ChangeAction,
     /// The subject after the change, or before it if it was deleted. It has no secrets.
     pub subject: Subject,
 }
@@ -28,7 +29,8 @@ pub struct Change {
 /// What happened to the subject of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Action {
+#[serde(rename = "Action")]
+pub enum ChangeAction {
     /// It was created.
     Created,
     /// It was updated.
@@ -37,7 +39,7 @@ pub enum Action {
     Deleted,
 }
 
-impl Action {
+impl ChangeAction {
     /// The word for this action on a lease, which is given as it is now.
     pub fn of_lease(self, lease: &Lease) -> &'static str {
         match (self, lease.state, lease.free) {

@@ -32,7 +32,7 @@ pub enum Variable {
 
 /// What is known of a variable.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Known {
+pub enum KnownVariable {
     Undefined,
     /// It has a value, which rules cannot read.
     Secret,
@@ -40,9 +40,9 @@ pub enum Known {
 }
 
 /// Gives the values of variables.
-pub type Lookup<'a> = &'a dyn Fn(&Variable) -> Known;
+pub type Lookup<'a> = &'a dyn Fn(&Variable) -> KnownVariable;
 
-impl Known {
+impl KnownVariable {
     pub fn text(text: &str) -> Self {
         Self::Value(text.into())
     }

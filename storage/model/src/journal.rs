@@ -95,7 +95,8 @@ pub struct Origin {
 /// What became of an act.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Ending {
+#[serde(rename = "Ending")]
+pub enum ActEnding {
     /// It was done.
     Done,
     /// Credentials or rights were missing.
@@ -120,7 +121,7 @@ pub struct Act {
     /// The key of the thing. Installs and locks have the name of their machine, tokens that of their user.
     pub key: String,
     /// What became of it.
-    pub outcome: Ending,
+    pub outcome: ActEnding,
     /// More about it, for people.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub detail: String,
@@ -162,7 +163,7 @@ impl Act {
             action: action.to_owned(),
             kind: kind.to_owned(),
             key: key.to_owned(),
-            outcome: Ending::Done,
+            outcome: ActEnding::Done,
             detail: String::new(),
             count: None,
             labels: Labels::new(),

@@ -84,7 +84,9 @@ use crate::state::State;
 ///
 /// The struct is the stored form and the form in the API. So a field that is added needs `#[serde(default)]`, and
 /// must be absent when it has its default value. Which schema has a field follows from its name.
-pub trait Kind: Clone + Default + PartialEq + Serialize + DeserializeOwned + JsonSchema {
+pub trait KindOfObject:
+    Clone + Default + PartialEq + Serialize + DeserializeOwned + JsonSchema
+{
     /// The word for one object, as in `kind: machine`.
     const ONE: &'static str;
     /// The word for several, as in paths and commands.
@@ -162,7 +164,7 @@ pub trait Kind: Clone + Default + PartialEq + Serialize + DeserializeOwned + Jso
 }
 
 /// A kind that is in the list, so that objects of it can be stored.
-pub trait Listed: Kind {
+pub trait Listed: KindOfObject {
     /// Its place in the list.
     const KIND: ObjectKind;
 
@@ -184,7 +186,7 @@ struct About {
 }
 
 impl About {
-    const fn of<K: Kind>() -> Self {
+    const fn of<K: KindOfObject>() -> Self {
         Self {
             one: K::ONE,
             many: K::MANY,

@@ -24,17 +24,17 @@ mod values;
 pub mod wildcard;
 
 pub use command::{
-    Actor, Command, Effect, Entry, Outcome, Proposal, Rejection, Remember, RequestId,
+    Actor, Command, CommandEntry, Effect, Proposal, ProposalOutcome, Rejection, Remember, RequestId,
 };
 pub use compat::{Feature, KEPT_BY_PUT, stored_texts};
 pub use cost::cost;
-pub use event::Change;
+pub use event::StateChange;
 pub use expression::{LabelTest, LabelValue, Selector, Term, ValuePattern, outputs_in};
 pub use iso_paths::{iso_path, machine_of_iso_path};
 pub use kinds::{
     Artifact, ArtifactSettings, AtOnce, BootFiles, Bootenv, Certificate, ConflictDetection,
     Content, DelegateTo, DiscoveryRule, DriverProtocol, Environment, Expected, HIDDEN,
-    HardwareMatch, HelpGroup, Identity, InitrdSource, JournalSettings, Kind, LOCAL, Listed,
+    HardwareMatch, HelpGroup, Identity, InitrdSource, JournalSettings, KindOfObject, LOCAL, Listed,
     Machine, MachinePool, Match, Medium, NamedInitrd, Object, ObjectKind, On, Param, Params,
     ParamsMut, PowerDriver, Profile, Provider, PublishMode, Purpose, RecordType, RecordValue,
     Reference, RelayInterface, RenderedFile, Reservation, Role, SecretField, Settings, SiteDhcp,
@@ -45,21 +45,22 @@ pub use kinds::{
 pub use records::{
     AgentHost, AgentProcess, Agents, Alert, AlertKind, Applied, AppliedBootenv, AppliedField,
     AppliedFields, Attempt, BIOS_PARAM, Batch, BiosSettings, Block, BmcCause, BmcChange,
-    BmcIdentity, BmcProblem, BootReport, BootStep, CONFIRM_INSTALL, ChangeNote, Choice,
-    ChooseDisks, ClaimCreation, ClaimExpiry, Cleanup, ClientKey, Credential, DISKLESS_HOST_KEY,
+    BmcIdentity, BmcProblem, BootReport, BootStep, CONFIRM_INSTALL, ChangeNote, ChooseDisks,
+    ChosenMachine, ClaimCreation, ClaimExpiry, Cleanup, ClientKey, Credential, DISKLESS_HOST_KEY,
     Delegation, DeletedMachine, Discovered, DiscoveryReport, Disk, DiskChoice, DiskContents,
     DiskState, DiskUnlock, DisklessBoot, DisklessReport, DriveMedia, Ended, ExternalLease,
-    FACTS_MAX, Fact, Failure, FirmwareInventory, FirmwareUpdate, FirmwareVersion, FormerMark,
-    Handover, Hardware, HardwareChange, HardwareHealth, HealthLevel, HealthReading, HealthReport,
-    INSTALL_DISK, Identifier, Install, InstallDisks, InstallPhase, InstalledMedium, Inventory, Job,
-    JobPhase, JobStatus, JobStep, JoinToken, KeptPassword, Lease, LeaseRule, LeaseState, Lifecycle,
-    Lock, Log, LoginOutcome, MachineClaim, Mark, MarkSelection, Member, MemoryModule, NetworkCard,
-    NextAction, Output, OutputValue, Part, PoolExit, PoolPhase, Pooled, Power, PowerAction,
-    PowerOrder, PowerPhase, PowerState, PowerStep, ProviderKeys, RAID_PARAM, RaidChange,
-    RaidDrives, RaidVolume, Reading, Record, RefusedLogins, ReturnedFile, Run, RunChange, RunPhase,
-    Sealed, SealedKey, Seen, Served, ServiceNote, Session, SetName, SkippedTarget, Start, Status,
-    Step, StepOutcome, StepResult, Tally, Timeline, Token, Turn, UnderWay, UnerasedMachine,
-    Verdict, Work, is_bios_password, printable, real_serial, real_uuid,
+    FACTS_MAX, Fact, FirmwareInventory, FirmwareUpdate, FirmwareVersion, FormerMark, Handover,
+    Hardware, HardwareChange, HardwareHealth, HardwarePart, HealthLevel, HealthReading,
+    HealthReport, INSTALL_DISK, Identifier, Install, InstallDisks, InstallPhase, InstallStatus,
+    InstallVerdict, InstalledMedium, Inventory, Job, JobPhase, JobStatus, JobStep, JoinToken,
+    KeptPassword, Lease, LeaseRule, LeaseState, Lifecycle, Lock, LoginOutcome, MachineClaim, Mark,
+    MarkSelection, Member, MemoryModule, NetworkCard, NextAction, Output, OutputValue, PoolExit,
+    PoolPhase, Pooled, Power, PowerAction, PowerOrder, PowerPhase, PowerState, PowerStep,
+    ProviderKeys, RAID_PARAM, RaidChange, RaidDrives, RaidVolume, Reading, RefusedLogins,
+    ReturnedFile, Run, RunChange, RunFailure, RunPhase, ScriptLog, Sealed, SealedKey, Seen, Served,
+    ServiceNote, SetName, SignOnSession, SkippedTarget, Start, StepOutcome, StepResult, StepWork,
+    StoredRecord, Tally, Timeline, TimelineStep, Token, Turn, UnderWay, UnerasedMachine,
+    is_bios_password, printable, real_serial, real_uuid,
 };
 pub use rules::is_host_name;
 pub use state::State;

@@ -50,21 +50,21 @@ pub use discovery::{
 pub use disk_states::{DiskContents, DiskState, DiskUnlock, InstallDisks, InstalledMedium};
 pub use diskless::{DISKLESS_HOST_KEY, DisklessBoot, DisklessReport};
 pub use hardware::{
-    ChooseDisks, Disk, DiskChoice, Hardware, INSTALL_DISK, Mark, MemoryModule, NetworkCard, Part,
-    printable, real_serial, real_uuid,
+    ChooseDisks, Disk, DiskChoice, Hardware, HardwarePart, INSTALL_DISK, Mark, MemoryModule,
+    NetworkCard, printable, real_serial, real_uuid,
 };
 pub(crate) use hardware::{HardwareMarks, listed_serials};
 pub use health::{
     FirmwareInventory, FirmwareVersion, HardwareHealth, HealthLevel, HealthReading, HealthReport,
 };
 pub use install::{
-    Attempt, BootReport, CONFIRM_INSTALL, Ended, Install, InstallPhase, Lock, Served, Status,
-    Verdict,
+    Attempt, BootReport, CONFIRM_INSTALL, Ended, Install, InstallPhase, InstallStatus,
+    InstallVerdict, Lock, Served,
 };
 pub use job::{
-    Block, Choice, Delegation, Failure, Job, JobPhase, JobStatus, JobStep, Log, NextAction, Output,
-    OutputValue, ReturnedFile, Run, RunChange, RunPhase, SkippedTarget, Start, StepOutcome,
-    StepResult, Work,
+    Block, ChosenMachine, Delegation, Job, JobPhase, JobStatus, JobStep, NextAction, Output,
+    OutputValue, ReturnedFile, Run, RunChange, RunFailure, RunPhase, ScriptLog, SkippedTarget,
+    Start, StepOutcome, StepResult, StepWork,
 };
 pub use lease::{ClientKey, Lease, LeaseRule, LeaseState};
 pub use lifecycle::{DeletedMachine, Lifecycle, ServiceNote};
@@ -75,8 +75,10 @@ pub use power::{
 };
 pub use raid::{DriveMedia, RAID_PARAM, RaidChange, RaidDrives, RaidVolume};
 pub use sealed::{Sealed, SealedKey};
-pub use timeline::{BootStep, ExternalLease, FACTS_MAX, Fact, Seen, Step, Timeline, UnderWay};
-pub use token::{ProviderKeys, Session, Token};
+pub use timeline::{
+    BootStep, ExternalLease, FACTS_MAX, Fact, Seen, Timeline, TimelineStep, UnderWay,
+};
+pub use token::{ProviderKeys, SignOnSession, Token};
 
 use serde::{Deserialize, Serialize};
 
@@ -84,7 +86,8 @@ use crate::values::{Revision, Timestamp};
 
 /// An object, a lease or a member, with its revision and its times.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Record<T> {
+#[serde(rename = "Record")]
+pub struct StoredRecord<T> {
     /// The revision of the last change.
     pub revision: Revision,
     /// When it was created.

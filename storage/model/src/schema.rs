@@ -12,7 +12,7 @@ use std::io::{self, Write};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::command::Entry;
+use crate::command::CommandEntry;
 
 mod names;
 mod needs;
@@ -70,12 +70,12 @@ pub enum Corrupt {
 }
 
 /// Encodes a log entry for the disk and the network.
-pub fn encode_entry(entry: &Entry) -> Result<Vec<u8>, Corrupt> {
+pub fn encode_entry(entry: &CommandEntry) -> Result<Vec<u8>, Corrupt> {
     encode("log entry", entry)
 }
 
 /// Reads what [`encode_entry`] wrote.
-pub fn decode_entry(bytes: &[u8]) -> Result<Entry, Corrupt> {
+pub fn decode_entry(bytes: &[u8]) -> Result<CommandEntry, Corrupt> {
     decode("log entry", bytes)
 }
 

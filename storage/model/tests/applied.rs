@@ -5,7 +5,7 @@ use muster_model::{AppliedField, AppliedFields, Object, ObjectKind};
 use muster_model::{Command, Rejection, Revision, State};
 use serde_json::{Value, json};
 
-use crate::site::Site;
+use crate::site::ModelSite;
 
 fn object(value: Value) -> Object {
     serde_json::from_value(value).expect("an object")
@@ -38,12 +38,12 @@ fn delete(kind: ObjectKind, key: &str) -> Command {
     Command::Delete { kind, key }
 }
 
-fn revision(site: &Site) -> Revision {
+fn revision(site: &ModelSite) -> Revision {
     let record = site.state.object(ObjectKind::Machine, "m1");
     record.map_or_else(Revision::default, |record| record.revision)
 }
 
-fn fields(site: &Site) -> Option<AppliedFields> {
+fn fields(site: &ModelSite) -> Option<AppliedFields> {
     let applied = site
         .state
         .applied(ObjectKind::Machine, "m1", &Default::default())?;
@@ -52,7 +52,7 @@ fn fields(site: &Site) -> Option<AppliedFields> {
 
 #[test]
 fn what_was_applied_is_remembered_as_long_as_the_object_is_there() {
-    let mut site = Site::new();
+    let mut site = ModelSite::new();
     site.run(apply(machine("local"), Revision(0), 1));
     let first = revision(&site);
     let remembered = fields(&site);
@@ -82,7 +82,7 @@ fn what_was_applied_is_remembered_as_long_as_the_object_is_there() {
 
 #[test]
 fn the_names_in_a_value_are_forgotten_when_its_param_becomes_a_secret() {
-    let mut site = Site::new();
+    let mut site = ModelSite::new();
     let params = |names: Value| serde_json::from_value(json!({"params": names})).expect("fields");
     site.run(Command::Apply {
         object: machine("local"),
@@ -104,7 +104,7 @@ fn the_names_in_a_value_are_forgotten_when_its_param_becomes_a_secret() {
 
 #[test]
 fn an_apply_ends_no_install_that_was_ordered_a_moment_ago() {
-    let mut site = Site::new();
+    let mut site = ModelSite::new();
     site.run(put(object(
         json!({"bootenv": {"name": "debian", "installs": true}}),
     )));
@@ -125,7 +125,7 @@ fn an_apply_ends_no_install_that_was_ordered_a_moment_ago() {
 
 #[test]
 fn a_machine_stays_while_an_address_is_reserved_for_it() {
-    let mut site = Site::new();
+    let mut site = ModelSite::new();
     site.run(put(machine("local")));
     let uuid = site.state.machine("m1").expect("it is there").uuid;
     let addresses = ["10.77.0.50", "10.77.0.51"];

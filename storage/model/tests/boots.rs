@@ -1,19 +1,19 @@
 //! Which boots count as under way when their steps are written in another order than they happened.
 
 use muster_model::command::PutMode;
-use muster_model::{Command, NodeId, Object, Revision, Seen, Step, Timestamp, schema};
+use muster_model::{Command, NodeId, Object, Revision, Seen, TimelineStep, Timestamp, schema};
 use serde_json::json;
 use uuid::Uuid;
 
-use crate::site::{Site, member};
+use crate::site::{ModelSite, member};
 
 const HOUR: u64 = 3_600_000;
 const MACHINE: Uuid = Uuid::from_u128(0x11);
 
 /// Facts by node, second and step, in the order in which they are written; how many boots are under way
 /// after them.
-fn under_way(facts: &[(u64, u64, Step)]) -> usize {
-    let mut site = Site::founded(member(1, schema::CURRENT), HOUR);
+fn under_way(facts: &[(u64, u64, TimelineStep)]) -> usize {
+    let mut site = ModelSite::founded(member(1, schema::CURRENT), HOUR);
     let machine = json!({"uuid": MACHINE, "name": "m1", "macs": ["52:54:00:00:00:50"],
         "bootenv": "live"});
     site.run(Command::Put {
@@ -34,14 +34,14 @@ fn under_way(facts: &[(u64, u64, Step)]) -> usize {
     site.state.stalled_boots(far).count()
 }
 
-fn bound() -> Step {
-    Step::Bound {
+fn bound() -> TimelineStep {
+    TimelineStep::Bound {
         address: [10, 77, 0, 50].into(),
     }
 }
 
-fn script(boots: &str) -> Step {
-    Step::Script {
+fn script(boots: &str) -> TimelineStep {
+    TimelineStep::Script {
         boots: boots.into(),
         revision: Revision(0),
         attempt: None,
@@ -51,7 +51,7 @@ fn script(boots: &str) -> Step {
 
 #[test]
 fn boots_are_watched_from_their_beginning_and_by_nothing_late() {
-    let kernel = || Step::Kernel { path: "k".into() };
+    let kernel = || TimelineStep::Kernel { path: "k".into() };
     for (why, facts, expected) in [
         (
             "in time",

@@ -3,23 +3,23 @@
 use muster_model::command::PutMode;
 use muster_model::state::{KEY_MILLIS, KEY_MILLIS_MIN, KEYS_MAX, RETRIES_MAX, RETRY_MILLIS};
 use muster_model::{
-    Actor, Command, Effect, Entry, Outcome, Proposal, Remember, RequestId, Revision, State,
-    Timestamp,
+    Actor, Command, CommandEntry, Effect, Proposal, ProposalOutcome, Remember, RequestId, Revision,
+    State, Timestamp,
 };
 use muster_model::{Object, ObjectKind, Sha256, Template};
 use uuid::Uuid;
 
 #[derive(Default)]
-struct Log {
+struct RetryLog {
     state: State,
     index: u64,
     at: u64,
 }
 
-impl Log {
-    fn propose(&mut self, proposals: Vec<Proposal>) -> Vec<Outcome> {
+impl RetryLog {
+    fn propose(&mut self, proposals: Vec<Proposal>) -> Vec<ProposalOutcome> {
         self.index += 1;
-        let entry = Entry {
+        let entry = CommandEntry {
             at: Timestamp(self.at),
             proposals,
         };
@@ -28,7 +28,7 @@ impl Log {
         outcomes.into_iter().map(|(outcome, _)| outcome).collect()
     }
 
-    fn one(&mut self, proposal: &Proposal) -> Outcome {
+    fn one(&mut self, proposal: &Proposal) -> ProposalOutcome {
         self.propose(vec![proposal.clone()]).remove(0)
     }
 
@@ -87,7 +87,7 @@ fn key(asked: u8) -> Remember {
     }
 }
 
-fn code(outcome: &Outcome) -> &'static str {
+fn code(outcome: &ProposalOutcome) -> &'static str {
     outcome
         .result
         .as_ref()
@@ -97,7 +97,7 @@ fn code(outcome: &Outcome) -> &'static str {
 #[test]
 fn a_repeated_write_is_made_once_and_told_as_it_was() {
     for remember in [retry(Revision(0)), Some(key(1))] {
-        let mut log = Log::default();
+        let mut log = RetryLog::default();
         let first = put(1, remember, "one");
         let told = log.one(&first);
         assert!(matches!(
@@ -120,7 +120,7 @@ fn a_repeated_write_is_made_once_and_told_as_it_was() {
 
 #[test]
 fn what_was_refused_may_be_tried_again() {
-    let mut log = Log::default();
+    let mut log = RetryLog::default();
     let create = Proposal {
         if_match: Some(Revision(7)),
         ..put(1, Some(key(1)), "one")
@@ -135,7 +135,7 @@ fn what_was_refused_may_be_tried_again() {
 
 #[test]
 fn a_key_is_for_one_request_and_for_a_day() {
-    let mut log = Log::default();
+    let mut log = RetryLog::default();
     assert_eq!(code(&log.one(&put(1, Some(key(1)), "one"))), "ok");
     assert_eq!(code(&log.one(&put(1, Some(key(2)), "two"))), "key_reused");
     log.at += KEY_MILLIS - 1;
@@ -147,7 +147,7 @@ fn a_key_is_for_one_request_and_for_a_day() {
 
 #[test]
 fn what_is_forgotten_is_not_made_a_second_time() {
-    let mut log = Log::default();
+    let mut log = RetryLog::default();
     let since = log.state.revision();
     let first = put(1, retry(since), "one");
     assert_eq!(code(&log.one(&first)), "ok");
@@ -161,10 +161,10 @@ fn what_is_forgotten_is_not_made_a_second_time() {
 
 #[test]
 fn memory_is_bounded_and_young_keys_stay() {
-    let mut log = Log::default();
-    let fill = |log: &mut Log, count: usize, from: u128, remember: Remember| {
+    let mut log = RetryLog::default();
+    let fill = |log: &mut RetryLog, count: usize, from: u128, remember: Remember| {
         let numbers: Vec<u128> = (from..).take(count).collect();
-        let batches = numbers.chunks(Entry::PROPOSALS_MAX);
+        let batches = numbers.chunks(CommandEntry::PROPOSALS_MAX);
         let outcomes = batches.flat_map(|batch| {
             log.propose(
                 batch
@@ -182,11 +182,11 @@ fn memory_is_bounded_and_young_keys_stay() {
     assert_eq!(code(&log.one(&light(late, key(1)))), "keys_full");
     // Writing goes on without keys, whatever is full.
     let since = Revision(u64::MAX);
-    let retries = RETRIES_MAX + 4 * Entry::PROPOSALS_MAX;
+    let retries = RETRIES_MAX + 4 * CommandEntry::PROPOSALS_MAX;
     assert_eq!(fill(&mut log, retries, late, Remember::Retry { since }), ok);
     let rows = log.state.rows().expect("rows").len();
     assert!(
-        rows < KEYS_MAX + RETRIES_MAX + 2 * Entry::PROPOSALS_MAX,
+        rows < KEYS_MAX + RETRIES_MAX + 2 * CommandEntry::PROPOSALS_MAX,
         "{rows}"
     );
     log.at += KEY_MILLIS_MIN;

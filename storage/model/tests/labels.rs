@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 
 use muster_model::Object;
 use muster_model::command::PutMode;
-use muster_model::{Command, Entry, Rejection, Revision, Timestamp, schema};
+use muster_model::{Command, CommandEntry, Rejection, Revision, Timestamp, schema};
 use serde_json::json;
 use uuid::Uuid;
 
-use crate::site::Site;
+use crate::site::ModelSite;
 
 const MACHINE: Uuid = Uuid::from_u128(0x11);
 
-fn labels(site: &Site) -> Vec<(&str, &str)> {
+fn labels(site: &ModelSite) -> Vec<(&str, &str)> {
     let machine = site.state.machine("m1").expect("it is there");
     let labels = machine.labels.iter();
     labels
@@ -21,7 +21,7 @@ fn labels(site: &Site) -> Vec<(&str, &str)> {
 }
 
 /// Always of the same bytes.
-fn entry(command: Command) -> Entry {
+fn entry(command: Command) -> CommandEntry {
     crate::site::entry(Timestamp(1_800_000_000_000), command)
 }
 
@@ -50,7 +50,7 @@ fn label(set: &[(&str, &str)], remove: &[&str]) -> Command {
 
 #[test]
 fn labels_are_set_and_removed_one_by_one() {
-    let mut site = Site::new();
+    let mut site = ModelSite::new();
     site.try_run(put(&[("rack", "r12"), ("owner", "db")]))
         .expect("put");
     site.try_run(label(&[("rack", "r13"), ("u", "7")], &["owner", "none"]))
@@ -69,7 +69,7 @@ fn labels_are_set_and_removed_one_by_one() {
 
 #[test]
 fn labels_fit_a_screen_and_a_url() {
-    let mut site = Site::new();
+    let mut site = ModelSite::new();
     site.try_run(put(&[])).expect("put");
     let long = "x".repeat(256);
     let many: Vec<String> = (0..65).map(|number| format!("l{number}")).collect();
@@ -104,7 +104,7 @@ fn only_what_has_labels_is_written_as_schema_2() {
     assert_eq!(stamp(Command::RaiseSchema { to: 2 }), 1);
     assert_eq!(stamp(put(&[("rack", "r12")])), 2);
     assert_eq!(stamp(label(&[], &["rack"])), 2);
-    let mut site = Site::new();
+    let mut site = ModelSite::new();
     site.try_run(put(&[("rack", "r12")])).expect("put");
     site.try_run(label(&[], &["rack"])).expect("labelled");
     let rows = site.state.rows().expect("rows");

@@ -5,12 +5,12 @@ use std::net::Ipv4Addr;
 use muster_model::command::{Bind, DhcpClient, PutMode};
 use muster_model::state::{Claim, Grant};
 use muster_model::{
-    Actor, Command, Effect, Entry, Mac, Outcome, Proposal, Rejection, RequestId, Revision, State,
-    Timestamp,
+    Actor, Command, CommandEntry, Effect, Mac, Proposal, ProposalOutcome, Rejection, RequestId,
+    Revision, State, Timestamp,
 };
 use muster_model::{Lease, NodeId, Object, Reservation};
 
-use crate::site::Site;
+use crate::site::ModelSite;
 
 pub const START: Timestamp = Timestamp(1_800_000_000_000);
 pub const LEASE: u64 = 3600;
@@ -26,7 +26,7 @@ pub fn ip(last: u8) -> Ipv4Addr {
 #[derive(Clone)]
 pub struct World {
     pub state: State,
-    pub entries: Vec<(Revision, Entry)>,
+    pub entries: Vec<(Revision, CommandEntry)>,
     pub now: Timestamp,
 }
 
@@ -45,7 +45,7 @@ impl World {
     /// A cluster with a member and settings, and a pool of ten addresses.
     pub fn founded() -> Self {
         let mut world = Self::new(10);
-        world.state = Site::new().state;
+        world.state = ModelSite::new().state;
         world.subnet(10);
         world
     }
@@ -59,8 +59,8 @@ impl World {
         self.put(Object::Subnet(subnet)).result.unwrap();
     }
 
-    pub fn apply(&mut self, command: Command) -> Outcome {
-        let entry = Entry {
+    pub fn apply(&mut self, command: Command) -> ProposalOutcome {
+        let entry = CommandEntry {
             at: self.now,
             proposals: vec![Proposal::new(
                 RequestId(uuid::Uuid::nil()),
@@ -74,14 +74,14 @@ impl World {
         outcome
     }
 
-    pub fn put(&mut self, object: Object) -> Outcome {
+    pub fn put(&mut self, object: Object) -> ProposalOutcome {
         self.apply(Command::Put {
             object,
             mode: PutMode::Apply,
         })
     }
 
-    pub fn reserve(&mut self, address: Ipv4Addr, mac: u8) -> Outcome {
+    pub fn reserve(&mut self, address: Ipv4Addr, mac: u8) -> ProposalOutcome {
         self.put(Object::Reservation(Reservation {
             mac: Some(mac_of(mac)),
             ..owner(address)
@@ -107,7 +107,7 @@ impl World {
             .map(|offer| (offer.address, offer.rule))
     }
 
-    pub fn release(&mut self, client: &DhcpClient, address: Ipv4Addr) -> Outcome {
+    pub fn release(&mut self, client: &DhcpClient, address: Ipv4Addr) -> ProposalOutcome {
         self.apply(Command::Release {
             client: Box::new(client.clone()),
             address,
@@ -115,14 +115,14 @@ impl World {
         })
     }
 
-    pub fn decline(&mut self, client: &DhcpClient, address: Ipv4Addr) -> Outcome {
+    pub fn decline(&mut self, client: &DhcpClient, address: Ipv4Addr) -> ProposalOutcome {
         self.apply(Command::Decline {
             client: Box::new(client.clone()),
             address,
         })
     }
 
-    pub fn reclaim(&mut self) -> Outcome {
+    pub fn reclaim(&mut self) -> ProposalOutcome {
         let applied_by_all = self.state.revision();
         self.apply(Command::Reclaim {
             applied_by_all,

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use muster_model::command::DhcpClient;
 use muster_model::state::{Claim, Grant};
-use muster_model::{ClientKey, Lease, LeaseRule, LeaseState, Object, Octets, Record};
+use muster_model::{ClientKey, Lease, LeaseRule, LeaseState, Object, Octets, StoredRecord};
 use muster_model::{Command, NodeId, State, Timestamp};
 
 use crate::lease_world::*;
@@ -232,7 +232,7 @@ fn only_what_is_vouched_for_is_reclaimed() {
         world.release(&client(number), ip(100 + number));
     }
     let all = world.state.revision();
-    let vouched = |lease: &Record<Lease>| lease.object.address != ip(101);
+    let vouched = |lease: &StoredRecord<Lease>| lease.object.address != ip(101);
     let reclaim = world.state.reclaim_of(all, vouched).unwrap();
     world.apply(reclaim).result.unwrap();
     let now = [100, 101, 102].map(|last| world.lease(ip(last)).free);

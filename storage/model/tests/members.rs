@@ -10,9 +10,9 @@ use muster_model::{
 };
 use uuid::Uuid;
 
-use crate::site::Site;
+use crate::site::ModelSite;
 
-fn bind(site: &mut Site, last: u8) -> Ipv4Addr {
+fn bind(site: &mut ModelSite, last: u8) -> Ipv4Addr {
     let client = client(last);
     let offer = site
         .state
@@ -61,14 +61,14 @@ fn subnet() -> Command {
 #[test]
 fn an_identifier_that_its_node_gave_up_is_honoured_until_the_last_lease_ends() {
     let (old, new) = (Ipv4Addr::new(10, 0, 0, 1), Ipv4Addr::new(10, 0, 0, 2));
-    let mut site = Site::new();
+    let mut site = ModelSite::new();
     site.run(subnet());
     site.run(Command::UpdateMember(Box::new(member(1, &[old]))));
     let address = bind(&mut site, 1);
     let until = site.state.lease(address).expect("bound").object.held_until;
 
     site.run(Command::UpdateMember(Box::new(member(1, &[new]))));
-    let known = |site: &Site, address| site.state.identifier(address).cloned();
+    let known = |site: &ModelSite, address| site.state.identifier(address).cloned();
     assert_eq!(known(&site, old).and_then(|it| it.until), Some(until));
     assert_eq!(known(&site, new).map(|it| it.until), Some(None));
 
@@ -79,7 +79,7 @@ fn an_identifier_that_its_node_gave_up_is_honoured_until_the_last_lease_ends() {
 
 #[test]
 fn no_address_is_free_early_while_a_removed_member_may_still_confirm_it() {
-    let mut site = Site::new();
+    let mut site = ModelSite::new();
     site.run(subnet());
     let Effect::Member(second) = site.run(Command::AddMember {
         member: Box::new(member(2, &[])),
@@ -124,7 +124,7 @@ fn no_address_is_free_early_while_a_removed_member_may_still_confirm_it() {
 
 #[test]
 fn history_is_bounded_in_octets_and_says_what_it_forgot() {
-    let mut site = Site::new();
+    let mut site = ModelSite::new();
     let machine = Machine {
         uuid: Uuid::from_u128(7),
         name: "m1".into(),
@@ -168,7 +168,7 @@ fn history_is_bounded_in_octets_and_says_what_it_forgot() {
 
 #[test]
 fn a_lost_cluster_goes_on_as_a_new_one_with_its_objects_and_without_its_tokens() {
-    let mut site = Site::new();
+    let mut site = ModelSite::new();
     site.run(subnet());
     let address = bind(&mut site, 1);
     for (hash, token) in [(7, true), (8, false)] {
@@ -209,8 +209,8 @@ fn a_lost_cluster_goes_on_as_a_new_one_with_its_objects_and_without_its_tokens()
 
 #[test]
 fn a_change_of_the_keys_that_was_prepared_before_another_is_refused() {
-    let mut site = Site::new();
-    let replace = |site: &Site| -> Command {
+    let mut site = ModelSite::new();
+    let replace = |site: &ModelSite| -> Command {
         let cluster = site.state.cluster().unwrap();
         let id = cluster.keyring.last().map_or(0, |key| key.id) + 1;
         let key = Octets::default();
@@ -223,7 +223,7 @@ fn a_change_of_the_keys_that_was_prepared_before_another_is_refused() {
         }
         .into()
     };
-    let begin = |site: &Site, pem: &str| -> Command {
+    let begin = |site: &ModelSite, pem: &str| -> Command {
         KeyCommand::BeginCaRotation {
             generation: site.state.cluster().unwrap().keyring_generation,
             pem: pem.into(),
@@ -236,7 +236,7 @@ fn a_change_of_the_keys_that_was_prepared_before_another_is_refused() {
         let ca_sha256 = Sha256::of(pem.as_bytes());
         KeyCommand::FinishCaRotation { ca_sha256 }.into()
     };
-    let mut race = |commands: &dyn Fn(&Site) -> [Command; 2]| {
+    let mut race = |commands: &dyn Fn(&ModelSite) -> [Command; 2]| {
         let [first, second] = commands(&site);
         site.run(first);
         site.try_run(second).unwrap_err();

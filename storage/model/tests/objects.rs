@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use muster_model::command::PutMode;
 use muster_model::{
-    Actor, Command, Effect, Entry, Mac, Outcome, Proposal, Rejection, RequestId, Revision, State,
-    Timestamp,
+    Actor, Command, CommandEntry, Effect, Mac, Proposal, ProposalOutcome, Rejection, RequestId,
+    Revision, State, Timestamp,
 };
 use muster_model::{
     Bootenv, Machine, Object, ObjectKind, Octets, Profile, RenderedFile, Reservation, Sha256,
@@ -18,24 +18,24 @@ use uuid::Uuid;
 
 /// A state with the number of its next log entry.
 #[derive(Default)]
-struct Log {
+struct ObjectLog {
     state: State,
     index: u64,
 }
 
-impl Log {
-    fn propose(&mut self, if_match: Option<Revision>, command: Command) -> Outcome {
+impl ObjectLog {
+    fn propose(&mut self, if_match: Option<Revision>, command: Command) -> ProposalOutcome {
         self.batch(vec![(if_match, command)]).remove(0)
     }
 
     /// All in one entry.
-    fn batch(&mut self, commands: Vec<(Option<Revision>, Command)>) -> Vec<Outcome> {
+    fn batch(&mut self, commands: Vec<(Option<Revision>, Command)>) -> Vec<ProposalOutcome> {
         self.index += 1;
         let proposals = commands.into_iter().map(|(if_match, command)| Proposal {
             if_match,
             ..Proposal::new(RequestId(Uuid::nil()), Actor("tester".into()), command)
         });
-        let entry = Entry {
+        let entry = CommandEntry {
             at: Timestamp(1_000_000 + self.index * 1000),
             proposals: proposals.collect(),
         };
@@ -145,7 +145,7 @@ fn code(result: Result<Effect, Rejection>) -> &'static str {
 
 #[test]
 fn create_wants_nothing_there_and_replace_wants_something() {
-    let mut log = Log::default();
+    let mut log = ObjectLog::default();
     let t = || template("t", "one");
     assert_eq!(code(log.put(PutMode::Replace, t())), "not_found");
     assert_eq!(code(log.put(PutMode::Create, t())), "ok");
@@ -159,7 +159,7 @@ fn create_wants_nothing_there_and_replace_wants_something() {
 
 #[test]
 fn if_match_holds_for_the_present_revision_only() {
-    let mut log = Log::default();
+    let mut log = ObjectLog::default();
     log.apply(template("t", "one"));
     let first = log.revision_of(ObjectKind::Template, "t");
     let replace = |text| Command::Put {
@@ -184,7 +184,7 @@ fn if_match_holds_for_the_present_revision_only() {
 
 #[test]
 fn two_writes_of_one_entry_have_two_revisions() {
-    let mut log = Log::default();
+    let mut log = ObjectLog::default();
     let put = |name| Command::Put {
         object: template(name, ""),
         mode: PutMode::Create,
@@ -209,7 +209,7 @@ fn two_writes_of_one_entry_have_two_revisions() {
 
 #[test]
 fn writing_what_is_there_changes_nothing() {
-    let mut log = Log::default();
+    let mut log = ObjectLog::default();
     log.apply(machine("m1", 1));
     let before = log.revision_of(ObjectKind::Machine, "m1");
     let events = log.state.events_after(Revision(0)).expect("kept").count();
@@ -224,7 +224,7 @@ fn writing_what_is_there_changes_nothing() {
 
 #[test]
 fn a_bundle_is_all_or_nothing() {
-    let mut log = Log::default();
+    let mut log = ObjectLog::default();
     log.apply(machine("m1", 1));
     let put = |object: Object| Command::Put {
         object,
@@ -261,7 +261,7 @@ fn a_bundle_is_all_or_nothing() {
 
 #[test]
 fn a_bundle_can_rest_on_what_was_read() {
-    let mut log = Log::default();
+    let mut log = ObjectLog::default();
     log.apply(machine("m1", 1));
     let read = log.state.revision();
     let put = |name: &str, revision: Revision| {
@@ -287,7 +287,7 @@ fn a_bundle_can_rest_on_what_was_read() {
 
 #[test]
 fn what_was_rolled_back_leaves_the_digest_of_what_was_never_tried() {
-    let (mut tried, mut untried) = (Log::default(), Log::default());
+    let (mut tried, mut untried) = (ObjectLog::default(), ObjectLog::default());
     for log in [&mut tried, &mut untried] {
         log.apply(machine("m1", 1));
     }
@@ -312,7 +312,7 @@ fn what_was_rolled_back_leaves_the_digest_of_what_was_never_tried() {
 
 #[test]
 fn machines_own_their_macs_uuids_and_names() {
-    let mut log = Log::default();
+    let mut log = ObjectLog::default();
     log.apply(machine("m1", 1));
     let uuid = log.state.machine("m1").expect("there").uuid;
     assert!(!uuid.is_nil());
@@ -361,7 +361,7 @@ fn machines_own_their_macs_uuids_and_names() {
 
 #[test]
 fn the_same_log_gives_the_same_uuid() {
-    let (mut a, mut b) = (Log::default(), Log::default());
+    let (mut a, mut b) = (ObjectLog::default(), ObjectLog::default());
     a.apply(machine("m1", 1));
     b.apply(machine("m1", 1));
     assert_eq!(a.state.machine("m1"), b.state.machine("m1"));
@@ -370,13 +370,13 @@ fn the_same_log_gives_the_same_uuid() {
 
 #[test]
 fn what_is_named_can_be_missing_but_not_removed() {
-    let mut log = Log::default();
+    let mut log = ObjectLog::default();
     log.apply(Machine {
         bootenv: "b".into(),
         profiles: vec!["p".into()],
         ..machine("m1", 1)
     });
-    let problems = |log: &Log, kind, key| {
+    let problems = |log: &ObjectLog, kind, key| {
         let record = log.state.object(kind, key).expect("there");
         log.state.problems(&record.object)
     };
@@ -426,7 +426,7 @@ fn what_is_named_can_be_missing_but_not_removed() {
 
 #[test]
 fn tokens_end_with_their_user() {
-    let mut log = Log::default();
+    let mut log = ObjectLog::default();
     let user = || {
         Object::User(User {
             name: "eve".into(),
@@ -460,7 +460,7 @@ fn tokens_end_with_their_user() {
 
 #[test]
 fn state_loaded_from_its_rows_is_the_same() {
-    let mut log = Log::default();
+    let mut log = ObjectLog::default();
     log.apply(subnet("a", "10.0.0.0/24", &["10.0.0.10-10.0.0.20"]));
     for last in 1..9 {
         log.apply(machine(&format!("m{last}"), last));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use muster_model::command::{Founding, PutMode};
 use muster_model::state::{Kept, ParamValue};
 use muster_model::{
-    Actor, Command, Entry, Mac, Proposal, Rejection, RequestId, Revision, State, Timestamp,
+    Actor, Command, CommandEntry, Mac, Proposal, Rejection, RequestId, Revision, State, Timestamp,
 };
 use muster_model::{Machine, Object, Octets, Param, Profile, Sealed, SealedKey, schema};
 use serde_json::{Value, json};
@@ -14,16 +14,16 @@ use uuid::Uuid;
 use crate::site::member;
 
 #[derive(Default)]
-struct Log {
+struct ParamLog {
     state: State,
     index: u64,
 }
 
-impl Log {
+impl ParamLog {
     /// The code of the refusal, or `ok`.
     fn run(&mut self, command: Command) -> &'static str {
         self.index += 1;
-        let entry = Entry {
+        let entry = CommandEntry {
             at: Timestamp(1_000_000),
             proposals: vec![Proposal::new(
                 RequestId(Uuid::nil()),
@@ -102,7 +102,7 @@ fn param(name: &str, secure: bool) -> Param {
 
 #[test]
 fn the_first_that_gives_a_value_wins() {
-    let mut log = Log::default();
+    let mut log = ParamLog::default();
     let all = |from: &'static str, names: &[&'static str]| -> Vec<(&'static str, &'static str)> {
         names.iter().map(|name| (*name, from)).collect()
     };
@@ -167,7 +167,7 @@ fn the_first_that_gives_a_value_wins() {
 
 #[test]
 fn no_secret_is_kept_in_clear() {
-    let mut log = Log::default();
+    let mut log = ParamLog::default();
     let plain = || Object::Machine(machine(&[], &[("pw", "hush")], &[]));
     assert_eq!(log.put(plain()), "ok", "nothing says that it is a secret");
     assert_eq!(log.put(Object::Param(param("pw", true))), "in_use");
@@ -213,7 +213,7 @@ fn no_secret_is_kept_in_clear() {
 
 #[test]
 fn a_key_goes_when_nothing_is_sealed_with_it() {
-    let mut log = Log::default();
+    let mut log = ParamLog::default();
     let key = |id| SealedKey {
         id,
         key: Octets(vec![1]),

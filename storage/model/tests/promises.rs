@@ -12,7 +12,7 @@ use proptest::prelude::*;
 use crate::lease_world::*;
 
 #[derive(Clone, Debug)]
-enum Step {
+enum LeaseStep {
     Dora(u8, Option<u8>),
     Bind(u8, Option<u8>, u8),
     Release(u8, Option<u8>, u8),
@@ -27,27 +27,27 @@ enum Step {
     Subnet(u8),
 }
 
-fn steps() -> impl Strategy<Value = Vec<Step>> {
+fn steps() -> impl Strategy<Value = Vec<LeaseStep>> {
     let who = || (0u8..5, proptest::option::weighted(0.2, 0u8..2));
     let address = || 98u8..106;
     let step = prop_oneof![
-        6 => who().prop_map(|(mac, id)| Step::Dora(mac, id)),
-        3 => (who(), address()).prop_map(|((mac, id), at)| Step::Bind(mac, id, at)),
-        2 => (who(), address()).prop_map(|((mac, id), at)| Step::Release(mac, id, at)),
-        1 => (who(), address()).prop_map(|((mac, id), at)| Step::Decline(mac, id, at)),
-        1 => address().prop_map(Step::EndLease),
-        3 => Just(Step::Expire),
-        2 => Just(Step::Reclaim),
+        6 => who().prop_map(|(mac, id)| LeaseStep::Dora(mac, id)),
+        3 => (who(), address()).prop_map(|((mac, id), at)| LeaseStep::Bind(mac, id, at)),
+        2 => (who(), address()).prop_map(|((mac, id), at)| LeaseStep::Release(mac, id, at)),
+        1 => (who(), address()).prop_map(|((mac, id), at)| LeaseStep::Decline(mac, id, at)),
+        1 => address().prop_map(LeaseStep::EndLease),
+        3 => Just(LeaseStep::Expire),
+        2 => Just(LeaseStep::Reclaim),
         // Around the ends of leases, their margins and quarantines.
         4 => prop_oneof![
             (0u16..5000).boxed(),
             proptest::sample::select(vec![1, 5, 110, 115, 120, 125, 7190, 7195, 7200, 7205]).boxed(),
         ]
-        .prop_map(Step::Pass),
-        1 => (0u16..20_000).prop_map(Step::CorrectTime),
-        1 => (address(), 0u8..5).prop_map(|(at, mac)| Step::Reserve(at, mac)),
-        1 => address().prop_map(Step::Unreserve),
-        1 => (1u8..8).prop_map(Step::Subnet),
+        .prop_map(LeaseStep::Pass),
+        1 => (0u16..20_000).prop_map(LeaseStep::CorrectTime),
+        1 => (address(), 0u8..5).prop_map(|(at, mac)| LeaseStep::Reserve(at, mac)),
+        1 => address().prop_map(LeaseStep::Unreserve),
+        1 => (1u8..8).prop_map(LeaseStep::Subnet),
     ];
     proptest::collection::vec(step, 1..80)
 }
@@ -69,9 +69,9 @@ fn stranger(mac: u8, id: Option<u8>) -> DhcpClient {
     }
 }
 
-fn run(world: &mut World, step: &Step, promises: &mut BTreeMap<Ipv4Addr, Promise>) {
+fn run(world: &mut World, step: &LeaseStep, promises: &mut BTreeMap<Ipv4Addr, Promise>) {
     let bound = match *step {
-        Step::Dora(mac, id) => {
+        LeaseStep::Dora(mac, id) => {
             let client = stranger(mac, id);
             let offer = world.offer(&client);
             offer.map(|(address, _)| {
@@ -79,24 +79,24 @@ fn run(world: &mut World, step: &Step, promises: &mut BTreeMap<Ipv4Addr, Promise
                 bound.expect("what is offered and not raced for is bound")
             })
         }
-        Step::Bind(mac, id, at) => world.bind(&stranger(mac, id), ip(at)).ok(),
-        Step::Release(mac, id, at) => {
+        LeaseStep::Bind(mac, id, at) => world.bind(&stranger(mac, id), ip(at)).ok(),
+        LeaseStep::Release(mac, id, at) => {
             world.release(&stranger(mac, id), ip(at));
             None
         }
-        Step::Decline(mac, id, at) => {
+        LeaseStep::Decline(mac, id, at) => {
             world.decline(&stranger(mac, id), ip(at));
             None
         }
-        Step::EndLease(at) => {
+        LeaseStep::EndLease(at) => {
             world.apply(Command::EndLease { address: ip(at) });
             None
         }
-        Step::Expire => {
+        LeaseStep::Expire => {
             world.apply(Command::Expire);
             None
         }
-        Step::Reclaim => {
+        LeaseStep::Reclaim => {
             for (address, promise) in promises.iter_mut() {
                 let state = world.state.lease(*address).map(|it| it.object.state);
                 promise.given_back |= state == Some(LeaseState::Released);
@@ -104,29 +104,29 @@ fn run(world: &mut World, step: &Step, promises: &mut BTreeMap<Ipv4Addr, Promise
             world.reclaim();
             None
         }
-        Step::Pass(secs) => {
+        LeaseStep::Pass(secs) => {
             world.pass(secs.into());
             None
         }
-        Step::CorrectTime(secs) => {
+        LeaseStep::CorrectTime(secs) => {
             world.correct_time(secs.into());
             for promise in promises.values_mut() {
                 promise.until = promise.until.plus_secs(secs.into());
             }
             None
         }
-        Step::Reserve(at, mac) => {
+        LeaseStep::Reserve(at, mac) => {
             world.reserve(ip(at), mac);
             None
         }
-        Step::Unreserve(at) => {
+        LeaseStep::Unreserve(at) => {
             world.apply(Command::Delete {
                 kind: ObjectKind::Reservation,
                 key: ip(at).to_string(),
             });
             None
         }
-        Step::Subnet(size) => {
+        LeaseStep::Subnet(size) => {
             world.subnet(size);
             None
         }

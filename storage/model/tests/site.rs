@@ -2,14 +2,14 @@
 
 use muster_model::command::Founding;
 use muster_model::{
-    Actor, Command, Effect, Entry, NodeId, Proposal, Rejection, RequestId, Revision, State,
+    Actor, Command, CommandEntry, Effect, NodeId, Proposal, Rejection, RequestId, Revision, State,
     Timestamp, schema,
 };
 use muster_model::{Member, Octets, Sha256};
 use uuid::Uuid;
 
 /// See the module.
-pub struct Site {
+pub struct ModelSite {
     pub state: State,
     /// Entries so far.
     pub index: u64,
@@ -17,7 +17,7 @@ pub struct Site {
     step: u64,
 }
 
-impl Site {
+impl ModelSite {
     /// Founded at the newest schema; a second passes from command to command.
     pub fn new() -> Self {
         Self::founded(member(1, schema::CURRENT), 1000)
@@ -56,8 +56,8 @@ impl Site {
 }
 
 /// An entry of one command.
-pub fn entry(at: Timestamp, command: Command) -> Entry {
-    Entry {
+pub fn entry(at: Timestamp, command: Command) -> CommandEntry {
+    CommandEntry {
         at,
         proposals: vec![Proposal::new(
             RequestId(Uuid::nil()),

@@ -5,7 +5,7 @@ use muster_model::schema::{CURRENT, Corrupt, OLDEST};
 use muster_model::{Command, Effect, NodeId, Rejection, State, Timestamp};
 use muster_model::{Member, Object, Settings};
 
-use crate::site::{Site, member};
+use crate::site::{ModelSite, member};
 
 /// One that no binary of today knows.
 const NEXT: u16 = CURRENT + 1;
@@ -13,11 +13,11 @@ const NEXT: u16 = CURRENT + 1;
 const HOUR: u64 = 3_600_000;
 
 /// Of one member, which supports schemas up to this. An hour passes from command to command.
-fn founded(max_schema: u16) -> Site {
-    Site::founded(member(1, max_schema), HOUR)
+fn founded(max_schema: u16) -> ModelSite {
+    ModelSite::founded(member(1, max_schema), HOUR)
 }
 
-fn join(site: &mut Site, last: u8, max_schema: u16) -> Result<NodeId, Rejection> {
+fn join(site: &mut ModelSite, last: u8, max_schema: u16) -> Result<NodeId, Rejection> {
     let member = Box::new(member(last, max_schema));
     match site.try_run(Command::AddMember {
         member,
@@ -29,7 +29,12 @@ fn join(site: &mut Site, last: u8, max_schema: u16) -> Result<NodeId, Rejection>
 }
 
 /// A node was started with a binary that supports schemas up to this.
-fn restarted(site: &mut Site, id: NodeId, last: u8, max_schema: u16) -> Result<Effect, Rejection> {
+fn restarted(
+    site: &mut ModelSite,
+    id: NodeId,
+    last: u8,
+    max_schema: u16,
+) -> Result<Effect, Rejection> {
     let member = Member {
         id,
         ..member(last, max_schema)

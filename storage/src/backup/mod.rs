@@ -80,7 +80,7 @@ pub struct ArtifactNote {
 
 /// Why a backup cannot be written or read.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum BackupFileError {
     /// The disk failed.
     #[error(transparent)]
     Disk(#[from] io::Error),

@@ -3,14 +3,14 @@
 use std::io::{self, Read};
 
 use super::write::Hashing;
-use super::{END, Error, FORMAT, HEADER, Header, SUMS};
+use super::{BackupFileError, END, FORMAT, HEADER, Header, SUMS};
 use crate::engine::Pair;
 
 /// The largest section that is read into memory. Sections with rows are usually small, but objects can be large.
 const SECTION_MAX: u64 = 1 << 30;
 
-fn damaged(section: &str, problem: impl ToString) -> Error {
-    Error::Damaged {
+fn damaged(section: &str, problem: impl ToString) -> BackupFileError {
+    BackupFileError::Damaged {
         section: section.to_owned(),
         problem: problem.to_string(),
     }
@@ -21,7 +21,7 @@ fn damaged(section: &str, problem: impl ToString) -> Error {
 ///
 /// # Errors
 /// When the file is damaged, incomplete, in a newer format or not a backup, or when `each` returns an error.
-pub fn read<E: From<Error>>(
+pub fn read<E: From<BackupFileError>>(
     file: impl Read,
     mut each: impl FnMut(&str, &mut dyn Read) -> Result<(), E>,
 ) -> Result<Header, E> {
@@ -30,24 +30,24 @@ pub fn read<E: From<Error>>(
     let mut found = String::new();
     let mut sums = None;
     let mut last = String::from(HEADER);
-    let entries = archive.entries().map_err(Error::Disk)?;
+    let entries = archive.entries().map_err(BackupFileError::Disk)?;
     for entry in entries {
         let after = |error: io::Error| match error.kind() {
-            io::ErrorKind::UnexpectedEof => Error::Truncated(last.clone()),
-            _ if header.is_none() => Error::Other(error.to_string()),
+            io::ErrorKind::UnexpectedEof => BackupFileError::Truncated(last.clone()),
+            _ if header.is_none() => BackupFileError::Other(error.to_string()),
             _ => damaged(&last, format!("the data after it cannot be read: {error}")),
         };
         let entry = entry.map_err(after)?;
         let name = entry.path().map_err(after)?.display().to_string();
         let inside = |error: io::Error| match error.kind() {
-            io::ErrorKind::UnexpectedEof => Error::Truncated(name.clone()),
+            io::ErrorKind::UnexpectedEof => BackupFileError::Truncated(name.clone()),
             _ => damaged(&name, error),
         };
         let size = entry.size();
         let mut contents = Hashing::new(entry);
         match (&header, &sums) {
             (None, _) if name != HEADER => {
-                return Err(Error::Other(format!("it begins with `{name}`")).into());
+                return Err(BackupFileError::Other(format!("it begins with `{name}`")).into());
             }
             (None, _) => header = Some(parse_header(&whole(&mut contents).map_err(inside)?)?),
             (Some(_), None) if name == SUMS => {
@@ -64,14 +64,14 @@ pub fn read<E: From<Error>>(
         // Reads what `each` has left, because it is part of the checksum.
         io::copy(&mut contents, &mut io::sink()).map_err(inside)?;
         if contents.length < size {
-            return Err(Error::Truncated(name).into());
+            return Err(BackupFileError::Truncated(name).into());
         }
         found.push_str(&format!("{}  {name}\n", contents.sum()));
         last = name;
     }
     match header {
-        None => Err(Error::Other("it is empty".to_owned()).into()),
-        Some(_) => Err(Error::Truncated(last).into()),
+        None => Err(BackupFileError::Other("it is empty".to_owned()).into()),
+        Some(_) => Err(BackupFileError::Truncated(last).into()),
     }
 }
 
@@ -82,7 +82,7 @@ fn last_line(found: &str) -> String {
 }
 
 /// Compares the computed checksums with those in the backup.
-fn check(found: &str, sums: &str, found_end: &str, end: &str) -> Result<(), Error> {
+fn check(found: &str, sums: &str, found_end: &str, end: &str) -> Result<(), BackupFileError> {
     if found_end != end {
         return Err(damaged(SUMS, "its checksum is wrong"));
     }
@@ -106,24 +106,24 @@ pub fn whole(contents: impl Read) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-fn text(name: &str, bytes: Vec<u8>) -> Result<String, Error> {
+fn text(name: &str, bytes: Vec<u8>) -> Result<String, BackupFileError> {
     String::from_utf8(bytes).map_err(|error| damaged(name, error))
 }
 
-fn parse_header(bytes: &[u8]) -> Result<Header, Error> {
+fn parse_header(bytes: &[u8]) -> Result<Header, BackupFileError> {
     let value: serde_json::Value =
         serde_json::from_slice(bytes).map_err(|error| damaged(HEADER, error))?;
     // Looks at the format first, because a newer header can have other fields.
     let format = value.get("format").and_then(serde_json::Value::as_u64);
     match format.and_then(|format| u32::try_from(format).ok()) {
         Some(FORMAT) => serde_json::from_value(value).map_err(|error| damaged(HEADER, error)),
-        Some(format) if format > FORMAT => Err(Error::Newer(format)),
+        Some(format) if format > FORMAT => Err(BackupFileError::Newer(format)),
         _ => Err(damaged(HEADER, "it has no format")),
     }
 }
 
 /// Reads the rows in the section `name`, as keys and values.
-pub fn rows(name: &str, contents: &mut dyn Read) -> Result<Vec<Pair>, Error> {
+pub fn rows(name: &str, contents: &mut dyn Read) -> Result<Vec<Pair>, BackupFileError> {
     let bytes = whole(contents).map_err(|error| damaged(name, error))?;
     let mut rest = bytes.as_slice();
     let mut rows = Vec::new();

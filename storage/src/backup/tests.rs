@@ -30,8 +30,8 @@ fn backup() -> Vec<u8> {
     writer.finish().unwrap()
 }
 
-fn check(bytes: &[u8]) -> Result<Header, Error> {
-    read(bytes, |_, _| Ok::<_, Error>(()))
+fn check(bytes: &[u8]) -> Result<Header, BackupFileError> {
+    read(bytes, |_, _| Ok::<_, BackupFileError>(()))
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn what_was_written_is_read() {
             contents.read_to_string(&mut keys)?;
             assert_eq!(keys, "keys");
         }
-        Ok::<_, Error>(())
+        Ok::<_, BackupFileError>(())
     })
     .unwrap();
     assert_eq!(header.revision, Revision(7));
@@ -80,7 +80,7 @@ fn damage_is_found_and_named() {
     };
     let rows = flip(at(&[7; 100]) + 50);
     assert!(
-        matches!(&rows, Error::Damaged { section, .. } if section == "rows/000000"),
+        matches!(&rows, BackupFileError::Damaged { section, .. } if section == "rows/000000"),
         "{rows}"
     );
     let keys = flip(at(b"keys\0"));
@@ -113,15 +113,21 @@ fn a_backup_that_is_cut_short_is_refused_wherever_it_is_cut() {
         check(&small[..cut]).unwrap_err();
     }
     let why = check(&whole[..end / 2]).unwrap_err();
-    assert!(matches!(why, Error::Truncated(_)), "{why}");
+    assert!(matches!(why, BackupFileError::Truncated(_)), "{why}");
 }
 
 #[test]
 fn what_is_no_backup_or_a_newer_one_says_so() {
-    assert!(matches!(check(b"").unwrap_err(), Error::Other(_)));
-    assert!(matches!(check(&[b'x'; 5000]).unwrap_err(), Error::Other(_)));
+    assert!(matches!(check(b"").unwrap_err(), BackupFileError::Other(_)));
+    assert!(matches!(
+        check(&[b'x'; 5000]).unwrap_err(),
+        BackupFileError::Other(_)
+    ));
     let mut writer = Writer::new(Vec::new());
     writer.section(HEADER, br#"{"format": 2}"#).unwrap();
     let newer = writer.finish().unwrap();
-    assert!(matches!(check(&newer).unwrap_err(), Error::Newer(2)));
+    assert!(matches!(
+        check(&newer).unwrap_err(),
+        BackupFileError::Newer(2)
+    ));
 }

@@ -8,10 +8,10 @@ use std::path::Path;
 use parking_lot::{Mutex, MutexGuard};
 use serde_bytes::{ByteBuf, Bytes};
 
-use super::{Log, Pair, Rows};
+use super::{LogEngine, Pair, Rows};
 use muster_model::state::RowWrite;
 
-/// A [`Log`] in memory.
+/// A [`LogEngine`] in memory.
 #[derive(Default)]
 pub struct MemoryLog {
     inner: Mutex<LogContents>,
@@ -29,7 +29,7 @@ impl MemoryLog {
     }
 }
 
-impl Log for MemoryLog {
+impl LogEngine for MemoryLog {
     fn bounds(&self) -> io::Result<Option<RangeInclusive<u64>>> {
         let contents = self.lock();
         let first = contents.entries.first_key_value();

@@ -1,6 +1,6 @@
 //! The two stores of a node: the Raft log, and the rows of the state.
 //!
-//! The [`Log`] is the durable copy. A node syncs it to disk before it confirms a write. The [`Rows`] are
+//! The [`LogEngine`] is the durable copy. A node syncs it to disk before it confirms a write. The [`Rows`] are
 //! written without a sync, because a node can rebuild them from its log after a power cut. Both are traits, so
 //! that tests and the simulation can run in memory.
 
@@ -25,9 +25,9 @@ pub type Pair = (Vec<u8>, Vec<u8>);
 
 /// The Raft log. It does not look into its entries. It also has a few named notes, such as the vote of the node.
 ///
-/// Writes can be read at once, and are durable after the next [`Log::sync`]. They become
+/// Writes can be read at once, and are durable after the next [`LogEngine::sync`]. They become
 /// durable in the order in which they were made.
-pub trait Log: Send + Sync + 'static {
+pub trait LogEngine: Send + Sync + 'static {
     /// The indexes of the first and the last entry. None if the log is empty.
     fn bounds(&self) -> io::Result<Option<RangeInclusive<u64>>>;
 
@@ -91,7 +91,7 @@ pub trait Rows: Send + Sync + 'static {
 #[derive(Clone)]
 pub struct Engine {
     /// The Raft log.
-    pub log: Arc<dyn Log>,
+    pub log: Arc<dyn LogEngine>,
     /// The state after the last applied entry.
     pub rows: Arc<dyn Rows>,
 }

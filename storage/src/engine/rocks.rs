@@ -17,7 +17,7 @@ use rocksdb::{
     MemtableFactory, Options, ReadOptions, WriteBatch,
 };
 
-use super::{Log, Pair, Rows};
+use super::{LogEngine, Pair, Rows};
 use crate::blobs::sync_dir;
 use muster_model::state::RowWrite;
 
@@ -155,7 +155,7 @@ impl Closable {
     }
 }
 
-/// A [`Log`] on RocksDB.
+/// A [`LogEngine`] on RocksDB.
 pub struct RocksLog {
     db: Closable,
     first: AtomicU64,
@@ -241,7 +241,7 @@ fn entries(db: &DB, start: u64, end: u64) -> rocksdb::DBIterator<'_> {
     )
 }
 
-impl Log for RocksLog {
+impl LogEngine for RocksLog {
     fn bounds(&self) -> io::Result<Option<RangeInclusive<u64>>> {
         self.db.with(|db| {
             let first = self.first.load(Ordering::Acquire);

@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::time::{Instant, sleep, timeout};
 
-use connection::Connection;
+use connection::ConsoleConnection;
 pub use connection::describe_metrics;
 pub use recordings::ConsoleId;
 use recordings::Recordings;
@@ -48,7 +48,7 @@ pub struct Consoles {
     cluster: Cluster,
     recordings: Arc<Mutex<Recordings>>,
     /// Each with the time at which it was last needed.
-    connections: Mutex<HashMap<ConsoleId, (Arc<Connection>, Instant)>>,
+    connections: Mutex<HashMap<ConsoleId, (Arc<ConsoleConnection>, Instant)>>,
     /// When this node last put a user's action on a console into the audit log.
     pub audited: Mutex<HashMap<(ConsoleId, String, &'static str), Instant>>,
 }
@@ -181,7 +181,7 @@ impl Consoles {
     }
 
     /// Starts a connection, or notes that it is still needed.
-    fn connect(&self, id: ConsoleId) -> Result<Arc<Connection>, String> {
+    fn connect(&self, id: ConsoleId) -> Result<Arc<ConsoleConnection>, String> {
         let bmc = self.cluster.read(|state| {
             if state.is_paused() {
                 return Err(PAUSED.to_owned());
@@ -206,7 +206,7 @@ impl Consoles {
                 "{CONNECTIONS_MAX} consoles are open already; close one"
             ));
         }
-        let connection = Arc::new(Connection {
+        let connection = Arc::new(ConsoleConnection {
             cluster: self.cluster.clone(),
             recordings: Arc::clone(&self.recordings),
             id,
@@ -221,7 +221,7 @@ impl Consoles {
     }
 
     /// A copy of the list, so that its lock is not held while the state is read.
-    fn all_connections(&self) -> Vec<(Arc<Connection>, Instant)> {
+    fn all_connections(&self) -> Vec<(Arc<ConsoleConnection>, Instant)> {
         self.connections.lock().values().cloned().collect()
     }
 

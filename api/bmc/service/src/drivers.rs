@@ -7,8 +7,8 @@ mod service;
 mod validation;
 pub mod wake;
 
-use muster_bmc::check::{Finding, Report, Support};
-use muster_bmc::order::{self, Controller as _, Ending, Fence, Firmware, Status};
+use muster_bmc::check::{BmcCheckReport, Finding, Support};
+use muster_bmc::order::{self, BmcControl as _, BmcStatus, Fence, Firmware, OrderEnding};
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::model::{
@@ -21,7 +21,7 @@ use crate::problem::failed;
 use hook::Hook;
 use http::Http;
 use proxmox::Proxmox;
-use service::Service;
+use service::DriverService;
 pub use validation::validate;
 use wake::Waker;
 
@@ -38,7 +38,7 @@ const ONLY_OF_BMCS: [&str; 8] = [
 ];
 
 enum Driver {
-    Service(Box<Service>),
+    Service(Box<DriverService>),
     Waker(Waker),
 }
 
@@ -61,11 +61,12 @@ async fn open(cluster: &Cluster, machine: &Machine) -> Result<Driver, BmcProblem
         DriverProtocol::Wol => return Waker::new(&driver, &id).map(Driver::Waker),
         DriverProtocol::Hook => {
             let http = Http::open(cluster, &driver).await?;
-            Hook::new(http, &driver, id).map(Service::Hook)
+            Hook::new(http, &driver, id).map(DriverService::Hook)
         }
         DriverProtocol::Proxmox => {
             let http = Http::open(cluster, &driver).await?;
-            Proxmox::new(http, &driver, id, cluster.clone(), machine.uuid).map(Service::Proxmox)
+            Proxmox::new(http, &driver, id, cluster.clone(), machine.uuid)
+                .map(DriverService::Proxmox)
         }
     };
     Ok(Driver::Service(Box::new(service.map_err(failed)?)))
@@ -75,7 +76,7 @@ async fn open(cluster: &Cluster, machine: &Machine) -> Result<Driver, BmcProblem
 pub(crate) async fn status(
     cluster: &Cluster,
     machine: &Machine,
-) -> Result<Option<Status>, BmcProblem> {
+) -> Result<Option<BmcStatus>, BmcProblem> {
     match open(cluster, machine).await? {
         Driver::Service(mut service) => service.status().await.map(Some),
         Driver::Waker(_) => Ok(None),
@@ -88,17 +89,17 @@ pub(crate) async fn carry_out(
     machine: &Machine,
     fence: &mut impl Fence,
     (power, order): (&Power, &PowerOrder),
-) -> Option<Ending> {
+) -> Option<OrderEnding> {
     // The driver may have been changed since the request.
     if let Some(why) = cluster.read(|state| state.driver_refusal(machine, order.action)) {
-        return Some(Ending::unstarted(power, why));
+        return Some(OrderEnding::unstarted(power, why));
     }
     match open(cluster, machine).await {
         Ok(Driver::Service(mut service)) => {
             order::carry_out(&mut *service, fence, (power, order), Firmware::Unknown).await
         }
         Ok(Driver::Waker(waker)) => waker.wake(cluster, fence).await,
-        Err(problem) => Some(Ending::unstarted(power, problem.detail)),
+        Err(problem) => Some(OrderEnding::unstarted(power, problem.detail)),
     }
 }
 
@@ -108,7 +109,7 @@ pub(crate) async fn clean_up(
     machine: &Machine,
     fence: &mut impl Fence,
     (power, cleanup): (&Power, &Cleanup),
-) -> Option<Ending> {
+) -> Option<OrderEnding> {
     let why = match open(cluster, machine).await {
         Ok(Driver::Service(mut service)) => {
             return order::power_on_again(&mut *service, fence, power, cleanup).await;
@@ -116,11 +117,11 @@ pub(crate) async fn clean_up(
         Ok(Driver::Waker(_)) => "Wake-on-LAN cannot tell whether the machine is off".to_owned(),
         Err(problem) => problem.detail,
     };
-    Some(Ending::unstarted(power, why))
+    Some(OrderEnding::unstarted(power, why))
 }
 
 /// Says what the driver of a machine can do. It only reads. None if the machine has no driver.
-pub async fn check(cluster: &Cluster, machine: &Machine) -> Option<Report> {
+pub async fn check(cluster: &Cluster, machine: &Machine) -> Option<BmcCheckReport> {
     let name = machine.driver()?;
     let finding = |feature, support, detail: &str| Finding {
         feature,
@@ -149,7 +150,7 @@ pub async fn check(cluster: &Cluster, machine: &Machine) -> Option<Report> {
         finding("netboot", Support::No, service::NO_BOOT_DEVICE),
     ];
     features.extend(ONLY_OF_BMCS.map(|feature| finding(feature, Support::No, Bmc::ONLY_POWER)));
-    Some(Report {
+    Some(BmcCheckReport {
         features,
         recording: json!({"format": 1, "resources": {}}),
     })

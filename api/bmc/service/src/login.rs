@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use muster_bmc::order::NewPassword;
-use muster_bmc::{Logins, NodeRefusals, Password, Session, Target};
+use muster_bmc::{BmcSession, BmcTarget, Logins, NodeRefusals, Password};
 use muster_raft::Cluster;
 use muster_site::prepare::{open_secret, seal_bmc_password};
 use muster_storage::command::PowerCommand;
@@ -47,7 +47,10 @@ impl From<NoLogin> for BmcProblem {
 }
 
 /// The target for a reading or a console. These wait while the password is changed.
-pub(crate) async fn for_reading(cluster: &Cluster, machine: &Machine) -> Result<Target, NoLogin> {
+pub(crate) async fn for_reading(
+    cluster: &Cluster,
+    machine: &Machine,
+) -> Result<BmcTarget, NoLogin> {
     if cluster.read(|state| {
         state
             .power(machine.uuid)
@@ -60,7 +63,7 @@ pub(crate) async fn for_reading(cluster: &Cluster, machine: &Machine) -> Result<
 }
 
 /// The target for a power action. Store the [`outcome`] of its session.
-pub(crate) async fn for_action(cluster: &Cluster, machine: &Machine) -> Result<Target, NoLogin> {
+pub(crate) async fn for_action(cluster: &Cluster, machine: &Machine) -> Result<BmcTarget, NoLogin> {
     let bmc = machine
         .bmc
         .as_ref()
@@ -104,8 +107,8 @@ pub fn target_with(
     cluster: &Cluster,
     bmc: &Bmc,
     logins: impl Into<Logins>,
-) -> Result<Target, BmcProblem> {
-    Target::new(bmc, logins, |mac| cluster.read(|state| leased(state, mac)))
+) -> Result<BmcTarget, BmcProblem> {
+    BmcTarget::new(bmc, logins, |mac| cluster.read(|state| leased(state, mac)))
 }
 
 /// Most BMCs send a client identifier, which is their MAC after the type of Ethernet (RFC 2132 §9.14). An iLO has its own.
@@ -197,7 +200,7 @@ async fn commit(cluster: &Cluster, command: PowerCommand) -> bool {
 }
 
 /// What the cluster must know of the logins of a session.
-pub(crate) fn outcome(cluster: &Cluster, session: &Session) -> Box<LoginOutcome> {
+pub(crate) fn outcome(cluster: &Cluster, session: &BmcSession) -> Box<LoginOutcome> {
     Box::new(session.target().logins().outcome(cluster.now()))
 }
 
@@ -229,7 +232,7 @@ pub(crate) fn new_password(
 pub(crate) fn check_for_ssh(
     cluster: &Cluster,
     machine: &Machine,
-    target: &Target,
+    target: &BmcTarget,
 ) -> Result<(), BmcProblem> {
     let ssh = machine.bmc.as_ref().and_then(|bmc| bmc.ssh.as_ref());
     let id = target.logins().accepted().map(|password| password.id);

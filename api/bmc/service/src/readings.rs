@@ -7,8 +7,8 @@ use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use muster_bmc::order::{Controller as _, Ending, Status};
-use muster_bmc::{Session, Shortcuts};
+use muster_bmc::order::{BmcControl as _, BmcStatus, OrderEnding};
+use muster_bmc::{BmcSession, Shortcuts};
 use muster_raft::Cluster;
 use muster_storage::Timestamp;
 use muster_storage::command::PowerCommand;
@@ -46,7 +46,7 @@ type ReadingTurn = tokio::sync::Mutex<Option<(Bmc, BmcProblem)>>;
 #[derive(Default)]
 pub(crate) struct Findings {
     /// Its status, and when it had that.
-    status: Option<(Status, Timestamp)>,
+    status: Option<(BmcStatus, Timestamp)>,
     problem: Option<BmcProblem>,
     login: Option<Box<LoginOutcome>>,
     health: Option<HealthReport>,
@@ -56,7 +56,7 @@ impl Findings {
     /// Those of a power action or a clean-up.
     pub(crate) fn of_ending(
         cluster: &Cluster,
-        ending: &Ending,
+        ending: &OrderEnding,
         login: Option<Box<LoginOutcome>>,
     ) -> Self {
         Self {
@@ -68,7 +68,7 @@ impl Findings {
     }
 
     /// Only what became of the logins of a session.
-    pub(crate) fn of_logins(cluster: &Cluster, session: &Session) -> Self {
+    pub(crate) fn of_logins(cluster: &Cluster, session: &BmcSession) -> Self {
         Self {
             login: Some(login::outcome(cluster, session)),
             ..Self::default()
@@ -180,7 +180,7 @@ impl BmcReader {
             target => target?.for_poll(),
         };
         target.take_shortcuts(shortcuts.take().unwrap_or_default());
-        let mut session = Session::new(target);
+        let mut session = BmcSession::new(target);
         let findings = read_session(cluster, machine, &mut session, end).await;
         *shortcuts = findings.status.is_some().then(|| session.shortcuts());
         let refusal = findings
@@ -223,7 +223,7 @@ fn has_open_order(cluster: &Cluster, machine: Uuid) -> bool {
 async fn read_session(
     cluster: &Cluster,
     machine: &Machine,
-    session: &mut Session,
+    session: &mut BmcSession,
     end: Instant,
 ) -> Findings {
     let (at, mut findings) = (cluster.now(), Findings::default());
@@ -252,7 +252,7 @@ async fn read_session(
 }
 
 /// Gives a machine without a MAC those that its BMC lists. The session has read the status of the right BMC.
-pub(crate) async fn learn_macs(cluster: &Cluster, machine: &Machine, session: &mut Session) {
+pub(crate) async fn learn_macs(cluster: &Cluster, machine: &Machine, session: &mut BmcSession) {
     if machine.macs.is_empty()
         && let Some(bmc) = &machine.bmc
         && let Some(macs) = Box::pin(session.macs_after_post()).await

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use crate::server::Harm;
-use crate::{Call, PASSWORD, ROOT, Reply, Simulated, USER, link};
+use crate::{PASSWORD, ROOT, Simulated, SimulatedBmcCall, SimulatedBmcReply, USER, link};
 
 pub const ACCOUNT: &str = "/redfish/v1/AccountService/Accounts/2";
 
@@ -124,7 +124,10 @@ impl Simulated {
     }
 
     /// Answers a change of the password, and every request while that is demanded.
-    pub(crate) fn answer_for_account(&mut self, call: &Call) -> Option<Reply> {
+    pub(crate) fn answer_for_account(
+        &mut self,
+        call: &SimulatedBmcCall,
+    ) -> Option<SimulatedBmcReply> {
         let forced = self.account.forced_change;
         let password = match (call.method, call.path, forced) {
             ("PATCH", DELL_ATTRIBUTES, Some(ForcedChange::ByDellAttributes)) => {
@@ -143,19 +146,23 @@ impl Simulated {
             "Message": "The password provided for this account must be changed before access is granted.",
         }]});
         Some(match forced? {
-            ForcedChange::AsMessage => Reply::new(403, message),
-            ForcedChange::AsError => Reply::new(403, json!({"error": message})),
+            ForcedChange::AsMessage => SimulatedBmcReply::new(403, message),
+            ForcedChange::AsError => SimulatedBmcReply::new(403, json!({"error": message})),
             // dell/iDRAC-Redfish-Scripting, issue 346, which does not give the status.
-            ForcedChange::ByDellAttributes => Reply::error(401, "IDRAC.2.9.SWC1908"),
+            ForcedChange::ByDellAttributes => SimulatedBmcReply::error(401, "IDRAC.2.9.SWC1908"),
         })
     }
 
-    fn set_password(&mut self, password: &str) -> Reply {
+    fn set_password(&mut self, password: &str) -> SimulatedBmcReply {
         if !self.account.allows(password) {
             let message = format!(
                 "The value {password} for the property Password is of a different format than it can accept."
             );
-            return Reply::explained(400, "Base.1.12.PropertyValueFormatError", &message);
+            return SimulatedBmcReply::explained(
+                400,
+                "Base.1.12.PropertyValueFormatError",
+                &message,
+            );
         }
         self.account.coming = Some((
             Instant::now() + self.account.change_takes,
@@ -163,6 +170,6 @@ impl Simulated {
         ));
         self.account.pass_time();
         self.done.push("Password".to_owned());
-        Reply::empty()
+        SimulatedBmcReply::empty()
     }
 }

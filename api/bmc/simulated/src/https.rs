@@ -16,7 +16,7 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::Simulated;
 
-pub type Shared = Arc<Mutex<Simulated>>;
+pub type SharedSimulation = Arc<Mutex<Simulated>>;
 
 /// A new certificate, and its digest.
 #[allow(deprecated)] // Upstream prefers post-quantum algorithms, which need another C library.
@@ -40,7 +40,7 @@ pub fn acceptor() -> (TlsAcceptor, Sha256) {
 pub async fn serve(
     listener: TcpListener,
     acceptor: TlsAcceptor,
-    at: impl Fn(SocketAddr) -> Option<Shared>,
+    at: impl Fn(SocketAddr) -> Option<SharedSimulation>,
 ) {
     while let Ok((stream, _)) = listener.accept().await {
         let Some(shared) = stream.local_addr().ok().and_then(&at) else {
@@ -64,7 +64,7 @@ pub async fn serve(
 }
 
 async fn answer(
-    shared: Shared,
+    shared: SharedSimulation,
     request: Request<Incoming>,
 ) -> Result<Response<Full<Bytes>>, hyper::Error> {
     let (head, body) = request.into_parts();

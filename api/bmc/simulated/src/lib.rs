@@ -21,7 +21,7 @@ use tokio::time::Instant;
 
 use account::Account;
 use resources::{lists, merge};
-use server::Server;
+use server::SimulatedServer;
 
 pub const USER: &str = "root";
 pub const PASSWORD: &str = "seven-green-herons";
@@ -38,7 +38,7 @@ pub fn link(path: &str) -> Value {
 }
 
 /// A request.
-pub struct Call<'a> {
+pub struct SimulatedBmcCall<'a> {
     head: &'a Parts,
     method: &'a str,
     /// Without a slash at the end.
@@ -48,7 +48,7 @@ pub struct Call<'a> {
     body: Value,
 }
 
-impl Call<'_> {
+impl SimulatedBmcCall<'_> {
     fn header(&self, name: &str) -> Option<&str> {
         self.head.headers.get(name)?.to_str().ok()
     }
@@ -62,7 +62,7 @@ impl Call<'_> {
     }
 }
 
-pub struct Reply {
+pub struct SimulatedBmcReply {
     pub status: u16,
     pub headers: Vec<(&'static str, String)>,
     pub body: Value,
@@ -70,7 +70,7 @@ pub struct Reply {
     pub delay: Duration,
 }
 
-impl Reply {
+impl SimulatedBmcReply {
     fn new(status: u16, body: Value) -> Self {
         Self {
             status,
@@ -152,7 +152,7 @@ pub struct Simulated {
     /// Its BIOS, its update service and its virtual drive, if it has them.
     pub maintenance: Option<maintenance::Maintenance>,
     /// The machine of a profile. It answers all changes.
-    pub server: Option<Server>,
+    pub server: Option<SimulatedServer>,
     pub is_read_only: bool,
     pub account: Account,
     /// It never answers the next request that adds this to `done`. Then this is None again.
@@ -226,12 +226,15 @@ impl Simulated {
         self.resources.get_mut(path).unwrap()
     }
 
-    pub fn server(&mut self) -> &mut Server {
+    pub fn server(&mut self) -> &mut SimulatedServer {
         self.server.as_mut().unwrap()
     }
 
     /// None without a profile.
-    pub fn with_server<T>(&mut self, act: impl FnOnce(&mut Server, &mut Self) -> T) -> Option<T> {
+    pub fn with_server<T>(
+        &mut self,
+        act: impl FnOnce(&mut SimulatedServer, &mut Self) -> T,
+    ) -> Option<T> {
         let mut server = self.server.take()?;
         let result = act(&mut server, self);
         self.server = Some(server);
@@ -257,12 +260,12 @@ impl Simulated {
         });
     }
 
-    pub fn answer(&mut self, head: &Parts, bytes: &[u8]) -> Reply {
+    pub fn answer(&mut self, head: &Parts, bytes: &[u8]) -> SimulatedBmcReply {
         let method = head.method.as_str();
         let asked = head.uri.path_and_query().unwrap().as_str();
         let path = asked.trim_end_matches('/');
         let body = serde_json::from_slice(bytes).unwrap_or_default();
-        let call = Call {
+        let call = SimulatedBmcCall {
             head,
             method,
             path,
@@ -290,14 +293,14 @@ impl Simulated {
             self.system()["PowerState"] = state.into();
         }
         self.account.pass_time();
-        self.with_server(Server::pass_time);
+        self.with_server(SimulatedServer::pass_time);
     }
 
-    fn answer_user(&mut self, call: &Call) -> Reply {
+    fn answer_user(&mut self, call: &SimulatedBmcCall) -> SimulatedBmcReply {
         let is_let_in = self.lets_in(call.header("authorization"), call.header("x-auth-token"));
         self.note_login(is_let_in);
         if !is_let_in {
-            let refusal = Reply::error(401, "NoValidSession");
+            let refusal = SimulatedBmcReply::error(401, "NoValidSession");
             return match self.challenge {
                 Some(challenge) => refusal.with("www-authenticate", challenge),
                 None => refusal,
@@ -313,19 +316,19 @@ impl Simulated {
             ("DELETE", _) if path.starts_with(SESSIONS) => {
                 self.sessions
                     .retain(|token| path != format!("{SESSIONS}/{token}"));
-                Reply::empty()
+                SimulatedBmcReply::empty()
             }
-            _ if self.is_read_only => Reply::error(405, "OperationNotAllowed"),
+            _ if self.is_read_only => SimulatedBmcReply::error(405, "OperationNotAllowed"),
             _ => self.write(call),
         }
     }
 
-    fn write(&mut self, call: &Call) -> Reply {
+    fn write(&mut self, call: &SimulatedBmcCall) -> SimulatedBmcReply {
         if call.method == "PATCH"
             && self.wanted_etag.is_some()
             && call.header("if-match") != self.wanted_etag
         {
-            return Reply::error(412, "PreconditionFailed");
+            return SimulatedBmcReply::error(412, "PreconditionFailed");
         }
         if let Some(reply) = self.with_server(|server, bmc| server.write(bmc, call)) {
             return reply;
@@ -337,7 +340,7 @@ impl Simulated {
                 self.set_locator(path, body)
             }
             ("PATCH", path) if body["Boot"].is_object() => self.set_boot(path, &body["Boot"]),
-            _ => Reply::error(405, "OperationNotAllowed"),
+            _ => SimulatedBmcReply::error(405, "OperationNotAllowed"),
         }
     }
 
@@ -353,28 +356,28 @@ impl Simulated {
         self.contacted_at = Some(Instant::now());
     }
 
-    fn interference(&mut self, method: &str, asked: &str) -> Option<Reply> {
+    fn interference(&mut self, method: &str, asked: &str) -> Option<SimulatedBmcReply> {
         if let Some(status) = self
             .server
             .as_ref()
             .and_then(|server| server.updates.outage())
         {
-            return Some(Reply::error(status, "GeneralError"));
+            return Some(SimulatedBmcReply::error(status, "GeneralError"));
         }
         if let Some(end) = self.busy_until.filter(|end| *end > Instant::now()) {
             self.requests_while_busy += 1;
             let secs = (end - Instant::now()).as_secs() + 1;
-            let reply = Reply::error(503, "ServiceTemporarilyUnavailable");
+            let reply = SimulatedBmcReply::error(503, "ServiceTemporarilyUnavailable");
             return Some(reply.with("retry-after", secs.to_string()));
         }
         if self.redirects && !asked.ends_with('/') {
             let location = format!("https://elsewhere.invalid{asked}/");
-            return Some(Reply::new(308, Value::Null).with("location", location));
+            return Some(SimulatedBmcReply::new(308, Value::Null).with("location", location));
         }
         let is_due = |stray: &Stray| stray.method == method && stray.after == self.done.len();
         let place = self.strays.iter().position(is_due)?;
         let stray = self.strays.remove(place);
-        Some(Reply::error(stray.status, stray.id))
+        Some(SimulatedBmcReply::error(stray.status, stray.id))
     }
 
     fn has_new_password(&self) -> bool {
@@ -397,23 +400,23 @@ impl Simulated {
         !self.has_new_password() && (by_password || by_token)
     }
 
-    fn open_session(&mut self, login: &Value) -> Reply {
+    fn open_session(&mut self, login: &Value) -> SimulatedBmcReply {
         let [user, password] =
             ["UserName", "Password"].map(|name| login[name].as_str().unwrap_or_default());
         let is_let_in = !self.has_new_password() && self.account.takes(user, password);
         self.note_login(is_let_in);
         if !is_let_in {
-            return Reply::error(401, "NoValidSession");
+            return SimulatedBmcReply::error(401, "NoValidSession");
         }
         self.sessions_opened += 1;
         let token = self.sessions_opened.to_string();
         self.sessions.push(token.clone());
-        Reply::new(201, json!({}))
+        SimulatedBmcReply::new(201, json!({}))
             .with("location", format!("{SESSIONS}/{token}"))
             .with("x-auth-token", token)
     }
 
-    fn read(&self, path: &str) -> Reply {
+    fn read(&self, path: &str) -> SimulatedBmcReply {
         let monitored = self
             .server
             .as_ref()
@@ -422,36 +425,38 @@ impl Simulated {
             return reply;
         }
         match self.resources.get(path) {
-            _ if self.overloaded == Some(path) => Reply::error(400, "GeneralError"),
-            _ if self.unlicensed == Some(path) => Reply::error(403, "OemLicenseNotPassed"),
-            Some(resource) => Reply::new(200, resource.clone()).with("etag", "W/\"1\""),
-            None => Reply::error(404, "ResourceMissingAtURI"),
+            _ if self.overloaded == Some(path) => SimulatedBmcReply::error(400, "GeneralError"),
+            _ if self.unlicensed == Some(path) => {
+                SimulatedBmcReply::error(403, "OemLicenseNotPassed")
+            }
+            Some(resource) => SimulatedBmcReply::new(200, resource.clone()).with("etag", "W/\"1\""),
+            None => SimulatedBmcReply::error(404, "ResourceMissingAtURI"),
         }
     }
 
-    fn switch(&mut self, kind: &Value) -> Reply {
+    fn switch(&mut self, kind: &Value) -> SimulatedBmcReply {
         if let Some(task) = &self.task {
-            return Reply::new(202, task.clone());
+            return SimulatedBmcReply::new(202, task.clone());
         }
         let kind = kind.as_str().unwrap();
         self.next_state = None;
         self.system()["PowerState"] = Value::from(if kind == "ForceOff" { "Off" } else { "On" });
         self.done.push(kind.to_owned());
-        Reply::empty()
+        SimulatedBmcReply::empty()
     }
 
     /// It cannot blink.
-    fn set_locator(&mut self, path: &str, change: &Value) -> Reply {
+    fn set_locator(&mut self, path: &str, change: &Value) -> SimulatedBmcReply {
         if change["IndicatorLED"] == "Blinking" {
-            return Reply::error(400, "PropertyValueNotInList");
+            return SimulatedBmcReply::error(400, "PropertyValueNotInList");
         }
         for (name, value) in change.as_object().unwrap() {
             self.at(path)[name.as_str()] = value.clone();
         }
-        Reply::empty()
+        SimulatedBmcReply::empty()
     }
 
-    fn set_boot(&mut self, path: &str, boot: &Value) -> Reply {
+    fn set_boot(&mut self, path: &str, boot: &Value) -> SimulatedBmcReply {
         for (name, value) in boot.as_object().unwrap() {
             self.at(path)["Boot"][name.as_str()] = value.clone();
         }
@@ -462,6 +467,6 @@ impl Simulated {
             self.done
                 .extend(boot["BootSourceOverrideTarget"].as_str().map(str::to_owned));
         }
-        Reply::empty()
+        SimulatedBmcReply::empty()
     }
 }

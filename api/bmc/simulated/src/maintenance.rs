@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::{ROOT, Reply, SWITCH, Simulated, link};
+use super::{ROOT, SWITCH, Simulated, SimulatedBmcReply, link};
 
 pub const BIOS: &str = "/redfish/v1/Systems/1/Bios";
 pub const DRIVE: &str = "/redfish/v1/Systems/1/Media/1";
@@ -92,16 +92,21 @@ impl Simulated {
     }
 
     /// None for a request that is about something else.
-    pub fn maintain(&mut self, method: &str, path: &str, body: &Value) -> Option<Reply> {
+    pub fn maintain(
+        &mut self,
+        method: &str,
+        path: &str,
+        body: &Value,
+    ) -> Option<SimulatedBmcReply> {
         let mut own = self.maintenance.take()?;
         own.pass_time(self);
         let reply = match (method, path) {
             ("POST", SWITCH) => own.switch(self, &body["ResetType"]),
             ("POST", UPDATE) => Some(own.update(self)),
             ("PATCH", PENDING) => Some(own.set_bios(self, body)),
-            ("POST", INSERT) if body["TransferProtocolType"].is_null() => {
-                Some(Reply::error(400, "TransferProtocolType is missing"))
-            }
+            ("POST", INSERT) if body["TransferProtocolType"].is_null() => Some(
+                SimulatedBmcReply::error(400, "TransferProtocolType is missing"),
+            ),
             ("POST", INSERT | EJECT) | ("PATCH", DRIVE) => Some(self.load(&body["Image"])),
             _ => None,
         };
@@ -115,7 +120,7 @@ impl Simulated {
     }
 
     /// Only `ConnectedVia` tells of an eject.
-    fn load(&mut self, image: &Value) -> Reply {
+    fn load(&mut self, image: &Value) -> SimulatedBmcReply {
         let drive = self.at(DRIVE);
         let (did, via) = match (image.is_string(), drive["ConnectedVia"] == "URI") {
             (true, false) => {
@@ -123,11 +128,11 @@ impl Simulated {
                 ("Insert", "URI")
             }
             (false, true) => ("Eject", "NotConnected"),
-            _ => return Reply::error(400, "GeneralError"),
+            _ => return SimulatedBmcReply::error(400, "GeneralError"),
         };
         drive["ConnectedVia"] = via.into();
         self.done.push(did.to_owned());
-        Reply::new(204, Value::Null)
+        SimulatedBmcReply::new(204, Value::Null)
     }
 }
 
@@ -169,15 +174,17 @@ impl Maintenance {
         }
     }
 
-    fn accepted(&self) -> Reply {
+    fn accepted(&self) -> SimulatedBmcReply {
         match self.trap {
-            Trap::LosesAnswer => Reply::error(503, "ServiceTemporarilyUnavailable"),
-            Trap::HidesTask => Reply::new(202, Value::Null).with("location", "/redfish/v1/Tasks/2"),
-            _ => Reply::new(202, Value::Null).with("location", TASK),
+            Trap::LosesAnswer => SimulatedBmcReply::error(503, "ServiceTemporarilyUnavailable"),
+            Trap::HidesTask => {
+                SimulatedBmcReply::new(202, Value::Null).with("location", "/redfish/v1/Tasks/2")
+            }
+            _ => SimulatedBmcReply::new(202, Value::Null).with("location", TASK),
         }
     }
 
-    fn switch(&mut self, bmc: &mut Simulated, kind: &Value) -> Option<Reply> {
+    fn switch(&mut self, bmc: &mut Simulated, kind: &Value) -> Option<SimulatedBmcReply> {
         self.was_interrupted |= self.ends_at.is_some();
         if kind == "On" && self.is_staged {
             self.begin(bmc);
@@ -189,10 +196,10 @@ impl Maintenance {
         if self.trap != Trap::IgnoresShutdown {
             bmc.next_state = Some(("Off", Instant::now() + Duration::from_secs(70)));
         }
-        Some(Reply::new(204, Value::Null))
+        Some(SimulatedBmcReply::new(204, Value::Null))
     }
 
-    fn update(&mut self, bmc: &mut Simulated) -> Reply {
+    fn update(&mut self, bmc: &mut Simulated) -> SimulatedBmcReply {
         bmc.done.push("Update".to_owned());
         match self.trap {
             Trap::Stages | Trap::RestartsByItself => self.stage(bmc),
@@ -218,9 +225,9 @@ impl Maintenance {
     }
 
     /// A waiting job blocks further settings. Without an apply time there is no job, and they stay pending.
-    fn set_bios(&mut self, bmc: &mut Simulated, body: &Value) -> Reply {
+    fn set_bios(&mut self, bmc: &mut Simulated, body: &Value) -> SimulatedBmcReply {
         if self.is_staged {
-            return Reply::error(400, "SYS011");
+            return SimulatedBmcReply::error(400, "SYS011");
         }
         bmc.done.push("Bios".to_owned());
         bmc.at(PENDING)["Attributes"] = body["Attributes"].clone();

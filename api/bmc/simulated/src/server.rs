@@ -12,7 +12,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::{Call, RESET, Reply, Simulated, lists, merge};
+use super::{RESET, Simulated, SimulatedBmcCall, SimulatedBmcReply, lists, merge};
 
 const POST: Duration = Duration::from_secs(60);
 const SHUTDOWN: Duration = Duration::from_secs(20);
@@ -39,7 +39,7 @@ pub enum Boot {
 }
 
 #[derive(Default)]
-pub struct Server {
+pub struct SimulatedServer {
     pub system: String,
     pub manager: String,
     /// The resource that takes a boot override, if any does.
@@ -52,7 +52,7 @@ pub struct Server {
     pub bios: bios::Bios,
     pub media: media::Media,
     pub updates: flash::Updates,
-    pub controllers: Vec<raid::Controller>,
+    pub controllers: Vec<raid::SimulatedRaid>,
     /// The BIOS setting that must not be `Disabled` for a boot from the network.
     pub pxe_setting: Option<&'static str>,
     /// Its disks have no OS, so its boot order ends with the network.
@@ -71,7 +71,7 @@ fn is_due(timer: &mut Option<Instant>) -> bool {
     timer.take_if(|at| *at <= Instant::now()).is_some()
 }
 
-impl Server {
+impl SimulatedServer {
     pub fn pass_time(&mut self, bmc: &mut Simulated) {
         self.advance_flash(bmc);
         if !self.updates.is_writing() && is_due(&mut self.post_ends_at) {
@@ -101,7 +101,7 @@ impl Server {
     }
 
     /// Answers any request but a read.
-    pub fn write(&mut self, bmc: &mut Simulated, call: &Call) -> Reply {
+    pub fn write(&mut self, bmc: &mut Simulated, call: &SimulatedBmcCall) -> SimulatedBmcReply {
         if call.is_post_to(&bmc.at(&self.system)["Actions"][RESET]["target"]) {
             return self.reset(bmc, &call.body["ResetType"]);
         }
@@ -112,9 +112,9 @@ impl Server {
             .unwrap_or_else(|| self.patch(bmc, call))
     }
 
-    fn patch(&self, bmc: &mut Simulated, call: &Call) -> Reply {
+    fn patch(&self, bmc: &mut Simulated, call: &SimulatedBmcCall) -> SimulatedBmcReply {
         let Some(resource) = bmc.resources.get_mut(call.path) else {
-            return Reply::error(404, "ResourceMissingAtURI");
+            return SimulatedBmcReply::error(404, "ResourceMissingAtURI");
         };
         let is_changed = |name: &str| call.body.get(name).is_some() && resource.get(name).is_some();
         if call.method != "PATCH"
@@ -122,34 +122,34 @@ impl Server {
                 .into_iter()
                 .any(is_changed)
         {
-            return Reply::error(405, "OperationNotAllowed");
+            return SimulatedBmcReply::error(405, "OperationNotAllowed");
         }
         if let Some(boot) = call.body.get("Boot") {
             if self.refuses_override_in_post && self.post_ends_at.is_some() {
-                return Reply::error(400, "iLO.2.15.UnableToModifyDuringSystemPOST");
+                return SimulatedBmcReply::error(400, "iLO.2.15.UnableToModifyDuringSystemPOST");
             }
             let has_mode = boot.get("BootSourceOverrideMode").is_some();
             if self.override_at.as_deref() != Some(call.path) || has_mode && self.refuses_boot_mode
             {
-                return Reply::error(400, "PropertyNotWritable");
+                return SimulatedBmcReply::error(400, "PropertyNotWritable");
             }
         }
         merge(resource, &call.body);
-        Reply::empty()
+        SimulatedBmcReply::empty()
     }
 
-    fn reset(&mut self, bmc: &mut Simulated, kind: &Value) -> Reply {
+    fn reset(&mut self, bmc: &mut Simulated, kind: &Value) -> SimulatedBmcReply {
         let system = bmc.at(&self.system).clone();
         if !lists(&bmc.allowed(&system["Actions"][RESET], "ResetType"), kind) {
-            return Reply::error(400, "ActionParameterNotSupported");
+            return SimulatedBmcReply::error(400, "ActionParameterNotSupported");
         }
         if (kind == "On") == (system["PowerState"] == "On") {
-            return Reply::error(409, "ActionParameterValueConflict");
+            return SimulatedBmcReply::error(409, "ActionParameterValueConflict");
         }
         if self.updates.is_writing() {
             self.harm.push(Harm::PowerChangeDuringFlash);
         }
-        if self.bios.job == bios::Job::Running {
+        if self.bios.job == bios::BiosJob::Running {
             self.harm.push(Harm::PowerChangeDuringBiosJob);
         }
         if self.runs_raid_job() {
@@ -166,7 +166,7 @@ impl Server {
             "ForceOff" => bmc.at(&self.system)["PowerState"] = "Off".into(),
             _ => self.start(bmc),
         }
-        Reply::empty()
+        SimulatedBmcReply::empty()
     }
 
     fn start(&mut self, bmc: &mut Simulated) {

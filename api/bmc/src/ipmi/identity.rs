@@ -3,10 +3,10 @@
 use muster_model::{BmcCause, BmcIdentity, BmcProblem, BmcProtocol, Mac};
 use uuid::Uuid;
 
-use super::session::{Command, Session};
-use crate::order::Controller as _;
+use super::session::{Command, IpmiSession};
+use crate::order::BmcControl as _;
 use crate::redfish::Redfish;
-use crate::{Target, problem, protocol_in_use};
+use crate::{BmcTarget, problem, protocol_in_use};
 
 const GET_SYSTEM_GUID: Command = (0x06, 0x37);
 const GET_LAN_PARAMETER: Command = (0x0c, 0x02);
@@ -17,14 +17,14 @@ const HTTPS_PORT: u16 = 443;
 const ADVICE: &str = "set the address of this machine's own BMC, or use `muster machines bmc ssh`";
 
 /// §22.14. The command is optional, but the login has a GUID too.
-pub async fn system_guid(session: &mut Session) -> Result<[u8; 16], BmcProblem> {
+pub async fn system_guid(session: &mut IpmiSession) -> Result<[u8; 16], BmcProblem> {
     let (code, guid) = session.ask(GET_SYSTEM_GUID, &[]).await?;
     let guid = <[u8; 16]>::try_from(guid).ok().filter(|_| code == 0);
     Ok(guid.unwrap_or(session.guid))
 }
 
 /// §23.2. The MAC at which the session has reached the BMC.
-async fn bmc_mac(session: &mut Session) -> Option<Mac> {
+async fn bmc_mac(session: &mut IpmiSession) -> Option<Mac> {
     let request = [PRESENT_CHANNEL, MAC_PARAMETER, 0, 0];
     let (code, data) = session.ask(GET_LAN_PARAMETER, &request).await.ok()?;
     match (code, data.as_slice()) {
@@ -43,7 +43,7 @@ pub struct IdentityProof {
 
 /// What the session of a console must show. A Redfish address that leaves no doubt needs nothing.
 pub async fn required_proof(
-    target: &Target,
+    target: &BmcTarget,
     identity: &BmcIdentity,
     is_host_shared: bool,
 ) -> Result<Option<IdentityProof>, BmcProblem> {
@@ -83,12 +83,12 @@ fn doubt(why: &str) -> BmcProblem {
 }
 
 /// Whether the address leads to the same system without its path.
-async fn is_only_system(target: &Target) -> bool {
+async fn is_only_system(target: &BmcTarget) -> bool {
     let mut without_path = target.clone();
     let Some(named) = without_path.shortcuts.system.take() else {
         return true;
     };
-    let mut redfish = crate::Session::new(without_path);
+    let mut redfish = crate::BmcSession::new(without_path);
     let status = redfish.status().await;
     let found = redfish.shortcuts().system.filter(|_| status.is_ok());
     redfish.close().await;
@@ -96,7 +96,7 @@ async fn is_only_system(target: &Target) -> bool {
 }
 
 /// The problem, if the session shows neither the GUID nor one of the MACs.
-pub async fn check(session: &mut Session, proof: &IdentityProof) -> Result<(), BmcProblem> {
+pub async fn check(session: &mut IpmiSession, proof: &IdentityProof) -> Result<(), BmcProblem> {
     let found = system_guid(session).await?;
     let why = match proof.guid {
         Some(required) if is_same(found, required) => return Ok(()),

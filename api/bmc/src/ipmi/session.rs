@@ -8,7 +8,7 @@ use tokio::net::UdpSocket;
 use tokio::time::timeout;
 
 use super::packet::{self, Keys, RMCP, SERIAL, SUITES, Suite};
-use crate::{Target, login_refused, problem};
+use crate::{BmcTarget, login_refused, problem};
 
 /// The function and the number of a command.
 pub type Command = (u8, u8);
@@ -35,7 +35,7 @@ const BY_NAME: u8 = 0x10;
 const WAITS: &[u64] = &[1, 2, 3];
 const WAIT_ONCE: &[u64] = &[10];
 
-pub struct Session {
+pub struct IpmiSession {
     /// What the controller said in the login.
     pub guid: [u8; 16],
     wire: Wire,
@@ -46,20 +46,20 @@ pub struct Session {
 }
 
 /// Why a login failed.
-enum Refusal {
+enum LoginRefusal {
     /// With a status of table 13-15.
     Status(u8),
     Other(BmcProblem),
 }
 
-impl From<BmcProblem> for Refusal {
+impl From<BmcProblem> for LoginRefusal {
     fn from(problem: BmcProblem) -> Self {
         Self::Other(problem)
     }
 }
 
-impl Session {
-    pub async fn open(target: &Target) -> Result<Self, BmcProblem> {
+impl IpmiSession {
+    pub async fn open(target: &BmcTarget) -> Result<Self, BmcProblem> {
         if target.user.len() > 16 || target.credentials().1.len() > 20 {
             return Err(problem(
                 BmcCause::Login,
@@ -92,21 +92,21 @@ impl Session {
                     session.ask(SET_SESSION_PRIVILEGE, &[privilege]).await?;
                     return Ok(session);
                 }
-                Err(Refusal::Other(problem)) if problem.cause == BmcCause::Login => {
+                Err(LoginRefusal::Other(problem)) if problem.cause == BmcCause::Login => {
                     return Err(problem);
                 }
                 // Some controllers do not answer a suite that they lack.
-                Err(Refusal::Other(problem)) => problem,
-                Err(Refusal::Status(0x0c | 0x0d | 0x0f)) => {
+                Err(LoginRefusal::Other(problem)) => problem,
+                Err(LoginRefusal::Status(0x0c | 0x0d | 0x0f)) => {
                     return Err(login_refused(&target.user));
                 }
-                Err(Refusal::Status(0x01 | 0x0b)) => {
+                Err(LoginRefusal::Status(0x01 | 0x0b)) => {
                     return Err(problem(
                         BmcCause::Answer,
                         "the BMC has no free IPMI session; try again",
                     ));
                 }
-                Err(Refusal::Status(status)) => problem(
+                Err(LoginRefusal::Status(status)) => problem(
                     BmcCause::Login,
                     format!(
                         "the BMC refuses the IPMI login (status 0x{status:02x}); it must allow cipher suite 17 or 3, and the user must be an operator"
@@ -196,17 +196,17 @@ fn chosen_suite(opened: &[u8], asked: Suite) -> Option<Suite> {
 /// §13.17 to §13.23. Returns the GUID, the keys and the id of the session.
 async fn log_in(
     wire: &Wire,
-    target: &Target,
+    target: &BmcTarget,
     suite: Suite,
     privilege: u8,
-) -> Result<([u8; 16], Keys, [u8; 4]), Refusal> {
+) -> Result<([u8; 16], Keys, [u8; 4]), LoginRefusal> {
     let own_id = rand::random_range(1..=u32::MAX).to_le_bytes();
     let (password, own_random) = (
         target.credentials().1.as_bytes(),
         rand::random::<[u8; 16]>(),
     );
     let short = || {
-        Refusal::Other(problem(
+        LoginRefusal::Other(problem(
             BmcCause::Answer,
             "the BMC's answer to the IPMI login is too short",
         ))
@@ -223,7 +223,7 @@ async fn log_in(
     ];
     let opened = wire.step(OPEN_SESSION, &open.concat(), own_id).await?;
     let id = *opened.first_chunk::<4>().ok_or_else(short)?;
-    let suite = chosen_suite(&opened, suite).ok_or(Refusal::Status(NO_MATCHING_SUITE))?;
+    let suite = chosen_suite(&opened, suite).ok_or(LoginRefusal::Status(NO_MATCHING_SUITE))?;
 
     let user = [
         &[BY_NAME | privilege, target.user.len() as u8],
@@ -278,7 +278,7 @@ struct Wire {
 }
 
 impl Wire {
-    async fn to(target: &Target) -> Result<Self, BmcProblem> {
+    async fn to(target: &BmcTarget) -> Result<Self, BmcProblem> {
         let failed = |why: String| {
             problem(
                 BmcCause::Unreachable,
@@ -306,10 +306,15 @@ impl Wire {
     }
 
     /// One request of the login. Returns its answer after the id of the session.
-    async fn step(&self, kind: u8, payload: &[u8], own_id: [u8; 4]) -> Result<Vec<u8>, Refusal> {
+    async fn step(
+        &self,
+        kind: u8,
+        payload: &[u8],
+        own_id: [u8; 4],
+    ) -> Result<Vec<u8>, LoginRefusal> {
         let read = |packet: &[u8]| match packet::payload(packet, kind + 1)? {
             [_, 0, _, _, rest @ ..] => Some(Ok(rest.strip_prefix(&own_id)?.to_vec())),
-            [_, status, ..] => Some(Err(Refusal::Status(*status))),
+            [_, status, ..] => Some(Err(LoginRefusal::Status(*status))),
             _ => None,
         };
         self.exchange(WAITS, || packet::plain(kind, payload), read)

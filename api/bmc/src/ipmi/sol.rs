@@ -7,9 +7,9 @@ use tokio::sync::mpsc::Receiver;
 use tokio::time::{Instant, sleep_until};
 
 use super::identity;
-use super::session::{Command, Session};
+use super::session::{Command, IpmiSession};
 use super::sol_stream::SolStream;
-use crate::{Target, problem, protocol_in_use};
+use crate::{BmcTarget, problem, protocol_in_use};
 
 const ACTIVATE: Command = (0x06, 0x48);
 const DEACTIVATE: Command = (0x06, 0x49);
@@ -33,7 +33,7 @@ const RESEND: Duration = Duration::from_millis(500);
 
 /// An open serial console. End it with [`Sol::close`].
 pub struct Sol {
-    session: Session,
+    session: IpmiSession,
     /// What the BMC said about the activation when it was new. BMCs do not always tell a session that it has lost SOL.
     activation: Vec<u8>,
 }
@@ -44,7 +44,7 @@ impl Sol {
     /// `machine` is what the BMC has just reported at the target's address. `is_host_shared` says that the BMC of
     /// another machine has the same host.
     pub async fn open(
-        mut target: Target,
+        mut target: BmcTarget,
         machine: &BmcIdentity,
         is_host_shared: bool,
         evict: bool,
@@ -54,7 +54,7 @@ impl Sol {
             // That is the port of Redfish.
             target.port = None;
         }
-        let mut session = Session::open(&target).await.map_err(|failure| {
+        let mut session = IpmiSession::open(&target).await.map_err(|failure| {
             let hint = "if IPMI is off, use `muster machines bmc ssh`";
             problem(failure.cause, format!("{failure}; {hint}"))
         })?;
@@ -133,7 +133,7 @@ fn ended() -> BmcProblem {
 }
 
 /// The packet sizes and the port in the answer are ignored, because some BMCs get them wrong.
-async fn activate(session: &mut Session, evict: bool) -> Result<Vec<u8>, BmcProblem> {
+async fn activate(session: &mut IpmiSession, evict: bool) -> Result<Vec<u8>, BmcProblem> {
     let mut code = session.ask_once(ACTIVATE, &ACTIVATION).await?;
     if evict && matches!(code, IN_USE | LIMIT_REACHED) {
         session.ask(DEACTIVATE, &DEACTIVATION).await?;
@@ -151,7 +151,7 @@ async fn activate(session: &mut Session, evict: bool) -> Result<Vec<u8>, BmcProb
 }
 
 /// Whether SOL is active, and in which session, as far as the BMC tells.
-async fn activation(session: &mut Session) -> Result<Vec<u8>, BmcProblem> {
+async fn activation(session: &mut IpmiSession) -> Result<Vec<u8>, BmcProblem> {
     let (_, status) = session.ask(GET_ACTIVATION_STATUS, &[1]).await?;
     let (_, instance) = session.ask(GET_INSTANCE_INFO, &[1, 1]).await?;
     let session_id = instance.into_iter().take(4);

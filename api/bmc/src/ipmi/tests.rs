@@ -5,8 +5,8 @@ use std::net::UdpSocket;
 use muster_model::{Bmc, BmcCause, PowerState};
 
 use super::packet::{self, Keys, RMCP, SUITES};
-use crate::order::Controller as _;
-use crate::{Session, Target};
+use crate::order::BmcControl as _;
+use crate::{BmcSession, BmcTarget};
 
 const PASSWORD: &str = "seven-green-herons";
 const ID: [u8; 4] = [9, 8, 7, 6];
@@ -14,7 +14,7 @@ const RANDOM: [u8; 16] = [0x5a; 16];
 const GUID: [u8; 16] = *b"0f1e2d3c4b5a6978";
 
 #[derive(Default)]
-struct Controller {
+struct Suite17Bmc {
     /// It answers each request for a session with suite 3, as pyghmi 1.5 does.
     imposes_suite_3: bool,
     console_id: [u8; 4],
@@ -54,7 +54,7 @@ fn answer_to(message: &[u8]) -> Vec<u8> {
     .concat()
 }
 
-impl Controller {
+impl Suite17Bmc {
     fn answer(&mut self, request: &[u8]) -> Option<Vec<u8>> {
         let suite = SUITES[usize::from(self.imposes_suite_3)];
         let password = PASSWORD.as_bytes();
@@ -131,7 +131,7 @@ impl Controller {
 }
 
 /// Starts a controller, and returns its port.
-fn start(mut controller: Controller) -> u16 {
+fn start(mut controller: Suite17Bmc) -> u16 {
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     let port = socket.local_addr().unwrap().port();
     std::thread::spawn(move || {
@@ -150,7 +150,7 @@ fn start(mut controller: Controller) -> u16 {
 fn ipmitool_agrees_with_the_controller_of_these_tests() {
     let call = format!(
         "-I lanplus -C 17 -H 127.0.0.1 -p {} -U root -P {PASSWORD} chassis power status",
-        start(Controller::default())
+        start(Suite17Bmc::default())
     );
     let output = std::process::Command::new("ipmitool")
         .args(call.split(' '))
@@ -165,19 +165,19 @@ fn ipmitool_agrees_with_the_controller_of_these_tests() {
 
 #[tokio::test]
 async fn a_controller_with_only_suite_17_is_read() {
-    is_read_with_the_right_password(Controller::default()).await;
+    is_read_with_the_right_password(Suite17Bmc::default()).await;
 }
 
 #[tokio::test]
 async fn a_controller_that_answers_with_suite_3_is_read() {
-    let controller = Controller {
+    let controller = Suite17Bmc {
         imposes_suite_3: true,
-        ..Controller::default()
+        ..Suite17Bmc::default()
     };
     is_read_with_the_right_password(controller).await;
 }
 
-async fn is_read_with_the_right_password(controller: Controller) {
+async fn is_read_with_the_right_password(controller: Suite17Bmc) {
     let bmc = Bmc {
         address: format!("ipmi://127.0.0.1:{}", start(controller)),
         user: "root".to_owned(),
@@ -187,7 +187,8 @@ async fn is_read_with_the_right_password(controller: Controller) {
         (PASSWORD, Ok(PowerState::On)),
         ("wrong", Err(BmcCause::Login)),
     ] {
-        let mut session = Session::new(Target::new(&bmc, password.to_owned(), |_| None).unwrap());
+        let mut session =
+            BmcSession::new(BmcTarget::new(&bmc, password.to_owned(), |_| None).unwrap());
         assert_eq!(
             session
                 .status()
@@ -203,11 +204,11 @@ async fn is_read_with_the_right_password(controller: Controller) {
 #[tokio::test]
 async fn health_events_firmware_and_locator_work_by_ipmi() {
     let bmc = Bmc {
-        address: format!("ipmi://127.0.0.1:{}", start(Controller::default())),
+        address: format!("ipmi://127.0.0.1:{}", start(Suite17Bmc::default())),
         user: "root".to_owned(),
         ..Bmc::default()
     };
-    let mut session = Session::new(Target::new(&bmc, PASSWORD.to_owned(), |_| None).unwrap());
+    let mut session = BmcSession::new(BmcTarget::new(&bmc, PASSWORD.to_owned(), |_| None).unwrap());
     session.status().await.unwrap();
     assert_eq!(session.health().await.unwrap().faults, ["Cooling"]);
     let events = session.events().await.unwrap();

@@ -9,8 +9,8 @@ use tokio::time::{Instant, sleep};
 
 use super::tasks::may_pass;
 use super::{
-    Bios, BootStage, Configurable, Fence, LATE, Notes, Patience, Setting, Stop, TaskState, Work,
-    failed,
+    Bios, BootStage, Configurable, Fence, LATE, Notes, OrderWork, Patience, Setting, Stop,
+    TaskState, failed,
 };
 
 /// How often a task is read that is not yet ready for the restart. Many never say that they are.
@@ -102,7 +102,7 @@ impl Readback {
     }
 }
 
-impl<C: Configurable, F: Fence> Work<'_, C, F> {
+impl<C: Configurable, F: Fence> OrderWork<'_, C, F> {
     pub(super) fn is_in_post(&self) -> bool {
         !self.is(PowerState::Off) && self.controller.boot_progress().stage == BootStage::Post
     }
@@ -190,7 +190,7 @@ impl<C: Configurable, F: Fence> Work<'_, C, F> {
     }
 }
 
-impl<C: Configurable, F: Notes> Work<'_, C, F> {
+impl<C: Configurable, F: Notes> OrderWork<'_, C, F> {
     pub(super) async fn apply_bios(
         &mut self,
         last: Option<PowerStep>,

@@ -5,10 +5,10 @@ use muster_model::{BiosSettings, BmcChange, BmcProblem, Power, PowerOrder, Power
 use serde_json::Value;
 
 use super::{
-    Ending, Fence, Firmware, Flasher, NotSet, Notes, Patience, Pauses, Stop, Turns, Volumes, Work,
-    failed, update_firmware,
+    Fence, Firmware, Flasher, NotSet, Notes, OrderEnding, OrderWork, Patience, Pauses, Stop, Turns,
+    Volumes, failed, update_firmware,
 };
-use crate::Source;
+use crate::ImageSource;
 
 /// What a BMC reports of the BIOS.
 pub(crate) struct Bios {
@@ -72,9 +72,9 @@ pub(crate) async fn configure(
     fence: &mut impl Notes,
     (power, order): (&Power, &PowerOrder),
     firmware: Firmware,
-    source: &Source,
-) -> Option<Ending> {
-    let mut work = Work::new(controller, fence, (power, order));
+    source: &ImageSource,
+) -> Option<OrderEnding> {
+    let mut work = OrderWork::new(controller, fence, (power, order));
     let result = match order.change.as_deref() {
         Some(BmcChange::Firmware(update)) => {
             return update_firmware(
@@ -97,7 +97,7 @@ pub(crate) async fn configure(
     work.ending(result)
 }
 
-impl<C: Configurable, F: Fence> Work<'_, C, F> {
+impl<C: Configurable, F: Fence> OrderWork<'_, C, F> {
     pub(super) async fn try_to_set(
         &mut self,
         setting: Setting<'_>,

@@ -3,17 +3,17 @@
 use muster_model::{Cleanup, Power, PowerState};
 
 use super::shutdown::SHUTDOWN;
-use super::{Controller, Ending, Fence, Stop, Volumes, Work, failed};
-use crate::Source;
+use super::{BmcControl, Fence, OrderEnding, OrderWork, Stop, Volumes, failed};
+use crate::ImageSource;
 
 /// The part of a clean-up that any controller can do. None if this node did not get the turn.
 pub async fn power_on_again(
-    controller: &mut impl Controller,
+    controller: &mut impl BmcControl,
     fence: &mut impl Fence,
     power: &Power,
     cleanup: &Cleanup,
-) -> Option<Ending> {
-    let work = Work::for_cleanup(controller, fence, power, cleanup);
+) -> Option<OrderEnding> {
+    let work = OrderWork::for_cleanup(controller, fence, power, cleanup);
     work.finish_cleanup(cleanup, Outcomes::default()).await
 }
 
@@ -23,9 +23,9 @@ pub(crate) async fn clean_up(
     fence: &mut impl Fence,
     power: &Power,
     cleanup: &Cleanup,
-    source: &Source,
-) -> Option<Ending> {
-    let mut work = Work::for_cleanup(controller, fence, power, cleanup);
+    source: &ImageSource,
+) -> Option<OrderEnding> {
+    let mut work = OrderWork::for_cleanup(controller, fence, power, cleanup);
     let mut outcomes = Outcomes::default();
     if !cleanup.bios.is_empty() {
         if cleanup.is_in_doubt {
@@ -71,7 +71,7 @@ impl Outcomes {
     }
 }
 
-impl<'a, C: Controller, F: Fence> Work<'a, C, F> {
+impl<'a, C: BmcControl, F: Fence> OrderWork<'a, C, F> {
     fn for_cleanup(
         controller: &'a mut C,
         fence: &'a mut F,
@@ -88,14 +88,18 @@ impl<'a, C: Controller, F: Fence> Work<'a, C, F> {
         }
     }
 
-    async fn finish_cleanup(mut self, cleanup: &Cleanup, mut outcomes: Outcomes) -> Option<Ending> {
+    async fn finish_cleanup(
+        mut self,
+        cleanup: &Cleanup,
+        mut outcomes: Outcomes,
+    ) -> Option<OrderEnding> {
         if cleanup.power_on {
             outcomes.add(self.run_again(cleanup.awaits_off).await)?;
         }
         self.end_cleanup(&outcomes)
     }
 
-    fn end_cleanup(self, outcomes: &Outcomes) -> Option<Ending> {
+    fn end_cleanup(self, outcomes: &Outcomes) -> Option<OrderEnding> {
         let text = outcomes.texts.join("; ");
         self.ending(match outcomes.has_failure {
             true => Err(failed(text)),

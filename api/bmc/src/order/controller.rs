@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 /// What a controller says of its machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Status {
+pub struct BmcStatus {
     /// A machine that is on its way to a state still has the other one.
     pub state: PowerState,
     /// Whether it is on its way. Then it is neither on nor off for an order.
@@ -124,9 +124,9 @@ impl From<BmcProblem> for NotSet {
 }
 
 /// What an order needs of a controller.
-pub trait Controller: Send {
+pub trait BmcControl: Send {
     /// Reads the state and the identity.
-    fn status(&mut self) -> impl Future<Output = Result<Status, BmcProblem>> + Send;
+    fn status(&mut self) -> impl Future<Output = Result<BmcStatus, BmcProblem>> + Send;
 
     /// If its last answer was that it is busy: for how long it has asked to be left alone, which may be zero.
     fn busy_for(&self) -> Option<Duration>;

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use muster_model::{BmcProblem, FirmwareVersion, printable};
 
-use super::{Controller, Permit, TaskState, Unsent};
-use crate::Source;
+use super::{BmcControl, Permit, TaskState, Unsent};
+use crate::ImageSource;
 
 /// How long a node waits during a change.
 #[derive(Clone, Copy, Debug)]
@@ -109,7 +109,7 @@ fn is_version(reported: &str, wanted: &str) -> bool {
 }
 
 /// What an update needs of a BMC.
-pub trait Flasher: Controller {
+pub trait Flasher: BmcControl {
     /// The component with this id or name. None if the BMC does not list it.
     fn component(
         &mut self,
@@ -123,7 +123,7 @@ pub trait Flasher: Controller {
     fn prepare_flash(
         &mut self,
         component: &Component,
-        source: &Source,
+        source: &ImageSource,
     ) -> impl Future<Output = Result<Self::Request, BmcProblem>> + Send;
 
     /// Sends it, once. Returns the path of its task.

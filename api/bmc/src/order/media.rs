@@ -2,9 +2,9 @@
 
 use muster_model::{PowerState, PowerStep};
 
-use super::{Configurable, Fence, Firmware, NotSet, Setting, Stop, Work, failed};
+use super::{Configurable, Fence, Firmware, NotSet, OrderWork, Setting, Stop, failed};
 
-impl<C: Configurable, F: Fence> Work<'_, C, F> {
+impl<C: Configurable, F: Fence> OrderWork<'_, C, F> {
     pub(super) async fn boot_iso(
         &mut self,
         last: Option<PowerStep>,

@@ -8,7 +8,8 @@ use muster_model::{
 use tokio::time::{Instant, sleep};
 
 use super::{
-    Ending, Fence, Flasher, LATE, NotSet, Notes, Patience, Pauses, Stop, Turns, Work, failed,
+    Fence, Flasher, LATE, NotSet, Notes, OrderEnding, OrderWork, Patience, Pauses, Stop, Turns,
+    failed,
 };
 use crate::Password;
 
@@ -59,13 +60,13 @@ pub(crate) async fn change_password(
     fence: &mut impl Notes,
     (power, order): (&Power, &PowerOrder),
     new: &NewPassword,
-) -> Option<Ending> {
-    let mut work = Work::new(controller, fence, (power, order));
+) -> Option<OrderEnding> {
+    let mut work = OrderWork::new(controller, fence, (power, order));
     let result = work.change_password(order, new).await;
     work.ending(result)
 }
 
-impl<C: Accounts, F: Notes> Work<'_, C, F> {
+impl<C: Accounts, F: Notes> OrderWork<'_, C, F> {
     async fn change_password(
         &mut self,
         order: &PowerOrder,

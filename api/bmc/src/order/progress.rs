@@ -13,7 +13,7 @@ const GOOD_LOOKS: u32 = 3;
 const NOT_RESTARTED: &str = "; it may need a restart, but the BMC does not show that one is safe";
 
 /// What follows from a look.
-pub(super) enum Verdict {
+pub(super) enum UpdateVerdict {
     Updated(Component),
     Failed(String),
     Restart,
@@ -71,7 +71,7 @@ impl RestartGuard {
 }
 
 /// What has been seen of an update.
-pub(super) struct Progress<'a> {
+pub(super) struct UpdateProgress<'a> {
     former: Option<&'a str>,
     wanted: &'a str,
     patience: Patience,
@@ -89,7 +89,7 @@ pub(super) struct Progress<'a> {
     other_seen_at: Instant,
 }
 
-impl<'a> Progress<'a> {
+impl<'a> UpdateProgress<'a> {
     pub fn new(
         (former, wanted): (Option<&'a str>, &'a str),
         patience: Patience,
@@ -137,7 +137,7 @@ impl<'a> Progress<'a> {
         task: &TaskState,
         component: Option<Component>,
         kind: Option<ComponentKind>,
-    ) -> Verdict {
+    ) -> UpdateVerdict {
         let may_restart = !self.was_restarted && kind != Some(ComponentKind::Bmc);
         let has_restarted_itself =
             self.guard.has_restarted && self.guard.state == Some(PowerState::On);
@@ -150,10 +150,10 @@ impl<'a> Progress<'a> {
         (self.good_looks, self.other_seen_at) = (0, Instant::now());
         let is_ready = match task {
             TaskState::Running => {
-                return Verdict::Waiting("the BMC's task is still running".to_owned());
+                return UpdateVerdict::Waiting("the BMC's task is still running".to_owned());
             }
             TaskState::NeedsOtherReset(uri) => {
-                return Verdict::Waiting(format!(
+                return UpdateVerdict::Waiting(format!(
                     "the BMC asks for the reset {uri}, which Muster does not send"
                 ));
             }
@@ -161,7 +161,7 @@ impl<'a> Progress<'a> {
         };
         let is_due = may_restart && is_ready && self.idle_since.elapsed() >= self.patience.quiet;
         if is_due && self.guard.allows(task, self.patience.quiet) {
-            return Verdict::Restart;
+            return UpdateVerdict::Restart;
         }
         let said = match (task, version) {
             _ if awaits_restart => "the BMC's task waits".to_owned(),
@@ -169,7 +169,7 @@ impl<'a> Progress<'a> {
             (_, Some(version)) => format!("the version is {version}, and not {}", self.wanted),
             (_, None) => format!("the version is unknown, and not {}", self.wanted),
         };
-        Verdict::Waiting(said + if is_due { NOT_RESTARTED } else { "" })
+        UpdateVerdict::Waiting(said + if is_due { NOT_RESTARTED } else { "" })
     }
 
     /// Versions are hard to foretell, so any other one counts after the task has done its work. A text without a digit
@@ -185,12 +185,12 @@ impl<'a> Progress<'a> {
     }
 
     /// Without a completed task, only time tells that the BMC has stopped writing.
-    fn confirm(&mut self, new: Component) -> Verdict {
+    fn confirm(&mut self, new: Component) -> UpdateVerdict {
         self.good_looks += 1;
         let is_quiet = self.has_completed || self.other_seen_at.elapsed() >= self.patience.quiet;
         match self.good_looks >= GOOD_LOOKS && is_quiet {
-            true => Verdict::Updated(new),
-            false => Verdict::Confirming,
+            true => UpdateVerdict::Updated(new),
+            false => UpdateVerdict::Confirming,
         }
     }
 }

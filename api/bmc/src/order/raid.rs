@@ -10,8 +10,8 @@ use tokio::time::{Instant, sleep};
 
 use super::tasks::may_pass;
 use super::{
-    BootStage, Configurable, Fence, LATE, NotSet, Notes, Patience, Pauses, Stop, TaskState, Turns,
-    Work, failed,
+    BootStage, Configurable, Fence, LATE, NotSet, Notes, OrderWork, Patience, Pauses, Stop,
+    TaskState, Turns, failed,
 };
 use crate::raid::{self, RaidController, VolumeAction, VolumeStep};
 
@@ -84,7 +84,7 @@ fn check_consent(steps: &[VolumeStep], change: &RaidChange) -> Result<(), Stop> 
     )))
 }
 
-impl<C: Volumes, F: Notes> Work<'_, C, F> {
+impl<C: Volumes, F: Notes> OrderWork<'_, C, F> {
     pub(super) async fn apply_raid(
         &mut self,
         order: &PowerOrder,
@@ -310,7 +310,7 @@ impl<C: Volumes, F: Notes> Work<'_, C, F> {
     }
 }
 
-impl<C: Volumes, F: Fence> Work<'_, C, F> {
+impl<C: Volumes, F: Fence> OrderWork<'_, C, F> {
     /// Deletes the job of an action that has ended, if it waits for a restart.
     pub(super) async fn withdraw_raid(&mut self, is_in_doubt: bool) -> Result<String, Stop> {
         self.look().await?;

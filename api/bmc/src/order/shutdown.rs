@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use muster_model::{PowerState, PowerStep};
 
-use super::{Controller, Fence, Stop, Unsent, Work, failed};
+use super::{BmcControl, Fence, OrderWork, Stop, Unsent, failed};
 
 /// How long an OS may take to shut down.
 pub(super) const SHUTDOWN: Duration = Duration::from_secs(600);
 
-impl<C: Controller, F: Fence> Work<'_, C, F> {
+impl<C: BmcControl, F: Fence> OrderWork<'_, C, F> {
     /// `last` is the step at which this node has found the order.
     pub(super) async fn shut_down(&mut self, last: Option<PowerStep>) -> Result<(), Stop> {
         if self.is(PowerState::Off) {

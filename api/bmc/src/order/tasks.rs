@@ -5,7 +5,7 @@ use std::time::Duration;
 use muster_model::{BmcCause, BmcProblem, ChangeNote};
 use tokio::time::sleep;
 
-use super::{Fence, Flasher, NoTurn, Notes, Stop, Work, failed};
+use super::{Fence, Flasher, NoTurn, Notes, OrderWork, Stop, failed};
 
 /// How often a note is proposed, and the pause after each try. Together they outlast an election.
 const NOTES: (u32, Duration) = (10, Duration::from_secs(1));
@@ -37,7 +37,7 @@ pub(super) fn may_pass(problem: &BmcProblem) -> bool {
     matches!(problem.cause, BmcCause::Unreachable | BmcCause::Answer)
 }
 
-impl<C: Flasher, F: Fence> Work<'_, C, F> {
+impl<C: Flasher, F: Fence> OrderWork<'_, C, F> {
     /// Reads the machine, and its task if it has one.
     pub(super) async fn look_at_task(&mut self) -> Result<TaskState, BmcProblem> {
         self.look().await?;
@@ -48,7 +48,7 @@ impl<C: Flasher, F: Fence> Work<'_, C, F> {
     }
 }
 
-impl<C: Flasher, F: Notes> Work<'_, C, F> {
+impl<C: Flasher, F: Notes> OrderWork<'_, C, F> {
     pub(super) async fn note(&mut self, note: ChangeNote) -> Result<(), Stop> {
         for _ in 0..NOTES.0 {
             match self.fence.note(note.clone()).await {

@@ -9,13 +9,13 @@ use muster_model::{
 };
 use tokio::time::sleep;
 
-use super::progress::{Progress, RestartGuard, Verdict};
+use super::progress::{RestartGuard, UpdateProgress, UpdateVerdict};
 use super::tasks::may_pass;
 use super::{
-    Component, ComponentKind, Ending, Flasher, Notes, Patience, Stop, TaskState, Unsent, Work,
-    failed,
+    Component, ComponentKind, Flasher, Notes, OrderEnding, OrderWork, Patience, Stop, TaskState,
+    Unsent, failed,
 };
-use crate::Source;
+use crate::ImageSource;
 
 /// How often a BMC that updates itself may refuse the login, and the pause after each time.
 const REFUSED_LOGINS: (u32, Duration) = (15, Duration::from_secs(60));
@@ -25,11 +25,11 @@ pub async fn update_firmware(
     controller: &mut impl Flasher,
     fence: &mut impl Notes,
     (power, order): (&Power, &PowerOrder),
-    (update, source): (&FirmwareUpdate, &Source),
+    (update, source): (&FirmwareUpdate, &ImageSource),
     patience: Patience,
-) -> Option<Ending> {
+) -> Option<OrderEnding> {
     let mut flash = Flash {
-        work: Work::new(controller, fence, (power, order)),
+        work: OrderWork::new(controller, fence, (power, order)),
         update,
         patience,
         former_version: order.former_version.clone(),
@@ -52,7 +52,7 @@ pub async fn update_firmware(
 }
 
 struct Flash<'a, C, F> {
-    work: Work<'a, C, F>,
+    work: OrderWork<'a, C, F>,
     update: &'a FirmwareUpdate,
     patience: Patience,
     former_version: Option<String>,
@@ -66,7 +66,7 @@ struct Flash<'a, C, F> {
 }
 
 impl<C: Flasher, F: Notes> Flash<'_, C, F> {
-    async fn run(&mut self, last: Option<PowerStep>, source: &Source) -> Result<String, Stop> {
+    async fn run(&mut self, last: Option<PowerStep>, source: &ImageSource) -> Result<String, Stop> {
         let FirmwareUpdate {
             component: name,
             version: wanted,
@@ -123,7 +123,7 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
         }
     }
 
-    async fn start(&mut self, present: &Component, source: &Source) -> Result<(), Stop> {
+    async fn start(&mut self, present: &Component, source: &ImageSource) -> Result<(), Stop> {
         let request = self.work.controller.prepare_flash(present, source).await;
         let request = request.map_err(|problem| failed(problem.detail))?;
         self.former_version = Some(present.version());
@@ -158,7 +158,10 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
     }
 
     /// The version counts only once the task has stopped working.
-    async fn look(&mut self, progress: &mut Progress<'_>) -> Result<Verdict, BmcProblem> {
+    async fn look(
+        &mut self,
+        progress: &mut UpdateProgress<'_>,
+    ) -> Result<UpdateVerdict, BmcProblem> {
         let task = self.work.follow_task().await?;
         progress.observe(
             &task,
@@ -166,7 +169,7 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
             self.work.controller.boot_progress(),
         );
         let component = match task {
-            TaskState::Failed(why) => return Ok(Verdict::Failed(why)),
+            TaskState::Failed(why) => return Ok(UpdateVerdict::Failed(why)),
             TaskState::Running => None,
             TaskState::Staged if self.kind.is_some() => None,
             _ => self.component().await?,
@@ -192,15 +195,15 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
         let (update, former) = (self.update, self.former_version.clone());
         let versions = (former.as_deref(), update.version.as_str());
         let guard = RestartGuard::new(self.work.controller.boot_progress(), self.work.is_resumed);
-        let mut progress = Progress::new(versions, self.patience, guard, has_restarted);
+        let mut progress = UpdateProgress::new(versions, self.patience, guard, has_restarted);
         loop {
             sleep(self.patience.look).await;
             let said = match self.look(&mut progress).await {
-                Ok(Verdict::Updated(component)) => return Ok(Some(component)),
-                Ok(Verdict::Restart) => return Ok(None),
-                Ok(Verdict::Confirming) => continue,
-                Ok(Verdict::Waiting(said)) => said,
-                Ok(Verdict::Failed(why)) => {
+                Ok(UpdateVerdict::Updated(component)) => return Ok(Some(component)),
+                Ok(UpdateVerdict::Restart) => return Ok(None),
+                Ok(UpdateVerdict::Confirming) => continue,
+                Ok(UpdateVerdict::Waiting(said)) => said,
+                Ok(UpdateVerdict::Failed(why)) => {
                     self.end().await?;
                     return Err(failed(why));
                 }

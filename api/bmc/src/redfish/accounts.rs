@@ -4,7 +4,7 @@ use http::Method;
 use muster_model::{BmcProblem, printable};
 use serde_json::{Value, json};
 
-use super::link::Answer;
+use super::link::RedfishAnswer;
 use super::messages::{has_id, messages_in};
 use super::{ROOT, Redfish, linked, path_of, unsupported};
 use crate::Password;
@@ -16,7 +16,7 @@ pub struct PasswordPlace {
     /// The vendor's attribute for it. Without one, the resource is an account.
     attribute: Option<String>,
     /// The resource as it was read, for its ETag.
-    read: Option<Answer>,
+    read: Option<RedfishAnswer>,
 }
 
 /// The account that a demand for a new password names.

@@ -3,7 +3,7 @@
 use muster_model::BmcProblem;
 use serde_json::Value;
 
-use super::client::Client;
+use super::client::RedfishClient;
 use super::{items, path_of};
 
 /// The protocols by which a BMC can fetch from Muster.
@@ -18,12 +18,12 @@ pub fn protocol_of(url: &str) -> &'static str {
     }
 }
 
-pub struct Action {
+pub struct RedfishAction {
     inline: Value,
     info: Value,
 }
 
-impl Action {
+impl RedfishAction {
     pub fn of(resource: &Value, name: &str) -> Self {
         Self {
             inline: resource["Actions"][name].clone(),
@@ -31,7 +31,7 @@ impl Action {
         }
     }
 
-    pub async fn read_info(&mut self, client: &mut Client) -> Result<(), BmcProblem> {
+    pub async fn read_info(&mut self, client: &mut RedfishClient) -> Result<(), BmcProblem> {
         let path = self.inline["@Redfish.ActionInfo"]
             .as_str()
             .and_then(path_of);

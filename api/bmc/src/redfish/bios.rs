@@ -3,8 +3,8 @@
 use muster_model::{BiosSettings, BmcProblem, is_bios_password};
 use serde_json::{Value, json};
 
-use super::client::Found;
-use super::link::Answer;
+use super::client::FoundResource;
+use super::link::RedfishAnswer;
 use super::messages::{is_refusal, messages_in, text_of};
 use super::quirks::has_any;
 use super::tasks::task_of;
@@ -22,12 +22,12 @@ fn settings_in(resource: &Value) -> Option<BiosSettings> {
     Some(settings)
 }
 
-fn named_settings(bios: &Found) -> Option<String> {
+fn named_settings(bios: &FoundResource) -> Option<String> {
     linked(&bios.answer.body[SETTINGS]["SettingsObject"])
 }
 
 impl Redfish {
-    pub(super) async fn find_bios(&mut self) -> Result<Found, BmcProblem> {
+    pub(super) async fn find_bios(&mut self) -> Result<FoundResource, BmcProblem> {
         let path = linked(&self.system["Bios"])
             .ok_or_else(|| unsupported("the BMC offers no BIOS settings"))?;
         self.client.get(&path).await
@@ -47,7 +47,7 @@ impl Redfish {
     }
 
     /// Where the settings object is if the BMC does not name it.
-    async fn unnamed_settings(&mut self, bios: &Found) -> Result<String, BmcProblem> {
+    async fn unnamed_settings(&mut self, bios: &FoundResource) -> Result<String, BmcProblem> {
         let below = self.quirks().await?.settings;
         Ok(bios.path.trim_end_matches('/').to_owned() + below.as_deref().unwrap_or("/SD"))
     }
@@ -71,10 +71,10 @@ impl Redfish {
     /// Some BMCs take changes only in the settings object, and others only in the BIOS itself, whatever they link.
     async fn patch_bios(
         &mut self,
-        bios: &Found,
+        bios: &FoundResource,
         body: &Value,
         turns: &mut Turns<'_, impl Fence>,
-    ) -> Result<Answer, NotSet> {
+    ) -> Result<RedfishAnswer, NotSet> {
         let (own, unnamed) = (bios.path.clone(), self.unnamed_settings(bios).await?);
         let places = match named_settings(bios) {
             Some(named) => [named, own],

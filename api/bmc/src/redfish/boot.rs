@@ -3,7 +3,7 @@
 use muster_model::BmcProblem;
 use serde_json::{Value, json};
 
-use super::client::Found;
+use super::client::FoundResource;
 use super::quirks::{BootMode, Quirks};
 use super::{Redfish, linked, lists};
 use crate::order::{Fence, Firmware, NotSet, Turns};
@@ -53,7 +53,9 @@ impl Redfish {
     }
 
     /// Where the override means a physical drive: the vendor's resource for a boot from the virtual one, and its change.
-    pub(super) async fn vendor_cd_boot(&mut self) -> Result<Option<(Found, Value)>, BmcProblem> {
+    pub(super) async fn vendor_cd_boot(
+        &mut self,
+    ) -> Result<Option<(FoundResource, Value)>, BmcProblem> {
         let Some(way) = self.quirks().await?.cd_boot else {
             return Ok(None);
         };

@@ -5,7 +5,7 @@ use muster_model::{BIOS_PARAM, BmcProblem, FirmwareInventory, PowerStep, printab
 use regex::Regex;
 use tokio::time::{Instant, timeout_at};
 
-use super::actions::{Action, PROTOCOLS};
+use super::actions::{PROTOCOLS, RedfishAction};
 use super::boot::TARGETS;
 use super::update::Way;
 use super::{RESET, Redfish, items, linked, links, lists, locator, media, unsupported};
@@ -58,7 +58,7 @@ impl Redfish {
     }
 
     async fn offers_steps(&mut self, steps: &[PowerStep]) -> Checked {
-        if Action::of(&self.system, RESET).target().is_none() {
+        if RedfishAction::of(&self.system, RESET).target().is_none() {
             return unknown("the system names no action for a reset");
         }
         self.read_offered().await?;

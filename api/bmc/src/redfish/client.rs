@@ -13,12 +13,12 @@ use muster_model::{BmcCause, BmcProblem, printable};
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
-use super::link::{Answer, Link, Timeouts};
+use super::link::{RedfishAnswer, RedfishLink, Timeouts};
 use super::payload::{Payload, Upload};
 use super::recording::Recording;
 use super::{ROOT, linked, links, nonsense, path_of, request, unaccepted};
 use crate::order::{Permit, Unsent};
-use crate::{LOGIN_PAUSE, Login, Target, login_refused, problem};
+use crate::{BmcTarget, LOGIN_PAUSE, Login, login_refused, problem};
 
 /// The most members of a collection. Servers with many GPUs list more than 100 firmware components.
 pub const MEMBERS_MAX: usize = 1024;
@@ -38,16 +38,16 @@ const NO_FREE_SESSION: [&str; 2] = ["SessionLimitExceeded", "CreateLimitReachedF
 /// How long the logout may take. A session also ends by itself.
 const LOGOUT: Duration = Duration::from_secs(10);
 
-pub struct Client {
-    pub target: Target,
-    /// See [`crate::order::Controller::busy_for`].
+pub struct RedfishClient {
+    pub target: BmcTarget,
+    /// See [`crate::order::BmcControl::busy_for`].
     pub busy_for: Option<Duration>,
     /// Those of the next request.
     pub timeouts: Timeouts,
     /// During a check: what has been read. Nothing is read twice then.
     pub recording: Option<Recording>,
     /// Only ever one to the accepted certificate.
-    link: Option<Link>,
+    link: Option<RedfishLink>,
     /// The token of the present session.
     token: Option<String>,
     /// The paths of all sessions that were opened, the latest last.
@@ -66,13 +66,13 @@ pub struct Client {
 
 /// A resource, and the path at which it was found.
 #[derive(Clone)]
-pub struct Found {
+pub struct FoundResource {
     pub path: String,
-    pub answer: Answer,
+    pub answer: RedfishAnswer,
 }
 
 /// A request that changes something.
-pub struct Change {
+pub struct RedfishChange {
     pub method: Method,
     pub path: String,
     /// Null for none.
@@ -82,7 +82,7 @@ pub struct Change {
     pub is_repeatable: bool,
 }
 
-impl Change {
+impl RedfishChange {
     pub fn repeatable(method: Method, path: &str, body: Value) -> Self {
         Self {
             method,
@@ -95,13 +95,13 @@ impl Change {
 }
 
 /// Where an answer redirects to.
-pub fn moved_to(answer: &Answer) -> Option<String> {
+pub fn moved_to(answer: &RedfishAnswer) -> Option<String> {
     let location = answer.header("location").and_then(path_of);
     location.filter(|_| answer.status.is_redirection())
 }
 
 /// Whether an answer names Basic among the ways to log in (RFC 9110 §11.6.1).
-fn offers_basic(answer: &Answer) -> bool {
+fn offers_basic(answer: &RedfishAnswer) -> bool {
     let headers = answer.headers.get_all("www-authenticate").iter();
     let texts = headers.filter_map(|it| it.to_str().ok());
     let challenges = texts.flat_map(|it| it.split(','));
@@ -124,15 +124,15 @@ pub fn next_page(page: &Value) -> Option<String> {
 }
 
 /// New BMCs allow nothing until the factory password is changed. An iDRAC has a message of its own for that.
-fn wants_new_password(answer: &Answer) -> bool {
+fn wants_new_password(answer: &RedfishAnswer) -> bool {
     answer.status.is_client_error() && {
         let text = answer.body.to_string();
         text.contains("PasswordChangeRequired") || text.contains(".SWC1908")
     }
 }
 
-impl Client {
-    pub fn new(target: Target) -> Self {
+impl RedfishClient {
+    pub fn new(target: BmcTarget) -> Self {
         Self {
             target,
             busy_for: None,
@@ -149,10 +149,10 @@ impl Client {
         }
     }
 
-    async fn connect(&mut self) -> Result<&mut Link, BmcProblem> {
+    async fn connect(&mut self) -> Result<&mut RedfishLink, BmcProblem> {
         let link = match self.link.take() {
             Some(link) => link,
-            None => Link::open(&self.target, self.timeouts).await?,
+            None => RedfishLink::open(&self.target, self.timeouts).await?,
         };
         let why = match self.target.certificate {
             Some(accepted) if accepted == link.certificate => return Ok(self.link.insert(link)),
@@ -177,7 +177,7 @@ impl Client {
         path: &str,
         body: Option<&Value>,
         mut headers: Vec<(&'static str, String)>,
-    ) -> Result<Answer, BmcProblem> {
+    ) -> Result<RedfishAnswer, BmcProblem> {
         headers.extend(body.map(|_| ("content-type", "application/json".to_owned())));
         let body = Payload::text(body.map(Value::to_string).unwrap_or_default());
         self.transfer(method, path, body, headers).await
@@ -189,7 +189,7 @@ impl Client {
         path: &str,
         body: Payload,
         headers: Vec<(&'static str, String)>,
-    ) -> Result<Answer, BmcProblem> {
+    ) -> Result<RedfishAnswer, BmcProblem> {
         let mut request = request(&self.target, method, path);
         for (name, value) in headers {
             request = request.header(name, value);
@@ -199,8 +199,8 @@ impl Client {
         let timeouts = self.timeouts;
         let answer = self.connect().await?.ask(request, timeouts).await;
         self.link
-            .take_if(|_| !answer.as_ref().is_ok_and(Answer::keeps_connection));
-        self.busy_for = answer.as_ref().ok().and_then(Answer::busy_for);
+            .take_if(|_| !answer.as_ref().is_ok_and(RedfishAnswer::keeps_connection));
+        self.busy_for = answer.as_ref().ok().and_then(RedfishAnswer::busy_for);
         answer.map_err(|why| problem(BmcCause::Unreachable, why))
     }
 
@@ -211,7 +211,7 @@ impl Client {
         path: &str,
         body: Option<&Value>,
         if_match: Option<String>,
-    ) -> Result<Answer, BmcProblem> {
+    ) -> Result<RedfishAnswer, BmcProblem> {
         let mut headers = vec![self.credentials()];
         headers.extend(if_match.map(|etag| ("if-match", etag)));
         // The BMC may have closed the connection since its last answer. Only a read is safe to repeat.
@@ -353,7 +353,7 @@ impl Client {
         method: Method,
         path: &str,
         body: Option<&Value>,
-    ) -> Result<Answer, BmcProblem> {
+    ) -> Result<RedfishAnswer, BmcProblem> {
         let mut path = path.to_owned();
         for _ in 0..REQUESTS_MAX {
             let answer = self
@@ -389,7 +389,7 @@ impl Client {
     }
 
     /// Reads a resource. None if the controller does not have it.
-    pub async fn find(&mut self, path: &str) -> Result<Option<Found>, BmcProblem> {
+    pub async fn find(&mut self, path: &str) -> Result<Option<FoundResource>, BmcProblem> {
         if let Some(known) = self
             .recording
             .as_ref()
@@ -404,7 +404,7 @@ impl Client {
         Ok(found)
     }
 
-    async fn fetch(&mut self, path: &str) -> Result<Option<Found>, BmcProblem> {
+    async fn fetch(&mut self, path: &str) -> Result<Option<FoundResource>, BmcProblem> {
         let mut path = path.to_owned();
         let mut may_respell = !path.contains('?');
         let mut repeats = 0;
@@ -413,7 +413,9 @@ impl Client {
             let answer = self.ask(Method::GET, &path, None, None).await?;
             let pause = Duration::from_secs(repeats + 1).max(self.busy_for.unwrap_or_default());
             match (answer.status.as_u16(), moved_to(&answer)) {
-                (200, _) if answer.body.is_object() => return Ok(Some(Found { path, answer })),
+                (200, _) if answer.body.is_object() => {
+                    return Ok(Some(FoundResource { path, answer }));
+                }
                 (200, _) => return Err(nonsense(format!("{} is no JSON", printable(&path)))),
                 (_, Some(other)) => path = other,
                 // `log_in` decides whether there is another try.
@@ -445,7 +447,7 @@ impl Client {
     }
 
     /// Reads a resource that must be there.
-    pub async fn get(&mut self, path: &str) -> Result<Found, BmcProblem> {
+    pub async fn get(&mut self, path: &str) -> Result<FoundResource, BmcProblem> {
         let found = self.find(path).await?;
         found.ok_or_else(|| nonsense(format!("the BMC answered 404 for {}", printable(path))))
     }
@@ -464,7 +466,7 @@ impl Client {
         problem.cause == BmcCause::Unreachable || self.busy_for.is_some()
     }
 
-    /// As [`Client::content`], for a resource that Muster can do without. Null also if the BMC refuses it.
+    /// As [`RedfishClient::content`], for a resource that Muster can do without. Null also if the BMC refuses it.
     pub async fn optional(&mut self, path: Option<String>) -> Result<Value, BmcProblem> {
         match self.content(path).await {
             Err(problem) if !self.is_away(&problem) => Ok(Value::Null),
@@ -497,13 +499,13 @@ impl Client {
         Ok(members)
     }
 
-    /// Sends a change after [`Client::get_ready`]. It follows redirects while the permit holds.
+    /// Sends a change after [`RedfishClient::get_ready`]. It follows redirects while the permit holds.
     pub async fn change(
         &mut self,
-        change: &Change,
+        change: &RedfishChange,
         permit: Permit,
         patience: Timeouts,
-    ) -> Result<Answer, Unsent> {
+    ) -> Result<RedfishAnswer, Unsent> {
         if !permit.holds() || self.link.is_none() {
             return Err(Unsent::Late);
         }
@@ -534,13 +536,13 @@ impl Client {
         ))
     }
 
-    /// Starts an upload after [`Client::get_ready`], while the permit holds. It follows no redirect.
+    /// Starts an upload after [`RedfishClient::get_ready`], while the permit holds. It follows no redirect.
     pub async fn upload(
         &mut self,
         path: &str,
         upload: Upload,
         permit: Permit,
-    ) -> Result<Answer, Unsent> {
+    ) -> Result<RedfishAnswer, Unsent> {
         if !permit.holds() || self.link.is_none() {
             self.timeouts = Timeouts::USUAL;
             return Err(Unsent::Late);
@@ -554,7 +556,7 @@ impl Client {
     }
 
     /// The problem that a 401 or a 403 shows.
-    pub fn refusal(&self, answer: &Answer) -> BmcProblem {
+    pub fn refusal(&self, answer: &RedfishAnswer) -> BmcProblem {
         match answer.status {
             _ if wants_new_password(answer) => {
                 let why = format!(

@@ -28,7 +28,7 @@ use tokio_rustls::TlsConnector;
 use super::messages::reason_in;
 use super::payload::Payload;
 use super::tasks::has_failed;
-use crate::{CONNECT, Target, problem};
+use crate::{BmcTarget, CONNECT, problem};
 
 /// How long a handshake may take.
 const HANDSHAKE: Duration = Duration::from_secs(15);
@@ -62,7 +62,7 @@ impl Timeouts {
 }
 
 /// A connection. Dropping it discards what was not delivered yet.
-pub struct Link {
+pub struct RedfishLink {
     /// The digest of the certificate. The controller has proved that it has the key.
     pub certificate: Sha256,
     sender: SendRequest<Payload>,
@@ -74,7 +74,7 @@ pub struct Link {
 
 /// What a controller has answered.
 #[derive(Clone)]
-pub struct Answer {
+pub struct RedfishAnswer {
     pub status: StatusCode,
     pub headers: HeaderMap,
     version: Version,
@@ -84,9 +84,9 @@ pub struct Answer {
     message: Option<String>,
 }
 
-impl Link {
+impl RedfishLink {
     /// Connects to whoever is there.
-    pub async fn open(target: &Target, timeouts: Timeouts) -> Result<Self, BmcProblem> {
+    pub async fn open(target: &BmcTarget, timeouts: Timeouts) -> Result<Self, BmcProblem> {
         let stream = connect(target, timeouts.stall).await?;
         let failed = |error: &dyn std::error::Error| {
             let why = format!(
@@ -137,7 +137,7 @@ impl Link {
         &mut self,
         request: Request<Payload>,
         timeouts: Timeouts,
-    ) -> Result<Answer, String> {
+    ) -> Result<RedfishAnswer, String> {
         let token = request.headers().get("x-auth-token");
         let token = token.and_then(|it| it.to_str().ok()).map(str::to_owned);
         let secrets = Vec::from_iter(self.secrets.iter().cloned().chain(token));
@@ -153,7 +153,7 @@ impl Link {
             // Some controllers send Latin-1, or a byte-order mark.
             let body: Value =
                 serde_json::from_str(body.trim_start_matches('\u{feff}')).unwrap_or_default();
-            Ok::<_, Box<dyn std::error::Error + Send + Sync>>(Answer {
+            Ok::<_, Box<dyn std::error::Error + Send + Sync>>(RedfishAnswer {
                 status: head.status,
                 headers: head.headers,
                 version: head.version,
@@ -173,7 +173,7 @@ impl Link {
 }
 
 /// What no message may show.
-pub fn secrets_of(target: &Target) -> Vec<String> {
+pub fn secrets_of(target: &BmcTarget) -> Vec<String> {
     let forms = target.logins.all().flat_map(|password| {
         let login = STANDARD_NO_PAD.encode(format!("{}:{}", target.user, password.text));
         [login, password.text.clone()]
@@ -181,7 +181,7 @@ pub fn secrets_of(target: &Target) -> Vec<String> {
     forms.collect()
 }
 
-impl Drop for Link {
+impl Drop for RedfishLink {
     fn drop(&mut self) {
         self.task.abort();
     }
@@ -196,7 +196,7 @@ fn crypto_with_fast_key_exchange() -> CryptoProvider {
     }
 }
 
-async fn connect(target: &Target, patience: Duration) -> Result<TcpStream, BmcProblem> {
+async fn connect(target: &BmcTarget, patience: Duration) -> Result<TcpStream, BmcProblem> {
     let mut failure = silent(target);
     for address in target.addresses(443).await? {
         match timeout(CONNECT, TcpStream::connect(address)).await {
@@ -217,7 +217,7 @@ async fn connect(target: &Target, patience: Duration) -> Result<TcpStream, BmcPr
 }
 
 /// Old controllers have only what is no longer safe. Some say so, and some close the connection.
-fn no_handshake(target: &Target, error: &std::io::Error) -> BmcProblem {
+fn no_handshake(target: &BmcTarget, error: &std::io::Error) -> BmcProblem {
     const NEEDED: &str = "TLS 1.2 or 1.3 with ECDHE, and AES-GCM or ChaCha20";
     let inner = error
         .get_ref()
@@ -245,7 +245,7 @@ fn no_handshake(target: &Target, error: &std::io::Error) -> BmcProblem {
     problem(BmcCause::Unreachable, why)
 }
 
-fn silent(target: &Target) -> BmcProblem {
+fn silent(target: &BmcTarget) -> BmcProblem {
     let why = format!(
         "the BMC at {} does not answer; check its address, and that every node has a route to it",
         target.host
@@ -268,7 +268,7 @@ pub fn without_secrets(message: &str, secrets: &[String]) -> String {
     text
 }
 
-impl Answer {
+impl RedfishAnswer {
     /// Its status and its message, for people.
     pub fn told(&self) -> String {
         let message = self.message.as_ref().map(|it| format!(" ({it})"));

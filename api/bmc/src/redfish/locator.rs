@@ -5,8 +5,8 @@ use muster_model::{BmcCause, BmcProblem};
 use serde_json::{Value, json};
 
 use super::Redfish;
-use super::client::Found;
-use super::link::Answer;
+use super::client::FoundResource;
+use super::link::RedfishAnswer;
 use super::writes::conditions;
 use crate::problem;
 
@@ -53,9 +53,9 @@ impl Redfish {
 
     async fn patch_locator(
         &mut self,
-        resource: &Found,
+        resource: &FoundResource,
         change: &Value,
-    ) -> Result<Answer, BmcProblem> {
+    ) -> Result<RedfishAnswer, BmcProblem> {
         let mut unmet = String::new();
         for if_match in conditions(Some(&resource.answer)) {
             self.client.get_ready().await?;

@@ -7,8 +7,8 @@ use muster_model::BmcProblem;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::actions::{Action, protocol_of};
-use super::client::{Change, Found};
+use super::actions::{RedfishAction, protocol_of};
+use super::client::{FoundResource, RedfishChange};
 use super::hardware::last_segment;
 use super::{Redfish, items, linked, lists};
 use crate::order::{Fence, NotSet, Turns};
@@ -26,7 +26,7 @@ fn is_loaded(drive: &Value) -> bool {
 }
 
 /// Some drives list no types, and only their id tells.
-fn takes_cd(drive: &Found) -> bool {
+fn takes_cd(drive: &FoundResource) -> bool {
     let types = &drive.answer.body["MediaTypes"];
     let id = last_segment(&drive.path).to_ascii_uppercase();
     ["CD", "DVD"]
@@ -61,7 +61,7 @@ fn add_demanded(body: &mut Value, url: &str, is_demanded: impl Fn(&str) -> bool)
 }
 
 impl Redfish {
-    pub(super) async fn find_drive(&mut self) -> Result<Option<Found>, BmcProblem> {
+    pub(super) async fn find_drive(&mut self) -> Result<Option<FoundResource>, BmcProblem> {
         let list = match linked(&self.system["VirtualMedia"]) {
             Some(list) => Some(list),
             None => linked(&self.manager().await?["VirtualMedia"]),
@@ -77,7 +77,11 @@ impl Redfish {
             if !takes_cd(&drive) {
                 continue;
             }
-            if is_preferred(&path) || Action::of(&drive.answer.body, INSERT).target().is_some() {
+            if is_preferred(&path)
+                || RedfishAction::of(&drive.answer.body, INSERT)
+                    .target()
+                    .is_some()
+            {
                 return Ok(Some(drive));
             }
             without_action.get_or_insert(drive);
@@ -99,8 +103,11 @@ impl Redfish {
         Ok("the BMC has no virtual CD drive; it may need a licence".to_owned())
     }
 
-    pub(super) async fn insert_action(&mut self, drive: &Found) -> Result<Action, BmcProblem> {
-        let mut action = Action::of(&drive.answer.body, INSERT);
+    pub(super) async fn insert_action(
+        &mut self,
+        drive: &FoundResource,
+    ) -> Result<RedfishAction, BmcProblem> {
+        let mut action = RedfishAction::of(&drive.answer.body, INSERT);
         action.read_info(&mut self.client).await?;
         Ok(action)
     }
@@ -157,11 +164,11 @@ impl Redfish {
 
     async fn empty_drive(
         &mut self,
-        drive: &Found,
+        drive: &FoundResource,
         turns: &mut Turns<'_, impl Fence>,
-    ) -> Result<Found, NotSet> {
-        if let Some(path) = Action::of(&drive.answer.body, EJECT).target() {
-            let eject = Change::repeatable(Method::POST, &path, json!({}));
+    ) -> Result<FoundResource, NotSet> {
+        if let Some(path) = RedfishAction::of(&drive.answer.body, EJECT).target() {
+            let eject = RedfishChange::repeatable(Method::POST, &path, json!({}));
             let answer = self.send_in_turn(&eject, turns).await?;
             self.judge(&answer)?;
         } else {
@@ -174,12 +181,12 @@ impl Redfish {
 
     async fn post_insert(
         &mut self,
-        action: &Action,
+        action: &RedfishAction,
         path: &str,
         url: &str,
         turns: &mut Turns<'_, impl Fence>,
     ) -> Result<(), NotSet> {
-        let mut change = Change::repeatable(Method::POST, path, json!({"Image": url}));
+        let mut change = RedfishChange::repeatable(Method::POST, path, json!({"Image": url}));
         add_demanded(&mut change.body, url, |name| action.requires(name));
         let answer = loop {
             let answer = self.send_in_turn(&change, turns).await?;
@@ -205,7 +212,11 @@ impl Redfish {
     }
 
     /// The drive, once it is loaded or empty. None if it does not get there.
-    async fn await_drive(&mut self, path: &str, loaded: bool) -> Result<Option<Found>, BmcProblem> {
+    async fn await_drive(
+        &mut self,
+        path: &str,
+        loaded: bool,
+    ) -> Result<Option<FoundResource>, BmcProblem> {
         for _ in 0..LOOKS.0 {
             let drive = self.client.get(path).await?;
             if is_loaded(&drive.answer.body) == loaded {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use muster_model::{BmcProblem, is_bios_password};
 use serde_json::{Map, Value, json};
 
-use super::client::Found;
+use super::client::FoundResource;
 use super::quirks::Quirks;
 use super::{ROOT, Redfish, items, linked, nonsense, path_of};
 use aliases::Aliases;
@@ -48,16 +48,16 @@ fn has_word(words: &str, word: &str) -> bool {
 /// The resources, by the paths that were asked for.
 #[derive(Default)]
 pub struct Recording {
-    resources: BTreeMap<String, Found>,
+    resources: BTreeMap<String, FoundResource>,
     bytes: usize,
 }
 
 impl Recording {
-    pub fn get(&self, path: &str) -> Option<&Found> {
+    pub fn get(&self, path: &str) -> Option<&FoundResource> {
         self.resources.get(path)
     }
 
-    pub fn add(&mut self, path: &str, found: &Found) -> Result<(), BmcProblem> {
+    pub fn add(&mut self, path: &str, found: &FoundResource) -> Result<(), BmcProblem> {
         self.bytes += path.len() + found.answer.body.to_string().len();
         if self.bytes > BYTES_MAX {
             return Err(nonsense(format!(

@@ -4,7 +4,7 @@ use http::Method;
 use muster_model::{BmcProblem, DriveMedia, printable};
 use serde_json::{Value, json};
 
-use super::client::Change;
+use super::client::RedfishChange;
 use super::hardware::last_segment;
 use super::tasks::task_of;
 use super::{Redfish, items, linked, links, lists, unsupported};
@@ -212,9 +212,9 @@ impl Volumes for Redfish {
     ) -> Result<Option<String>, NotSet> {
         let mut refusal = None;
         for body in self.volume_requests(step).await? {
-            let change = Change {
+            let change = RedfishChange {
                 is_repeatable: false,
-                ..Change::repeatable(Method::POST, &step.path, body)
+                ..RedfishChange::repeatable(Method::POST, &step.path, body)
             };
             let answer = self.send_in_turn(&change, turns).await?;
             match self.judge(&answer).map_err(NotSet::from) {
@@ -236,7 +236,7 @@ impl Volumes for Redfish {
         step: &VolumeStep,
         turns: &mut Turns<'_, impl Fence>,
     ) -> Result<Option<String>, NotSet> {
-        let change = Change::repeatable(Method::DELETE, &step.path, Value::Null);
+        let change = RedfishChange::repeatable(Method::DELETE, &step.path, Value::Null);
         let answer = self.send_in_turn(&change, turns).await?;
         if answer.status.is_server_error() {
             return Err(NotSet::Unanswered(answer.told()));

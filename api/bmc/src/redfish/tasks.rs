@@ -8,9 +8,9 @@ use muster_model::{BmcProblem, printable};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::client::{Change, moved_to};
+use super::client::{RedfishChange, moved_to};
 use super::hardware::last_segment;
-use super::link::Answer;
+use super::link::RedfishAnswer;
 use super::messages::{has_id, is_refusal, messages_in, text_of};
 use super::quirks::{Quirks, has_any};
 use super::{Redfish, is_accelerator, linked, nonsense, path_of};
@@ -29,7 +29,7 @@ const MOVES_MAX: usize = 4;
 const FORMER_STATE: Duration = Duration::from_secs(120);
 
 /// The task that a request has become. Its own path comes first, because a monitor is gone once it has told the end.
-pub fn task_of(answer: &Answer) -> Option<String> {
+pub fn task_of(answer: &RedfishAnswer) -> Option<String> {
     let is_task = answer.status == StatusCode::ACCEPTED || state_word(&answer.body).is_some();
     let own = linked(&answer.body).filter(|_| is_task);
     let path = job_of(&answer.body)
@@ -93,7 +93,7 @@ fn state_of_task(task: &Value, word: &str, quirks: &Quirks) -> TaskState {
     }
 }
 
-fn is_gone(answer: &Answer) -> bool {
+fn is_gone(answer: &RedfishAnswer) -> bool {
     let says_so = ["ResourceMissingAtURI", "ResourceNotFound"]
         .iter()
         .any(|id| message(&answer.body, id).is_some());
@@ -101,7 +101,7 @@ fn is_gone(answer: &Answer) -> bool {
 }
 
 /// Whether it is the good answer of an operation, which is empty or has only messages. HPE puts these into `error`.
-fn is_success(answer: &Answer) -> bool {
+fn is_success(answer: &RedfishAnswer) -> bool {
     let is_good = messages_in(&answer.body)
         .iter()
         .all(|message| !is_refusal(message));
@@ -124,7 +124,7 @@ fn is_monitor(path: &str) -> bool {
 }
 
 /// None for an error that may be about the BMC, and not about the task.
-fn state_of(path: &str, answer: &Answer, quirks: &Quirks) -> Option<TaskState> {
+fn state_of(path: &str, answer: &RedfishAnswer, quirks: &Quirks) -> Option<TaskState> {
     let body = &answer.body;
     let is_other_resource =
         linked(body).is_some_and(|path| !path.contains("Task") && !path.contains("Job"));
@@ -154,7 +154,7 @@ fn kept_job(task: &str, quirks: &Quirks) -> Option<String> {
 }
 
 impl Redfish {
-    async fn ask_task(&mut self, path: &str) -> Result<Answer, BmcProblem> {
+    async fn ask_task(&mut self, path: &str) -> Result<RedfishAnswer, BmcProblem> {
         let answer = self.client.ask(Method::GET, path, None, None).await?;
         match moved_to(&answer) {
             Some(other) => self.client.ask(Method::GET, &other, None, None).await,
@@ -167,7 +167,7 @@ impl Redfish {
         &mut self,
         path: &mut String,
         quirks: &Quirks,
-    ) -> Result<Answer, BmcProblem> {
+    ) -> Result<RedfishAnswer, BmcProblem> {
         let mut answer = self.ask_task(path).await?;
         if let Some(job) = kept_job(path, quirks).filter(|_| is_gone(&answer)) {
             answer = self.ask_task(&job).await?;
@@ -223,7 +223,7 @@ impl Redfish {
     }
 
     /// Follows the task that a short request has become. Returns why it has failed, if it says so in time.
-    pub(super) async fn failure_of_task(&mut self, accepted: &Answer) -> Option<String> {
+    pub(super) async fn failure_of_task(&mut self, accepted: &RedfishAnswer) -> Option<String> {
         let mut path = task_of(accepted).filter(|_| accepted.status == StatusCode::ACCEPTED)?;
         let quirks = self.known_quirks();
         let end = Instant::now() + TASK.0;
@@ -252,9 +252,9 @@ impl Redfish {
         turns: &mut Turns<'_, impl Fence>,
     ) -> Result<(), NotSet> {
         let quirks = self.quirks().await?;
-        let delete = |path: &str| Change::repeatable(Method::DELETE, path, Value::Null);
+        let delete = |path: &str| RedfishChange::repeatable(Method::DELETE, path, Value::Null);
         let post = |action: &str| {
-            Change::repeatable(Method::POST, action, json!({"JobID": last_segment(path)}))
+            RedfishChange::repeatable(Method::POST, action, json!({"JobID": last_segment(path)}))
         };
         let mut ways = Vec::from_iter(quirks.delete_job.as_deref().map(post));
         ways.push(delete(path));

@@ -6,15 +6,15 @@ use muster_model::BmcProblem;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::actions::{Action, protocol_of};
-use super::client::Change;
+use super::actions::{RedfishAction, protocol_of};
+use super::client::RedfishChange;
 use super::hardware::last_segment;
 use super::link::Timeouts;
 use super::payload::Upload;
 use super::quirks::Quirks;
 use super::tasks::task_of;
 use super::{Redfish, items, linked, path_of, unsupported};
-use crate::Source;
+use crate::ImageSource;
 use crate::order::{
     BootProgress, BootStage, Component, ComponentKind, Flasher, Permit, TaskState, Unsent,
 };
@@ -23,13 +23,13 @@ const PROTOCOL: &str = "TransferProtocol";
 
 /// How an image gets to the BMC, with the path for the request.
 pub enum Way {
-    Fetch(String, Action),
+    Fetch(String, RedfishAction),
     Upload(String),
 }
 
 /// What starts an update.
 pub enum Start {
-    Fetch(Change),
+    Fetch(RedfishChange),
     Upload(String, Upload),
 }
 
@@ -65,7 +65,7 @@ impl Redfish {
         service: &Value,
         protocol: &str,
     ) -> Result<Way, BmcProblem> {
-        let mut action = Action::of(service, "#UpdateService.SimpleUpdate");
+        let mut action = RedfishAction::of(service, "#UpdateService.SimpleUpdate");
         action.read_info(&mut self.client).await?;
         let fetch = action
             .target()
@@ -122,10 +122,10 @@ impl Redfish {
 
     async fn prepare_fetch(
         &mut self,
-        (path, action): (String, Action),
+        (path, action): (String, RedfishAction),
         component: &Component,
         url: &str,
-    ) -> Result<Change, BmcProblem> {
+    ) -> Result<RedfishChange, BmcProblem> {
         let mut body = json!({"ImageURI": url});
         if action.requires(PROTOCOL) || action.allowed(PROTOCOL).is_some() {
             body[PROTOCOL] = protocol_of(url).into();
@@ -133,7 +133,7 @@ impl Redfish {
         if action.requires("Targets") {
             body["Targets"] = json!([self.required_inventory_path(component).await?]);
         }
-        Ok(Change {
+        Ok(RedfishChange {
             method: Method::POST,
             path,
             body,
@@ -146,7 +146,7 @@ impl Redfish {
         &mut self,
         service: &Value,
         component: &Component,
-        source: &Source,
+        source: &ImageSource,
     ) -> Result<Upload, BmcProblem> {
         let file = source.file.as_ref().ok_or_else(|| unsupported(
 "the BMC needs an upload, but the leader does not have the image yet; request the update again"
@@ -184,7 +184,7 @@ impl Flasher for Redfish {
     async fn prepare_flash(
         &mut self,
         component: &Component,
-        source: &Source,
+        source: &ImageSource,
     ) -> Result<Start, BmcProblem> {
         let service = self.update_service().await?;
         let way = self

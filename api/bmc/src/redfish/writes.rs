@@ -6,12 +6,12 @@ use serde_json::Value;
 
 use super::Redfish;
 use super::boot::boots_from;
-use super::client::{Change, Found};
-use super::link::{Answer, Timeouts};
+use super::client::{FoundResource, RedfishChange};
+use super::link::{RedfishAnswer, Timeouts};
 use crate::order::{Bios, Configurable, Fence, NotSet, Setting, Turns};
 
 /// The values of `If-Match` to try. Controllers differ in which they want.
-pub fn conditions(read: Option<&Answer>) -> Vec<Option<String>> {
+pub fn conditions(read: Option<&RedfishAnswer>) -> Vec<Option<String>> {
     let etag = read.and_then(|read| read.header("etag").or(read.body["@odata.etag"].as_str()));
     let strong = etag.and_then(|it| it.strip_prefix("W/"));
     let tags = etag.into_iter().chain(strong).map(|it| Some(it.to_owned()));
@@ -22,9 +22,9 @@ impl Redfish {
     /// Sends one request in one turn. The answer may be an error.
     pub(super) async fn send_in_turn(
         &mut self,
-        change: &Change,
+        change: &RedfishChange,
         turns: &mut Turns<'_, impl Fence>,
-    ) -> Result<Answer, NotSet> {
+    ) -> Result<RedfishAnswer, NotSet> {
         self.client.get_ready().await?;
         let permit = turns.take().await?;
         Ok(self.client.change(change, permit, Timeouts::CHANGE).await?)
@@ -34,11 +34,11 @@ impl Redfish {
     pub(super) async fn try_patch(
         &mut self,
         path: &str,
-        read: Option<&Answer>,
+        read: Option<&RedfishAnswer>,
         body: &Value,
         turns: &mut Turns<'_, impl Fence>,
-    ) -> Result<Answer, NotSet> {
-        let mut change = Change::repeatable(Method::PATCH, path, body.clone());
+    ) -> Result<RedfishAnswer, NotSet> {
+        let mut change = RedfishChange::repeatable(Method::PATCH, path, body.clone());
         let mut unmet = String::new();
         for if_match in conditions(read) {
             change.if_match = if_match;
@@ -53,7 +53,7 @@ impl Redfish {
 
     pub(super) async fn patch(
         &mut self,
-        resource: &Found,
+        resource: &FoundResource,
         body: &Value,
         turns: &mut Turns<'_, impl Fence>,
     ) -> Result<(), NotSet> {

@@ -1,7 +1,7 @@
 //! Long and unusual answers.
 
-use muster_bmc::order::Controller as _;
-use muster_bmc::{Session, Target};
+use muster_bmc::order::BmcControl as _;
+use muster_bmc::{BmcSession, BmcTarget};
 use muster_model::{BmcCause, PowerAction};
 use serde_json::json;
 
@@ -28,8 +28,11 @@ async fn an_answer_of_two_megabytes_is_read_except_by_a_poll() {
     simulated.system()["Description"] = "x".repeat(2 << 20).into();
     let bench = Bench::start(simulated).await;
     bench.session().status().await.unwrap();
-    let target = Target::new(&bench.bmc, PASSWORD.to_owned(), |_| None).unwrap();
-    Session::new(target.for_poll()).status().await.unwrap_err();
+    let target = BmcTarget::new(&bench.bmc, PASSWORD.to_owned(), |_| None).unwrap();
+    BmcSession::new(target.for_poll())
+        .status()
+        .await
+        .unwrap_err();
 }
 
 #[tokio::test(start_paused = true)]

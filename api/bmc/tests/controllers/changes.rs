@@ -1,6 +1,6 @@
 //! Shutdowns, BIOS settings, firmware updates and virtual media.
 
-use muster_bmc::order::{Controller as _, Ending};
+use muster_bmc::order::{BmcControl as _, OrderEnding};
 use muster_model::{PowerOrder, PowerPhase, PowerStep};
 use serde_json::{Value, json};
 
@@ -33,7 +33,7 @@ async fn bench(trap: Trap) -> Bench {
     Bench::start(Simulated::with_trap(trap)).await
 }
 
-async fn carry_out(bench: &Bench, order: &PowerOrder) -> Ending {
+async fn carry_out(bench: &Bench, order: &PowerOrder) -> OrderEnding {
     bench.run(order, &source(URL)).await
 }
 
@@ -48,7 +48,7 @@ fn is_working(bench: &Bench) -> bool {
 }
 
 #[track_caller]
-fn has_failed(bench: &Bench, ending: &Ending, words: &str, done: &[&str]) {
+fn has_failed(bench: &Bench, ending: &OrderEnding, words: &str, done: &[&str]) {
     assert_eq!(ending.phase, PowerPhase::Failed, "{ending:?}");
     assert!(ending.why.contains(words), "{ending:?}");
     assert_eq!(bench.controller().done, done);

@@ -1,14 +1,14 @@
 //! Health, event logs, firmware versions and the locator LED, in the forms that vendors give them.
 
-use muster_bmc::Session;
-use muster_bmc::order::Controller as _;
+use muster_bmc::BmcSession;
+use muster_bmc::order::BmcControl as _;
 use muster_model::{FirmwareInventory, HealthLevel};
 use serde_json::{Value, json};
 
 use crate::Bench;
 use crate::simulated::{PASSWORD, ROOT, SYSTEM, Simulated, link};
 
-async fn open(simulated: Simulated) -> (Bench, Session) {
+async fn open(simulated: Simulated) -> (Bench, BmcSession) {
     let bench = Bench::start(simulated).await;
     let mut session = bench.session();
     session.status().await.unwrap();

@@ -14,8 +14,8 @@ mod vendors;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use muster_bmc::order::{Ending, Fence, Firmware, NoTurn, Notes};
-use muster_bmc::{Logins, Session, Source, Target};
+use muster_bmc::order::{Fence, Firmware, NoTurn, Notes, OrderEnding};
+use muster_bmc::{BmcSession, BmcTarget, ImageSource, Logins};
 use muster_bmc_simulated as simulated;
 use muster_model::{
     Bmc, BmcIdentity, ChangeNote, Power, PowerAction, PowerOrder, PowerPhase, PowerStep,
@@ -26,15 +26,15 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use simulated::Simulated;
-use simulated::https::{self, Shared};
+use simulated::https::{self, SharedSimulation};
 
 fn order(action: &str, change: Value) -> PowerOrder {
     let order = json!({"order": 1, "action": action, "change": change, "phase": "waiting", "ordered_at": 0, "ordered_by": "admin"});
     serde_json::from_value(order).unwrap()
 }
 
-fn source(url: &str) -> Source {
-    Source {
+fn source(url: &str) -> ImageSource {
+    ImageSource {
         url: url.to_owned(),
         file: None,
     }
@@ -42,7 +42,7 @@ fn source(url: &str) -> Source {
 
 /// A simulated controller on a port of this host.
 struct Bench {
-    shared: Shared,
+    shared: SharedSimulation,
     bmc: Bmc,
     /// The password that it had at first.
     password: String,
@@ -84,33 +84,33 @@ impl Bench {
         self.shared.lock().unwrap()
     }
 
-    fn session(&self) -> Session {
+    fn session(&self) -> BmcSession {
         self.session_with(self.password.clone().into())
     }
 
-    fn session_with(&self, logins: Logins) -> Session {
-        let mut target = Target::new(&self.bmc, logins, |_| None).unwrap();
+    fn session_with(&self, logins: Logins) -> BmcSession {
+        let mut target = BmcTarget::new(&self.bmc, logins, |_| None).unwrap();
         target.recall(&self.power);
         target.set_site_quirks(&self.site_quirks);
-        Session::new(target)
+        BmcSession::new(target)
     }
 
-    async fn order(&self, action: PowerAction) -> Ending {
+    async fn order(&self, action: PowerAction) -> OrderEnding {
         self.order_for(action, Firmware::Unknown).await
     }
 
-    async fn order_for(&self, action: PowerAction, firmware: Firmware) -> Ending {
+    async fn order_for(&self, action: PowerAction, firmware: Firmware) -> OrderEnding {
         let mut turns = self.turns(PowerOrder {
             action,
             ..order("on", Value::Null)
         });
         let ending = self
-            .work_for(&mut turns, &Source::default(), firmware)
+            .work_for(&mut turns, &ImageSource::default(), firmware)
             .await;
         ending.expect("the order has lost its turn")
     }
 
-    async fn run(&self, order: &PowerOrder, source: &Source) -> Ending {
+    async fn run(&self, order: &PowerOrder, source: &ImageSource) -> OrderEnding {
         let ending = self.work(&mut self.turns(order.clone()), source).await;
         ending.expect("the order has lost its turn")
     }
@@ -126,7 +126,7 @@ impl Bench {
         }
     }
 
-    async fn work(&self, turns: &mut Turns, source: &Source) -> Option<Ending> {
+    async fn work(&self, turns: &mut Turns, source: &ImageSource) -> Option<OrderEnding> {
         self.work_for(turns, source, Firmware::Uefi).await
     }
 
@@ -134,9 +134,9 @@ impl Bench {
     async fn work_for(
         &self,
         turns: &mut Turns,
-        source: &Source,
+        source: &ImageSource,
         firmware: Firmware,
-    ) -> Option<Ending> {
+    ) -> Option<OrderEnding> {
         let order = turns.order.clone();
         let mut session = self.session();
         let ending =
@@ -154,7 +154,7 @@ impl Bench {
     }
 
     #[track_caller]
-    fn has_done(&self, ending: &Ending, expected: &[&str]) {
+    fn has_done(&self, ending: &OrderEnding, expected: &[&str]) {
         assert_eq!(ending.phase, PowerPhase::Done, "{ending:?}");
         assert_eq!(self.controller().done, expected, "{ending:?}");
     }
@@ -162,7 +162,7 @@ impl Bench {
 
 /// Gives turns as the state does: never for an earlier step, and one for a reset.
 struct Turns {
-    shared: Shared,
+    shared: SharedSimulation,
     /// With its last step and its notes.
     order: PowerOrder,
     may_flash: bool,
@@ -208,7 +208,7 @@ impl Notes for Turns {
 
 /// A paused clock jumps to the next timer while a packet is on its way. With this it moves in small steps, and leaves
 /// the kernel time for the packet. The steps are longer between the requests to a profile, whose updates take long.
-async fn keep_clock_in_step(shared: Shared) {
+async fn keep_clock_in_step(shared: SharedSimulation) {
     loop {
         let is_idle = shared.lock().is_ok_and(|bmc| {
             bmc.server.is_some()

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use muster_bmc::Target;
-use muster_bmc::order::Controller as _;
+use muster_bmc::BmcTarget;
+use muster_bmc::order::BmcControl as _;
 use muster_model::Bmc;
 use rustls::server::Acceptor;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
@@ -114,12 +114,12 @@ async fn a_dell_without_a_manufacturer_says_its_service_tag() {
     }
 }
 
-fn target_at(listener: &TcpListener) -> Target {
+fn target_at(listener: &TcpListener) -> BmcTarget {
     let bmc = Bmc {
         address: format!("https://{}", listener.local_addr().unwrap()),
         ..Bmc::default()
     };
-    Target::new(&bmc, String::new(), |_| None).unwrap()
+    BmcTarget::new(&bmc, String::new(), |_| None).unwrap()
 }
 
 /// ring takes no signature of a key with 1024 bits, and makes none. So this controller signs with a wrong key.

@@ -12,8 +12,8 @@ mod updates;
 
 use std::time::Duration;
 
-use muster_bmc::order::{Controller as _, Ending};
-use muster_bmc::{Session, Source};
+use muster_bmc::order::{BmcControl as _, OrderEnding};
+use muster_bmc::{BmcSession, ImageSource};
 use muster_model::{Cleanup, PowerOrder, PowerPhase};
 use tokio::task::LocalSet;
 use tokio::time::timeout;
@@ -58,32 +58,37 @@ async fn on_each_built(
 }
 
 #[track_caller]
-fn is_done(ending: &Ending) {
+fn is_done(ending: &OrderEnding) {
     assert_eq!(ending.phase, PowerPhase::Done, "{ending:?}");
 }
 
 #[track_caller]
-fn has_failed(ending: &Ending, words: &str) {
+fn has_failed(ending: &OrderEnding, words: &str) {
     assert_eq!(ending.phase, PowerPhase::Failed, "{ending:?}");
     assert!(ending.why.contains(words), "{ending:?}");
 }
 
 impl Bench {
-    async fn open(&self) -> Session {
+    async fn open(&self) -> BmcSession {
         let mut session = self.session();
         session.status().await.unwrap();
         session
     }
 
     /// Stops the work as a cancel or the death of the leader does. Returns the order as the cluster has stored it.
-    async fn interrupt(&self, order: &PowerOrder, source: &Source, after: Duration) -> PowerOrder {
+    async fn interrupt(
+        &self,
+        order: &PowerOrder,
+        source: &ImageSource,
+        after: Duration,
+    ) -> PowerOrder {
         let mut turns = self.turns(order.clone());
         let ending = timeout(after, self.work(&mut turns, source)).await;
         assert!(ending.is_err(), "it has ended too early: {ending:?}");
         turns.order
     }
 
-    async fn clean_up(&self, cleanup: &Cleanup, source: &Source) -> Ending {
+    async fn clean_up(&self, cleanup: &Cleanup, source: &ImageSource) -> OrderEnding {
         let mut turns = self.turns(crate::order("on", serde_json::Value::Null));
         let mut session = self.session();
         let ending = Box::pin(session.clean_up(&mut turns, &self.power, cleanup, source)).await;

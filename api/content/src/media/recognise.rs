@@ -5,11 +5,11 @@ use std::cmp::Reverse;
 use muster_model::{Arch, BootFiles, Medium};
 
 use super::rules::{Form, Probe, Rules};
-use super::source::Source;
-use crate::Refusal;
+use super::source::MediumSource;
+use crate::ContentRefusal;
 
 /// The medium, if its volume id or its files tell which of these systems it is.
-pub fn among(source: &mut Source, rules: &[Rules]) -> Result<Option<Medium>, Refusal> {
+pub fn among(source: &mut MediumSource, rules: &[Rules]) -> Result<Option<Medium>, ContentRefusal> {
     for (rules, form) in bootable(source, rules) {
         if matches(source, form)? {
             return describe(source, rules, form).map(Some);
@@ -19,7 +19,7 @@ pub fn among(source: &mut Source, rules: &[Rules]) -> Result<Option<Medium>, Ref
 }
 
 /// The medium, if the caller knows its system. It only has to have the boot files.
-pub fn as_system(source: &mut Source, rules: &[Rules]) -> Result<Medium, Refusal> {
+pub fn as_system(source: &mut MediumSource, rules: &[Rules]) -> Result<Medium, ContentRefusal> {
     if let Some(medium) = among(source, rules)? {
         return Ok(medium);
     }
@@ -35,7 +35,7 @@ pub fn as_system(source: &mut Source, rules: &[Rules]) -> Result<Medium, Refusal
         let lacking: Vec<_> = forms
             .filter_map(|form| lacking(source, &form.boot))
             .collect();
-        return Err(Refusal::Usage(format!(
+        return Err(ContentRefusal::Usage(format!(
             "this is not an installer image of that OS: it has no {}; if its boot files are elsewhere, import it with \
              --kernel and --initrd",
             lacking.join(" and no ")
@@ -45,7 +45,7 @@ pub fn as_system(source: &mut Source, rules: &[Rules]) -> Result<Medium, Refusal
 }
 
 /// Unpacks the kernel of an arm64 medium, because firmware and older iPXE cannot start a compressed one.
-pub fn make_bootable(source: &mut Source, medium: &mut Medium) -> Result<(), Refusal> {
+pub fn make_bootable(source: &mut MediumSource, medium: &mut Medium) -> Result<(), ContentRefusal> {
     if let (Arch::Arm64, Some(boot)) = (medium.arch, &mut medium.boot) {
         boot.kernel = source.unpack(&boot.kernel)?;
     }
@@ -62,7 +62,7 @@ pub fn name(medium: &Medium, stem: &str) -> String {
 }
 
 /// What can be said of any medium.
-pub fn unknown(source: &Source) -> Medium {
+pub fn unknown(source: &MediumSource) -> Medium {
     let volume = source
         .volume()
         .map(|it| ("volume".to_owned(), it.to_owned()));
@@ -74,19 +74,19 @@ pub fn unknown(source: &Source) -> Medium {
 }
 
 /// The first missing file of those without which nothing boots.
-pub fn lacking<'a>(source: &Source, boot: &'a BootFiles) -> Option<&'a str> {
+pub fn lacking<'a>(source: &MediumSource, boot: &'a BootFiles) -> Option<&'a str> {
     let needed = std::iter::once(&boot.kernel).chain(&boot.initrds);
     needed.map(String::as_str).find(|path| !source.has(path))
 }
 
-fn arch_in_volume(source: &Source) -> Option<Arch> {
+fn arch_in_volume(source: &MediumSource) -> Option<Arch> {
     source
         .volume()?
         .split([' ', '-'])
         .find_map(|word| word.parse().ok())
 }
 
-fn bootable<'a>(source: &Source, rules: &'a [Rules]) -> Vec<(&'a Rules, &'a Form)> {
+fn bootable<'a>(source: &MediumSource, rules: &'a [Rules]) -> Vec<(&'a Rules, &'a Form)> {
     let forms = rules
         .iter()
         .flat_map(|rules| rules.forms.iter().map(move |form| (rules, form)));
@@ -96,7 +96,7 @@ fn bootable<'a>(source: &Source, rules: &'a [Rules]) -> Vec<(&'a Rules, &'a Form
 }
 
 /// Either sign is enough: small ISOs lack the files, and rebuilt ones have another volume id.
-fn matches(source: &Source, form: &Form) -> Result<bool, Refusal> {
+fn matches(source: &MediumSource, form: &Form) -> Result<bool, ContentRefusal> {
     if let (Some(pattern), Some(volume)) = (&form.volume, source.volume())
         && pattern.find(volume.as_bytes()).is_some()
     {
@@ -115,7 +115,11 @@ fn matches(source: &Source, form: &Form) -> Result<bool, Refusal> {
     Ok(!form.has.is_empty())
 }
 
-fn describe(source: &mut Source, rules: &Rules, form: &Form) -> Result<Medium, Refusal> {
+fn describe(
+    source: &mut MediumSource,
+    rules: &Rules,
+    form: &Form,
+) -> Result<Medium, ContentRefusal> {
     for (path, packed) in &form.extract {
         if let Err(error) = source.extract(path, packed) {
             source.warnings.push(format!(
@@ -148,7 +152,7 @@ fn describe(source: &mut Source, rules: &Rules, form: &Form) -> Result<Medium, R
     Ok(medium)
 }
 
-fn probe(source: &Source, probe: &Probe) -> Result<Option<String>, Refusal> {
+fn probe(source: &MediumSource, probe: &Probe) -> Result<Option<String>, ContentRefusal> {
     let found = match probe {
         Probe::Text(text) => Some(text.clone()),
         Probe::Volume { volume } => source.volume().and_then(|it| volume.find(it.as_bytes())),

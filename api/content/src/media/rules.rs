@@ -7,7 +7,7 @@ use regex::bytes::{Regex, RegexBuilder};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use crate::{Catalog, Refusal};
+use crate::{Catalog, ContentRefusal};
 
 /// How many steps of `like` are followed. More are taken for a loop.
 const LINEAGE_MAX: usize = 8;
@@ -201,7 +201,7 @@ type Variables = BTreeMap<String, String>;
 
 /// A `media.yaml` together with those that it is like.
 #[derive(Deserialize)]
-struct Written {
+struct WrittenMediaRules {
     #[serde(default)]
     vars: Variables,
     arches: BTreeMap<Arch, Variables>,
@@ -213,8 +213,9 @@ struct Written {
 pub struct Systems(Vec<Content>);
 
 impl Systems {
-    pub fn with_built_in(mut all: Vec<Content>) -> Result<Self, Refusal> {
-        let built_in = Catalog::built_in().map_err(|error| Refusal::Failed(error.to_string()))?;
+    pub fn with_built_in(mut all: Vec<Content>) -> Result<Self, ContentRefusal> {
+        let built_in =
+            Catalog::built_in().map_err(|error| ContentRefusal::Failed(error.to_string()))?;
         // A user's own system is often a variant of a built-in one, and must be tried before it.
         all.sort_by_key(|it| built_in.get(&it.name).is_some());
         for content in built_in.iter() {
@@ -226,7 +227,7 @@ impl Systems {
     }
 
     /// Only what this program brings.
-    pub fn built_in() -> Result<Self, Refusal> {
+    pub fn built_in() -> Result<Self, ContentRefusal> {
         Self::with_built_in(Vec::new())
     }
 
@@ -255,7 +256,7 @@ impl Systems {
     }
 
     /// The rules of all systems. One with a mistake does not keep the others from working.
-    pub fn all_rules(&self, mut tell: impl FnMut(Refusal)) -> Vec<Rules> {
+    pub fn all_rules(&self, mut tell: impl FnMut(ContentRefusal)) -> Vec<Rules> {
         let read = |name| self.rules(name).map_err(&mut tell).ok();
         self.names()
             .into_iter()
@@ -265,28 +266,28 @@ impl Systems {
     }
 
     /// The rules of a system on one architecture.
-    pub fn rules_on(&self, system: &str, arch: Arch) -> Result<Rules, Refusal> {
+    pub fn rules_on(&self, system: &str, arch: Arch) -> Result<Rules, ContentRefusal> {
         let found = self.rules(system)?.into_iter().find(|it| it.arch == arch);
         found.ok_or_else(|| {
             let newest = Self::built_in().and_then(|built_in| built_in.rules(system));
             if newest.is_ok_and(|all| all.iter().any(|rules| rules.arch == arch)) {
-                return Refusal::Usage(format!(
+                return ContentRefusal::Usage(format!(
                     "the site's version of content pack `{system}` has nothing for {arch}; run `muster content upgrade`"
                 ));
             }
-            Refusal::Usage(format!(
+            ContentRefusal::Usage(format!(
                 "`{system}` is not available for {arch}; give another --arch"
             ))
         })
     }
 
     /// The rules of a system, for each of its architectures.
-    pub fn rules(&self, system: &str) -> Result<Vec<Rules>, Refusal> {
+    pub fn rules(&self, system: &str) -> Result<Vec<Rules>, ContentRefusal> {
         if !self.names().contains(&system) {
             return Err(unknown_system(system, self.names()));
         }
         let mistake =
-            |why| Refusal::Failed(format!("media.yaml of content pack `{system}`: {why}"));
+            |why| ContentRefusal::Failed(format!("media.yaml of content pack `{system}`: {why}"));
         self.read(system).map_err(mistake)
     }
 
@@ -296,7 +297,7 @@ impl Systems {
         for media in lineage.iter().rev().filter_map(|it| it.media.as_ref()) {
             json_patch::merge(&mut merged, media);
         }
-        let Written {
+        let WrittenMediaRules {
             vars,
             arches,
             mut rest,
@@ -356,10 +357,10 @@ pub fn built_in_systems() -> Option<Vec<String>> {
     Some(systems.names().into_iter().map(str::to_owned).collect())
 }
 
-pub fn unknown_system(name: &str, mut known: Vec<&str>) -> Refusal {
+pub fn unknown_system(name: &str, mut known: Vec<&str>) -> ContentRefusal {
     known.sort_unstable();
     known.dedup();
-    Refusal::Usage(format!(
+    ContentRefusal::Usage(format!(
         "Muster knows no OS `{name}`; use one of {}",
         known.join(", ")
     ))

@@ -10,8 +10,8 @@ use tempfile::{NamedTempFile, TempPath};
 
 use super::rules::Packed;
 use super::{unpack, versions};
-use crate::Refusal;
-use muster_iso::{Entry, Iso};
+use crate::ContentRefusal;
+use muster_iso::{Iso, IsoEntry};
 
 /// The most bytes that are read of one file. Kernels are smaller.
 const READ_MAX: u64 = 256 << 20;
@@ -30,15 +30,15 @@ pub struct Image {
 
 impl Image {
     /// Reads the table of its files.
-    pub fn open(file: PathBuf, name: String) -> Result<Self, Refusal> {
+    pub fn open(file: PathBuf, name: String) -> Result<Self, ContentRefusal> {
         let tree = Iso::open(&file)
-            .map_err(|error| Refusal::Usage(format!("cannot import {name}: {error}")))?;
+            .map_err(|error| ContentRefusal::Usage(format!("cannot import {name}: {error}")))?;
         Ok(Self { file, name, tree })
     }
 }
 
 /// The files of one medium.
-pub struct Source {
+pub struct MediumSource {
     /// Its ISO.
     pub iso: Option<Image>,
     /// Loose files, by their paths in the medium.
@@ -49,7 +49,7 @@ pub struct Source {
     temporary: Vec<TempPath>,
 }
 
-impl Source {
+impl MediumSource {
     /// A source of these files.
     pub fn new(iso: Option<Image>, files: BTreeMap<String, PathBuf>) -> Self {
         Self {
@@ -77,17 +77,17 @@ impl Source {
         }
         let iso = self.iso.as_ref()?;
         match iso.tree.find(path)? {
-            Entry::File(extent) => Some((&iso.file, extent.offset, extent.size.min(READ_MAX))),
-            Entry::Folder => None,
+            IsoEntry::File(extent) => Some((&iso.file, extent.offset, extent.size.min(READ_MAX))),
+            IsoEntry::Folder => None,
         }
     }
 
     /// The bytes of a file. A missing file has none.
-    pub fn read(&self, path: &str) -> Result<Vec<u8>, Refusal> {
+    pub fn read(&self, path: &str) -> Result<Vec<u8>, ContentRefusal> {
         let mut bytes = Vec::new();
         if let Some((file, offset, size)) = self.locate(path) {
             let read = part(file, offset, size).and_then(|mut it| it.read_to_end(&mut bytes));
-            read.map_err(|source| Refusal::Unreadable {
+            read.map_err(|source| ContentRefusal::Unreadable {
                 path: file.display().to_string(),
                 source,
             })?;
@@ -107,13 +107,13 @@ impl Source {
     }
 
     /// Adds an unpacked copy of a gzip file, and returns its path. Other files need no copy.
-    pub fn unpack(&mut self, path: &str) -> Result<String, Refusal> {
+    pub fn unpack(&mut self, path: &str) -> Result<String, ContentRefusal> {
         let packed = self.read(path)?;
         if !packed.starts_with(&[0x1f, 0x8b]) {
             return Ok(path.to_owned());
         }
         let failed =
-            |why: String| Refusal::Failed(format!("cannot unpack the kernel {path}: {why}"));
+            |why: String| ContentRefusal::Failed(format!("cannot unpack the kernel {path}: {why}"));
         let mut copy = NamedTempFile::new().map_err(|error| failed(error.to_string()))?;
         let size = io::copy(
             &mut GzDecoder::new(packed.as_slice()).take(READ_MAX),

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use serde_json::Value;
 use ssh_key::PublicKey;
 
-use crate::read::{Content, Node};
+use crate::read::{Content, InputNode};
 
 /// The param that has the keys.
 pub const PARAM: &str = "ssh_authorized_keys";
@@ -150,7 +150,7 @@ pub fn keys_or_lines(value: &Value) -> Vec<String> {
 }
 
 /// Rewrites a value of the param, unless it has one clean key on each line or cannot be read.
-pub(crate) fn mend(value: &mut Node) {
+pub(crate) fn mend(value: &mut InputNode) {
     let Ok(text) = text_of(value) else { return };
     let Ok(keys) = read(&text) else { return };
     let lines = text.lines().map(str::trim);
@@ -160,7 +160,7 @@ pub(crate) fn mend(value: &mut Node) {
     let line = value.line;
     match &mut value.content {
         Content::List(items) if !is_clean || items.iter().any(|it| plain(it).is_none()) => {
-            let item = |key| Node {
+            let item = |key| InputNode {
                 line,
                 content: Content::Text(key),
             };
@@ -172,7 +172,7 @@ pub(crate) fn mend(value: &mut Node) {
     }
 }
 
-fn plain(node: &Node) -> Option<&str> {
+fn plain(node: &InputNode) -> Option<&str> {
     match &node.content {
         Content::Text(text) => Some(text),
         Content::Plain { value, .. } => value.as_str(),
@@ -181,11 +181,11 @@ fn plain(node: &Node) -> Option<&str> {
 }
 
 /// A text or a list as lines. The error has the position of an item that is no text.
-fn text_of(value: &Node) -> Result<String, Option<usize>> {
+fn text_of(value: &InputNode) -> Result<String, Option<usize>> {
     let Content::List(items) = &value.content else {
         return plain(value).map(str::to_owned).ok_or(None);
     };
-    let line = |item: &Node| match &item.content {
+    let line = |item: &InputNode| match &item.content {
         // YAML makes a map of a key whose comment has a colon.
         Content::Map(fields) => match fields.as_slice() {
             [only] if only.name.contains(DATA) => {

@@ -8,7 +8,7 @@ use serde_json::{Number, Value};
 
 use super::node::each_once;
 use super::room::{MAP_BYTES, Room, VALUE_BYTES};
-use super::{Content, Fault, Field, Node, SMALL_ROOM, relaxed, text};
+use super::{Content, Field, InputFault, InputNode, SMALL_ROOM, relaxed, text};
 
 /// Advice for an object that has a field twice.
 const OUTER: &str = "is `}, {` missing before a new object?";
@@ -16,32 +16,32 @@ const OUTER: &str = "is `}, {` missing before a new object?";
 /// Why a text cannot be read.
 pub(super) enum Unread {
     /// It is not JSON.
-    Not(Fault),
+    Not(InputFault),
     /// A string in it continues on the next line.
-    Torn(Fault),
+    Torn(InputFault),
 }
 
 /// Reads a short JSON text with one value.
-pub fn json(bytes: &[u8]) -> Result<Value, Fault> {
+pub fn json(bytes: &[u8]) -> Result<Value, InputFault> {
     json_within(bytes, SMALL_ROOM)
 }
 
 /// Reads a JSON text with one value, which may take about `room` bytes of memory.
-pub fn json_within(bytes: &[u8], room: usize) -> Result<Value, Fault> {
+pub fn json_within(bytes: &[u8], room: usize) -> Result<Value, InputFault> {
     let text = text(bytes)?;
     // The fast way gives no line numbers. They are only needed for errors.
     let reader = serde_json::Deserializer::from_str(&text);
-    whole(&Source::new(&text, room), reader).or_else(|_| {
-        let source = Source::new(&text, room);
+    whole(&JsonSource::new(&text, room), reader).or_else(|_| {
+        let source = JsonSource::new(&text, room);
         whole(&source, serde_json::Deserializer::from_reader(&source))
     })
 }
 
 /// Reads one value, and checks that nothing follows it.
 fn whole<'a>(
-    source: &Source<'_>,
+    source: &JsonSource<'_>,
     mut reader: serde_json::Deserializer<impl serde_json::de::Read<'a>>,
-) -> Result<Value, Fault> {
+) -> Result<Value, InputFault> {
     let node = source.outer().deserialize(&mut reader).map_err(no_json)?;
     reader.end().map_err(no_json)?;
     match source.faults.take().into_iter().next() {
@@ -51,8 +51,11 @@ fn whole<'a>(
 }
 
 /// Reads several values in a row. Also returns fields that are defined twice.
-pub(super) fn documents(text: &str, room: usize) -> Result<(Vec<Node>, Vec<Fault>), Unread> {
-    let source = Source::new(text, room);
+pub(super) fn documents(
+    text: &str,
+    room: usize,
+) -> Result<(Vec<InputNode>, Vec<InputFault>), Unread> {
+    let source = JsonSource::new(text, room);
     let mut reader = serde_json::Deserializer::from_reader(&source);
     let mut found = Vec::new();
     while found.is_empty() || reader.end().is_err() {
@@ -76,12 +79,12 @@ fn unread(text: &str, error: serde_json::Error) -> Unread {
     if ends && error.is_syntax() && relaxed::has_broken_string(text) {
         let advice =
             "a string continues on the next line; close its quote, or write \\n for a line break";
-        return Unread::Torn(Fault::new(line, advice));
+        return Unread::Torn(InputFault::new(line, advice));
     }
     Unread::Not(no_json(error))
 }
 
-fn no_json(error: serde_json::Error) -> Fault {
+fn no_json(error: serde_json::Error) -> InputFault {
     let text = error.to_string();
     let place = format!(" at line {} column {}", error.line(), error.column());
     let mut problem = text
@@ -91,20 +94,20 @@ fn no_json(error: serde_json::Error) -> Fault {
     if error.is_eof() {
         problem.insert_str(0, "the text ends too early, a part of it may be missing: ");
     }
-    Fault::new(error.line().max(1), problem)
+    InputFault::new(error.line().max(1), problem)
 }
 
 /// A text that is read byte by byte, so that the position of the reader is known.
-struct Source<'a> {
+struct JsonSource<'a> {
     text: &'a str,
     read: Cell<usize>,
     /// An earlier position, and its line.
     seen: Cell<(usize, usize)>,
-    faults: RefCell<Vec<Fault>>,
+    faults: RefCell<Vec<InputFault>>,
     room: Room,
 }
 
-impl io::Read for &Source<'_> {
+impl io::Read for &JsonSource<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let octet = self.text.as_bytes().get(self.read.get());
         match (buffer.first_mut(), octet) {
@@ -118,7 +121,7 @@ impl io::Read for &Source<'_> {
     }
 }
 
-impl<'a> Source<'a> {
+impl<'a> JsonSource<'a> {
     fn new(text: &'a str, room: usize) -> Self {
         Self {
             text,
@@ -161,15 +164,15 @@ impl<'a> Source<'a> {
 /// Builds nodes from JSON.
 #[derive(Clone, Copy)]
 struct Reading<'a> {
-    source: &'a Source<'a>,
+    source: &'a JsonSource<'a>,
     /// Advice for a map that has a field twice.
     advice: &'a str,
 }
 
 impl Reading<'_> {
-    fn node(self, content: Content) -> Node {
+    fn node(self, content: Content) -> InputNode {
         let line = self.source.line();
-        Node { line, content }
+        InputNode { line, content }
     }
 
     fn take_room<E: Error>(self, bytes: usize) -> Result<(), E> {
@@ -181,7 +184,7 @@ impl Reading<'_> {
         Self { advice, ..self }
     }
 
-    fn number<E>(self, value: impl Into<Value>) -> Result<Node, E> {
+    fn number<E>(self, value: impl Into<Value>) -> Result<InputNode, E> {
         let typed = self.source.number();
         let value = value.into();
         Ok(self.node(Content::Plain { typed, value }))
@@ -189,62 +192,62 @@ impl Reading<'_> {
 }
 
 impl<'de> DeserializeSeed<'de> for Reading<'_> {
-    type Value = Node;
+    type Value = InputNode;
 
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Node, D::Error> {
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<InputNode, D::Error> {
         self.take_room::<D::Error>(VALUE_BYTES)?;
         deserializer.deserialize_any(self)
     }
 }
 
 impl<'de> Visitor<'de> for Reading<'_> {
-    type Value = Node;
+    type Value = InputNode;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a value")
     }
 
-    fn visit_unit<E: Error>(self) -> Result<Node, E> {
+    fn visit_unit<E: Error>(self) -> Result<InputNode, E> {
         Ok(self.node(Content::Plain {
             typed: Some("null".to_owned()),
             value: Value::Null,
         }))
     }
 
-    fn visit_bool<E: Error>(self, value: bool) -> Result<Node, E> {
+    fn visit_bool<E: Error>(self, value: bool) -> Result<InputNode, E> {
         Ok(self.node(Content::Plain {
             typed: Some(value.to_string()),
             value: value.into(),
         }))
     }
 
-    fn visit_u64<E: Error>(self, value: u64) -> Result<Node, E> {
+    fn visit_u64<E: Error>(self, value: u64) -> Result<InputNode, E> {
         self.number(value)
     }
 
-    fn visit_i64<E: Error>(self, value: i64) -> Result<Node, E> {
+    fn visit_i64<E: Error>(self, value: i64) -> Result<InputNode, E> {
         self.number(value)
     }
 
-    fn visit_f64<E: Error>(self, value: f64) -> Result<Node, E> {
+    fn visit_f64<E: Error>(self, value: f64) -> Result<InputNode, E> {
         self.number(Number::from_f64(value).map_or(Value::Null, Value::Number))
     }
 
-    fn visit_str<E: Error>(self, text: &str) -> Result<Node, E> {
+    fn visit_str<E: Error>(self, text: &str) -> Result<InputNode, E> {
         Ok(self.node(Content::Text(text.to_owned())))
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Node, A::Error> {
+    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<InputNode, A::Error> {
         let line = self.source.line();
         let mut found = Vec::new();
         while let Some(item) = items.next_element_seed(self)? {
             found.push(item);
         }
         let content = Content::List(found);
-        Ok(Node { line, content })
+        Ok(InputNode { line, content })
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Node, A::Error> {
+    fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<InputNode, A::Error> {
         self.take_room::<A::Error>(MAP_BYTES)?;
         let line = self.source.line();
         let mut fields = Vec::new();
@@ -259,6 +262,6 @@ impl<'de> Visitor<'de> for Reading<'_> {
             &mut self.source.faults.borrow_mut(),
         );
         let content = Content::Map(fields);
-        Ok(Node { line, content })
+        Ok(InputNode { line, content })
     }
 }

@@ -3,7 +3,7 @@
 use granit_parser::{ErrorKind, Parser, ScanError};
 use serde_json::Value;
 
-use super::{Fault, SMALL_ROOM, documents_within};
+use super::{InputFault, SMALL_ROOM, documents_within};
 
 /// How many places of one text are mended. It is parsed again for each.
 const PLACES_MAX: usize = 100;
@@ -28,11 +28,11 @@ pub fn mended_for_cloud_init(text: &str) -> String {
 
 /// The documents of a stored text that are not empty. Such a text may have control characters, and values within brackets
 /// that begin with `>` or `|`, because they were not always refused.
-pub fn stored_values(text: &str) -> Result<Vec<Value>, Vec<Fault>> {
+pub fn stored_values(text: &str) -> Result<Vec<Value>, Vec<InputFault>> {
     let values = |text: &str| {
         let documents = documents_within(text.as_bytes(), SMALL_ROOM)?.into_iter();
         let filled = documents.filter(|node| !node.is_nothing());
-        Ok::<_, Vec<Fault>>(Vec::from_iter(filled.map(Value::from)))
+        Ok::<_, Vec<InputFault>>(Vec::from_iter(filled.map(Value::from)))
     };
     values(text).or_else(|_| {
         let found = values(&mended(text, with_stand_in))?;

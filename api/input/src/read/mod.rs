@@ -13,7 +13,7 @@ mod yaml;
 
 pub use json::{json, json_within};
 pub use mend::{mended_for_cloud_init, stored_values};
-pub use node::{Content, Field, Node};
+pub use node::{Content, Field, InputNode};
 pub use room::Room;
 pub use text::{GZIP_MAGIC, text};
 
@@ -26,14 +26,14 @@ pub const SMALL_ROOM: usize = 32 << 20;
 /// Why something cannot be read, and where.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {problem}")]
-pub struct Fault {
+pub struct InputFault {
     /// Counted from 1.
     pub line: usize,
     /// The problem, and what to do.
     pub problem: String,
 }
 
-impl Fault {
+impl InputFault {
     pub(crate) fn new(line: usize, problem: impl Into<String>) -> Self {
         let problem = problem.into();
         Self { line, problem }
@@ -44,7 +44,7 @@ impl Fault {
 ///
 /// # Errors
 /// Fails if the file is neither YAML nor JSON, or defines a field twice. The error lists all problems that were found.
-pub fn documents(bytes: &[u8]) -> Result<Vec<Node>, Vec<Fault>> {
+pub fn documents(bytes: &[u8]) -> Result<Vec<InputNode>, Vec<InputFault>> {
     documents_within(bytes, usize::MAX)
 }
 
@@ -52,12 +52,12 @@ pub fn documents(bytes: &[u8]) -> Result<Vec<Node>, Vec<Fault>> {
 ///
 /// # Errors
 /// Also fails if they need more.
-pub fn documents_within(bytes: &[u8], room: usize) -> Result<Vec<Node>, Vec<Fault>> {
+pub fn documents_within(bytes: &[u8], room: usize) -> Result<Vec<InputNode>, Vec<InputFault>> {
     documents_sharing(bytes, &Room::new(room))
 }
 
 /// As [`documents_within`], for one of several YAML texts that have one limit.
-pub fn documents_sharing(bytes: &[u8], room: &Room) -> Result<Vec<Node>, Vec<Fault>> {
+pub fn documents_sharing(bytes: &[u8], room: &Room) -> Result<Vec<InputNode>, Vec<InputFault>> {
     match all_within(bytes, room) {
         (found, faults) if faults.is_empty() => Ok(found),
         (_, faults) => Err(faults),
@@ -65,11 +65,11 @@ pub fn documents_sharing(bytes: &[u8], room: &Room) -> Result<Vec<Node>, Vec<Fau
 }
 
 /// As [`documents`], but returns the readable documents together with the problems.
-pub fn all(bytes: &[u8]) -> (Vec<Node>, Vec<Fault>) {
+pub fn all(bytes: &[u8]) -> (Vec<InputNode>, Vec<InputFault>) {
     all_within(bytes, &Room::new(usize::MAX))
 }
 
-fn all_within(bytes: &[u8], room: &Room) -> (Vec<Node>, Vec<Fault>) {
+fn all_within(bytes: &[u8], room: &Room) -> (Vec<InputNode>, Vec<InputFault>) {
     let text = match text(bytes) {
         Ok(text) => text,
         Err(fault) => return (Vec::new(), vec![fault]),
@@ -79,7 +79,7 @@ fn all_within(bytes: &[u8], room: &Room) -> (Vec<Node>, Vec<Fault>) {
     if start.starts_with('<') && !start.starts_with("<<") {
         let problem =
             "this is HTML or XML, but YAML or JSON is expected; check that it is not a web page";
-        return (Vec::new(), vec![Fault::new(1, problem)]);
+        return (Vec::new(), vec![InputFault::new(1, problem)]);
     }
     if !start.starts_with(['{', '[']) {
         return yaml::documents(&text, false, room);

@@ -4,19 +4,19 @@ use std::collections::HashMap;
 
 use serde_json::{Map, Value};
 
-use super::Fault;
+use super::InputFault;
 use super::room::{MAP_BYTES, VALUE_BYTES};
 
 /// A value, and its place in the text.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Node {
+pub struct InputNode {
     /// Its first line, counted from 1. 0 when it was not read from text.
     pub line: usize,
     /// What it is.
     pub content: Content,
 }
 
-/// What a [`Node`] is.
+/// What a [`InputNode`] is.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Content {
     /// An explicit string: in quotes, or as a YAML block.
@@ -29,7 +29,7 @@ pub enum Content {
         value: Value,
     },
     /// A list.
-    List(Vec<Node>),
+    List(Vec<InputNode>),
     /// A map, in the order of the text. Each name appears once.
     Map(Vec<Field>),
 }
@@ -42,10 +42,10 @@ pub struct Field {
     /// The line of the key.
     pub line: usize,
     /// Its value.
-    pub value: Node,
+    pub value: InputNode,
 }
 
-impl Node {
+impl InputNode {
     /// Whether it is null or missing.
     pub fn is_nothing(&self) -> bool {
         matches!(&self.content, Content::Plain { value, .. } if value.is_null())
@@ -133,7 +133,7 @@ impl Node {
 }
 
 /// A value that was not read from text.
-impl From<Value> for Node {
+impl From<Value> for InputNode {
     fn from(value: Value) -> Self {
         let content = match value {
             Value::String(text) => Content::Text(text),
@@ -156,8 +156,8 @@ impl From<Value> for Node {
     }
 }
 
-impl From<Node> for Value {
-    fn from(node: Node) -> Self {
+impl From<InputNode> for Value {
+    fn from(node: InputNode) -> Self {
         match node.content {
             Content::Text(text) => Self::String(text),
             Content::Plain { value, .. } => value,
@@ -172,7 +172,7 @@ impl From<Node> for Value {
 
 /// Removes fields that are defined twice, and reports them: otherwise one of the values would be lost silently.
 /// `advice` says what may be the cause.
-pub(super) fn each_once(fields: &mut Vec<Field>, advice: &str, faults: &mut Vec<Fault>) {
+pub(super) fn each_once(fields: &mut Vec<Field>, advice: &str, faults: &mut Vec<InputFault>) {
     let mut known: HashMap<String, usize> = HashMap::with_capacity(fields.len());
     let mut twice: Vec<(String, usize, usize)> = Vec::new();
     fields.retain(|field| match known.get(&field.name) {
@@ -195,7 +195,7 @@ pub(super) fn each_once(fields: &mut Vec<Field>, advice: &str, faults: &mut Vec<
             false => format!("`{name}` (first on line {first})"),
         });
     let named = named.collect::<Vec<_>>().join(", ");
-    faults.push(Fault::new(
+    faults.push(InputFault::new(
         *line,
         format!("defined twice: {named}; {advice}"),
     ));

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use encoding_rs::{Encoding, UTF_8};
 
-use super::Fault;
+use super::InputFault;
 
 /// The byte order mark that some programs put before text.
 const MARK: char = '\u{feff}';
@@ -24,10 +24,10 @@ const NO_TEXT: [(&[u8], &str); 7] = [
 ];
 
 /// The text of a file or a request: UTF-8, or UTF-16 with a byte-order mark, as Windows shells write it.
-pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, Fault> {
+pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, InputFault> {
     let mut others = NO_TEXT.iter();
     if let Some((_, what)) = others.find(|(start, _)| bytes.starts_with(start)) {
-        return Err(Fault::new(
+        return Err(InputFault::new(
             1,
             format!("this is {what}; save it as plain text in UTF-8"),
         ));
@@ -47,17 +47,17 @@ pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, Fault> {
 }
 
 /// UTF-16 without a mark is often valid UTF-8, with a 0 byte beside each letter.
-fn check_zero_bytes(text: &str) -> Result<(), Fault> {
+fn check_zero_bytes(text: &str) -> Result<(), InputFault> {
     let problem = "there is a 0 byte here, as in UTF-16 without a byte-order mark, or where a Windows shell has \
                    added to a file; save the whole file as UTF-8";
     match text.split_once('\0') {
-        Some((before, _)) => Err(Fault::new(line_after(before), problem)),
+        Some((before, _)) => Err(InputFault::new(line_after(before), problem)),
         None => Ok(()),
     }
 }
 
 /// The fault of the first byte that does not fit.
-fn malformed(encoding: &'static Encoding, bytes: &[u8]) -> Fault {
+fn malformed(encoding: &'static Encoding, bytes: &[u8]) -> InputFault {
     let mut decoder = encoding.new_decoder_without_bom_handling();
     let room = decoder.max_utf8_buffer_length_without_replacement(bytes.len());
     let mut before = String::with_capacity(room.unwrap_or_default());
@@ -68,7 +68,7 @@ fn malformed(encoding: &'static Encoding, bytes: &[u8]) -> Fault {
             "this is not {}; save it as UTF-8, or convert it with `iconv -f ITS_ENCODING -t UTF-8`",
             encoding.name()
         );
-        Fault::new(line_after(&before), problem)
+        InputFault::new(line_after(&before), problem)
     })
 }
 

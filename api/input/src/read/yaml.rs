@@ -8,7 +8,7 @@ use serde_json::{Number, Value};
 
 use super::node::each_once;
 use super::room::{MAP_BYTES, Room, VALUE_BYTES};
-use super::{Content, DEPTH_MAX, Fault, Field, Node};
+use super::{Content, DEPTH_MAX, Field, InputFault, InputNode};
 
 /// Advice for a document that has a field twice.
 const OUTER: &str = "is a `---` missing before a new object?";
@@ -26,14 +26,18 @@ const REPEATED_MAX: usize = 256 << 20;
 
 /// Reads all documents. If the text is meant as JSON, a name without a value is an error, and so is a quote
 /// within an unquoted value: then the other quote is missing.
-pub(super) fn documents(text: &str, is_json: bool, room: &Room) -> (Vec<Node>, Vec<Fault>) {
+pub(super) fn documents(
+    text: &str,
+    is_json: bool,
+    room: &Room,
+) -> (Vec<InputNode>, Vec<InputFault>) {
     // Otherwise old line ends would be part of the values.
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let options = granit_parser::options! {
         emit_anchor_events: true,
         emit_unresolved_aliases: true,
     };
-    let mut reader = Reader {
+    let mut reader = YamlReader {
         is_json,
         text: &text,
         at: 0,
@@ -59,7 +63,7 @@ pub(super) fn documents(text: &str, is_json: bool, room: &Room) -> (Vec<Node>, V
 }
 
 /// Adds the most common cause to an error of the parser.
-fn explained(fault: Fault, cause: Option<&ErrorKind>, text: &str) -> Fault {
+fn explained(fault: InputFault, cause: Option<&ErrorKind>, text: &str) -> InputFault {
     let line_at = |number: usize| text.lines().nth(number.wrapping_sub(1)).unwrap_or_default();
     let line = line_at(fault.line);
     let indent: String = line.chars().take_while(|c| c.is_whitespace()).collect();
@@ -86,7 +90,7 @@ fn explained(fault: Fault, cause: Option<&ErrorKind>, text: &str) -> Fault {
     } else {
         return fault;
     };
-    Fault::new(at, format!("{advice} ({})", fault.problem))
+    InputFault::new(at, format!("{advice} ({})", fault.problem))
 }
 
 fn advice_for(cause: &ErrorKind) -> Option<&'static str> {
@@ -118,7 +122,7 @@ fn advice_for(cause: &ErrorKind) -> Option<&'static str> {
     })
 }
 
-struct Reader<'a> {
+struct YamlReader<'a> {
     is_json: bool,
     text: &'a str,
     /// Where the last event starts, in bytes.
@@ -129,15 +133,15 @@ struct Reader<'a> {
     /// The number of each anchor. The parser forgets them after each document, and people use them in later ones.
     anchors: HashMap<Cow<'a, str>, usize>,
     /// The values that have an anchor.
-    named: HashMap<usize, Node>,
+    named: HashMap<usize, InputNode>,
     /// What is left for all values, and for those that aliases repeat.
     room: &'a Room,
     repeated: Room,
-    faults: Vec<Fault>,
+    faults: Vec<InputFault>,
 }
 
-impl<'a> Reader<'a> {
-    fn all(&mut self, found: &mut Vec<Node>) -> Result<(), Fault> {
+impl<'a> YamlReader<'a> {
+    fn all(&mut self, found: &mut Vec<InputNode>) -> Result<(), InputFault> {
         loop {
             match self.next()? {
                 (Event::StreamEnd { .. }, _) => return Ok(()),
@@ -147,7 +151,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn next(&mut self) -> Result<(Event<'a>, usize), Fault> {
+    fn next(&mut self) -> Result<(Event<'a>, usize), InputFault> {
         loop {
             match self.parser.next_event() {
                 Some(Ok((
@@ -164,9 +168,9 @@ impl<'a> Reader<'a> {
                 }
                 Some(Err(error)) => {
                     self.cause = Some(error.kind().clone());
-                    return Err(Fault::new(error.marker().line(), error.info()));
+                    return Err(InputFault::new(error.marker().line(), error.info()));
                 }
-                None => return Err(Fault::new(1, "the text ends too early")),
+                None => return Err(InputFault::new(1, "the text ends too early")),
             }
         }
     }
@@ -196,9 +200,9 @@ impl<'a> Reader<'a> {
         rest.starts_with([',', '}'])
     }
 
-    fn take_room(&self, bytes: usize, line: usize) -> Result<(), Fault> {
+    fn take_room(&self, bytes: usize, line: usize) -> Result<(), InputFault> {
         let taken = self.room.take(bytes);
-        taken.map_err(|problem| Fault::new(line, problem))
+        taken.map_err(|problem| InputFault::new(line, problem))
     }
 
     /// Reads the value that starts with `event`. `advice` is for a map that has a field twice.
@@ -208,9 +212,9 @@ impl<'a> Reader<'a> {
         line: usize,
         depth: usize,
         advice: &str,
-    ) -> Result<Node, Fault> {
+    ) -> Result<InputNode, InputFault> {
         if depth > DEPTH_MAX {
-            return Err(Fault::new(line, TOO_DEEP));
+            return Err(InputFault::new(line, TOO_DEEP));
         }
         self.take_room(VALUE_BYTES, line)?;
         let (anchor, content) = match event {
@@ -220,7 +224,7 @@ impl<'a> Reader<'a> {
                     "this alias has no anchor; put a value that begins with `*` in quotes";
                 let anchor = self.anchors.get(&name).copied();
                 return self.repeat(
-                    anchor.ok_or_else(|| Fault::new(line, problem))?,
+                    anchor.ok_or_else(|| InputFault::new(line, problem))?,
                     line,
                     depth,
                 );
@@ -229,7 +233,7 @@ impl<'a> Reader<'a> {
                 if self.is_json && style.is_plain() && value.contains('"') =>
             {
                 let problem = format!("a quote is missing at `{value}`");
-                return Err(Fault::new(line, problem));
+                return Err(InputFault::new(line, problem));
             }
             Event::Scalar {
                 value,
@@ -256,9 +260,9 @@ impl<'a> Reader<'a> {
                 self.take_room(MAP_BYTES, line)?;
                 (anchor_id, Content::Map(self.fields(depth, advice)?))
             }
-            _ => return Err(Fault::new(line, "a value is missing here")),
+            _ => return Err(InputFault::new(line, "a value is missing here")),
         };
-        let node = Node { line, content };
+        let node = InputNode { line, content };
         if anchor > 0 {
             self.take_room(node.extent().0, line)?;
             self.named.insert(anchor, node.clone());
@@ -267,25 +271,33 @@ impl<'a> Reader<'a> {
     }
 
     /// The value that an alias refers to.
-    fn repeat(&mut self, anchor: usize, line: usize, depth: usize) -> Result<Node, Fault> {
+    fn repeat(
+        &mut self,
+        anchor: usize,
+        line: usize,
+        depth: usize,
+    ) -> Result<InputNode, InputFault> {
         let Some(node) = self.named.get(&anchor) else {
-            return Err(Fault::new(
+            return Err(InputFault::new(
                 line,
                 "this alias refers to a value that contains it",
             ));
         };
         let (size, height) = node.extent();
         if self.repeated.take(size).is_err() || depth + height > DEPTH_MAX {
-            return Err(Fault::new(line, "the aliases expand to too many values"));
+            return Err(InputFault::new(
+                line,
+                "the aliases expand to too many values",
+            ));
         }
         self.take_room(size, line)?;
-        Ok(Node {
+        Ok(InputNode {
             line,
             ..node.clone()
         })
     }
 
-    fn fields(&mut self, depth: usize, advice: &str) -> Result<Vec<Field>, Fault> {
+    fn fields(&mut self, depth: usize, advice: &str) -> Result<Vec<Field>, InputFault> {
         let (mut fields, mut merged) = (Vec::new(), Vec::new());
         loop {
             let (name, style, line) = match self.next()? {
@@ -296,15 +308,15 @@ impl<'a> Reader<'a> {
                 (_, line) => {
                     let problem =
                         "a field name is expected here; put a value with `{` or `[` in quotes";
-                    return Err(Fault::new(line, problem));
+                    return Err(InputFault::new(line, problem));
                 }
             };
             if name.starts_with(SPACES) && style.is_plain() {
-                return Err(Fault::new(line, "it is before a field name"));
+                return Err(InputFault::new(line, "it is before a field name"));
             }
             let (event, value_line) = self.next()?;
             if let Some(problem) = self.wrong_name(&name, style, &event) {
-                return Err(Fault::new(line, problem));
+                return Err(InputFault::new(line, problem));
             }
             let value = self.node(event, value_line, depth + 1, "keep one of them")?;
             if name == "<<" && style.is_plain() {
@@ -322,17 +334,17 @@ impl<'a> Reader<'a> {
 }
 
 /// Adds the fields of the maps after `<<`. The own fields of a map win.
-fn merge(fields: &mut Vec<Field>, merged: Vec<Node>) -> Result<(), Fault> {
+fn merge(fields: &mut Vec<Field>, merged: Vec<InputNode>) -> Result<(), InputFault> {
     let mut names: HashSet<String> = fields.iter().map(|field| field.name.clone()).collect();
     for value in merged {
         let line = value.line;
         let maps = match value.content {
             Content::List(items) => items,
-            content => vec![Node { line, content }],
+            content => vec![InputNode { line, content }],
         };
         for map in maps {
             let Content::Map(mut more) = map.content else {
-                return Err(Fault::new(line, "`<<` needs a map, or a list of maps"));
+                return Err(InputFault::new(line, "`<<` needs a map, or a list of maps"));
             };
             more.retain(|field| names.insert(field.name.clone()));
             fields.append(&mut more);
@@ -351,7 +363,7 @@ fn scalar(
     style: ScalarStyle,
     tag: Option<&Tag>,
     line: usize,
-) -> Result<Content, Fault> {
+) -> Result<Content, InputFault> {
     let tag = tag.map(|tag| match of_yaml(tag) {
         Some(known) => Ok(known),
         None if tag.suffix() == "!" => Ok("str".into()),
@@ -371,13 +383,13 @@ fn scalar(
             .any(|space| text.contains(&format!(":{space}")))
     {
         let problem = "it is after a `:`";
-        return Err(Fault::new(line, problem));
+        return Err(InputFault::new(line, problem));
     }
     match tag.as_deref() {
         Some("int" | "float" | "bool" | "null") => Ok(plain()),
         None if style.is_plain() => Ok(plain()),
         None | Some("str" | "timestamp" | "binary") => Ok(Content::Text(text.to_owned())),
-        Some(other) => Err(Fault::new(
+        Some(other) => Err(InputFault::new(
             line,
             format!("the tag `!!{other}` is not supported"),
         )),
@@ -393,7 +405,7 @@ fn of_yaml(tag: &Tag) -> Option<Cow<'_, str>> {
     tag.suffix_in_namespace("tag:yaml.org,2002:")
 }
 
-fn check_tag(tag: Option<&Tag>, expected: &[&str], line: usize) -> Result<(), Fault> {
+fn check_tag(tag: Option<&Tag>, expected: &[&str], line: usize) -> Result<(), InputFault> {
     match tag {
         Some(tag) if !of_yaml(tag).is_some_and(|known| expected.contains(&&*known)) => {
             Err(unknown_tag(tag, line))
@@ -402,10 +414,10 @@ fn check_tag(tag: Option<&Tag>, expected: &[&str], line: usize) -> Result<(), Fa
     }
 }
 
-fn unknown_tag(tag: &Tag, line: usize) -> Fault {
+fn unknown_tag(tag: &Tag, line: usize) -> InputFault {
     let problem =
         format!("the tag `{tag}` is not supported; remove it, or put the whole value in quotes");
-    Fault::new(line, problem)
+    InputFault::new(line, problem)
 }
 
 /// The value of unquoted text, by the core schema of YAML 1.2.

@@ -8,10 +8,10 @@ use serde_json::Value;
 
 use super::urls::{Syntax, masked};
 use super::{credential_fields, subject};
-use crate::merge::Fields;
+use crate::merge::MergedFields;
 
 /// Returns whether there was any. A text that was edited stays as it was sent, so a credential never goes to another host.
-pub fn put_back(sent: &mut Fields, stored: &Object) -> bool {
+pub fn put_back(sent: &mut MergedFields, stored: &Object) -> bool {
     let whole = credential_fields(stored.kind());
     let has_placeholder = sent
         .values()
@@ -21,7 +21,7 @@ pub fn put_back(sent: &mut Fields, stored: &Object) -> bool {
 }
 
 /// The fields in `whole` are hidden as a whole.
-fn put_back_fields(sent: &mut Fields, stored: &Fields, whole: &[&str]) -> bool {
+fn put_back_fields(sent: &mut MergedFields, stored: &MergedFields, whole: &[&str]) -> bool {
     let mut is_changed = false;
     for (name, value) in sent {
         let Some(known) = stored.get(name) else {

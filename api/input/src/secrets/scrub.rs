@@ -5,7 +5,7 @@ use muster_model::ObjectKind;
 use serde_json::Value;
 
 use super::names::may_be_secret;
-use crate::merge::Fields;
+use crate::merge::MergedFields;
 
 /// What replaces a secret.
 const SCRUBBED: &str = "<scrubbed>";
@@ -62,7 +62,7 @@ pub fn value(value: &Value) -> Value {
 }
 
 /// Whether a field is a URL of a webhook or a power driver. Many receivers have their key in the path.
-fn is_called_url(name: &str, fields: &Fields) -> bool {
+fn is_called_url(name: &str, fields: &MergedFields) -> bool {
     let is_url_of = |kind| super::called_urls(kind).contains(&name);
     let is_of_hook = name != "url";
     (is_url_of(ObjectKind::Webhook) && fields.contains_key("events"))

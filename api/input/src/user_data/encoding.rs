@@ -2,7 +2,7 @@
 
 use std::io::Read as _;
 
-use crate::read::{self, Fault};
+use crate::read::{self, InputFault};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use flate2::read::MultiGzDecoder;
@@ -34,7 +34,7 @@ fn inflate(bytes: &[u8], limit: usize) -> Result<Vec<u8>, UserDataError> {
 }
 
 /// A text without what editors on Windows add. Cloud-init and the kernel would not recognise its first line.
-pub fn linux_text(bytes: &[u8]) -> Result<String, Fault> {
+pub fn linux_text(bytes: &[u8]) -> Result<String, InputFault> {
     let text = read::text(bytes)?;
     Ok(match text.split_once('\n') {
         Some((first, _)) if first.ends_with('\r') => text.replace("\r\n", "\n"),

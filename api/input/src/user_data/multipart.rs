@@ -1,6 +1,6 @@
 //! User data as a MIME message (RFC 2046 §5.1). It stays as it was given, unless cloud-init would misread a part.
 
-use crate::read::{Fault, Room};
+use crate::read::{InputFault, Room};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use mailparse::ParsedMail;
@@ -61,7 +61,7 @@ pub fn read(text: &str, room: &Room) -> Result<UserData, UserDataError> {
 }
 
 /// None for a part that is not text.
-fn read_body(declared: &str, body: &[u8], room: &Room) -> Result<Option<UserData>, Fault> {
+fn read_body(declared: &str, body: &[u8], room: &Room) -> Result<Option<UserData>, InputFault> {
     let text = match encoding::linux_text(body) {
         Ok(text) if declared.starts_with("text/") => text,
         Err(fault) if declared == CLOUD_CONFIG => return Err(fault),

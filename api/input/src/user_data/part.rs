@@ -1,6 +1,6 @@
 //! Checks one document for cloud-init: the whole user data, or one part of a MIME message.
 
-use crate::read::{self, Content, Fault, Field, Node, Room};
+use crate::read::{self, Content, Field, InputFault, InputNode, Room};
 use serde_json::Value;
 use serde_saphyr::{DuplicateKeyPolicy, TagPolicy};
 
@@ -58,7 +58,7 @@ pub fn is_known(mime_type: &str) -> bool {
     OTHER_TYPES.contains(&mime_type) || FIRST_LINES.iter().any(|(_, known)| *known == mime_type)
 }
 
-pub fn read(text: &str, mime_type: Option<&str>, room: &Room) -> Result<UserData, Fault> {
+pub fn read(text: &str, mime_type: Option<&str>, room: &Room) -> Result<UserData, InputFault> {
     let checked = match mime_type {
         Some(CLOUD_CONFIG) => cloud_config(text, room),
         Some(ARCHIVE | JSON_PATCH) => document(text, room).map(|_| UserData::unchanged(text)),
@@ -96,12 +96,12 @@ fn is_forbidden(letter: char) -> bool {
     letter.is_control() && !letter.is_ascii_whitespace()
 }
 
-fn cloud_config(text: &str, room: &Room) -> Result<UserData, Fault> {
+fn cloud_config(text: &str, room: &Room) -> Result<UserData, InputFault> {
     let Some(root) = document(text, room)? else {
         return Ok(UserData::unchanged(text));
     };
     let Content::Map(fields) = root.content else {
-        return Err(Fault::new(
+        return Err(InputFault::new(
             root.line,
             "write a cloud-config as `key: value`",
         ));
@@ -140,9 +140,9 @@ fn lockout_warning(fields: &[Field]) -> Option<String> {
 }
 
 /// The only YAML document of a text. None if it is empty.
-fn document(text: &str, room: &Room) -> Result<Option<Node>, Fault> {
+fn document(text: &str, room: &Room) -> Result<Option<InputNode>, InputFault> {
     if let Some(index) = text.lines().position(|line| line.contains(is_forbidden)) {
-        return Err(Fault::new(
+        return Err(InputFault::new(
             index + 1,
             "YAML cannot have control characters; remove them",
         ));
@@ -152,7 +152,7 @@ fn document(text: &str, room: &Room) -> Result<Option<Node>, Fault> {
         Err(faults) => return faults.into_iter().next().map_or(Ok(None), Err),
     };
     if let Some(second) = documents.get(1) {
-        return Err(Fault::new(
+        return Err(InputFault::new(
             second.line,
             "cloud-init reads only one YAML document; merge this one into the first, with each key once",
         ));

@@ -7,11 +7,11 @@ use muster_storage::journal::Stream;
 use muster_types::Problem;
 use serde_json::{Value, json};
 
-use crate::{Found, Reader};
+use crate::{FoundEntry, JournalReader};
 
 /// The next thing to send.
 pub enum Item {
-    Entry(Box<Found>),
+    Entry(Box<FoundEntry>),
     Gap(Gap),
 }
 
@@ -55,26 +55,26 @@ impl Item {
 }
 
 /// What is left of one stream.
-struct Part {
+struct StreamBacklog {
     stream: Stream,
     next: u64,
     last: u64,
-    reader: Reader,
-    ahead: Option<Found>,
+    reader: JournalReader,
+    ahead: Option<FoundEntry>,
 }
 
 /// Ranges of entries. They end at one revision, so that nothing older can turn up in one of them later.
 #[derive(Default)]
-pub struct Backlog(Vec<Part>);
+pub struct Backlog(Vec<StreamBacklog>);
 
 impl Backlog {
     pub fn add(&mut self, cluster: &Cluster, stream: Stream, numbers: RangeInclusive<u64>) {
         let (next, last) = numbers.into_inner();
-        self.0.push(Part {
+        self.0.push(StreamBacklog {
             stream,
             next,
             last,
-            reader: Reader::forward(cluster, stream, next),
+            reader: JournalReader::forward(cluster, stream, next),
             ahead: None,
         });
     }

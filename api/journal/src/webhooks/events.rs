@@ -1,6 +1,6 @@
 //! The types of events, and which of them a webhook wants.
 
-use muster_storage::journal::{Body, Ending, Stream};
+use muster_storage::journal::{ActEnding, Body, Stream};
 use muster_storage::model::{AlertKind, ObjectKind};
 use muster_types::nearest::advice;
 
@@ -142,9 +142,9 @@ pub fn type_of(body: &Body) -> String {
     match body {
         Body::LeasePeriod(tenure) => format!("{LEASE}.{}", tenure.ended),
         Body::Act(act) => match act.outcome {
-            Ending::Done => format!("{}.{}", act.kind, act.action),
-            Ending::Refused => format!("{REQUEST}.refused"),
-            Ending::Failed => format!("{REQUEST}.failed"),
+            ActEnding::Done => format!("{}.{}", act.kind, act.action),
+            ActEnding::Refused => format!("{REQUEST}.refused"),
+            ActEnding::Failed => format!("{REQUEST}.failed"),
         },
     }
 }

@@ -12,13 +12,13 @@ pub type Position = BTreeMap<Stream, u64>;
 /// What is sent within this time is confirmed together. So there are only a few marks.
 const MARK_SPAN: Duration = Duration::from_secs(1);
 
-pub struct Progress {
+pub struct DeliveryProgress {
     arrived: Position,
     /// Later positions, each with the time from which it counts as arrived if nothing fails until then.
     marks: VecDeque<(Instant, Position)>,
 }
 
-impl Progress {
+impl DeliveryProgress {
     pub fn at(arrived: Position) -> Self {
         Self {
             arrived,

@@ -65,9 +65,9 @@ pub fn server(address: &str) -> Result<(ServerName<'static>, u16), String> {
     })
 }
 
-pub struct Link(TlsStream<TcpStream>);
+pub struct SyslogLink(TlsStream<TcpStream>);
 
-impl Link {
+impl SyslogLink {
     pub async fn open(cluster: &Cluster, syslog: &Syslog) -> Result<Self, String> {
         let (name, port) = server(&syslog.address)?;
         let mut tls = outbound::load_tls(syslog.ca.clone()).await?;

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::backlog::{Gap, Item};
 use super::{alerts, events};
-use crate::Found;
+use crate::FoundEntry;
 
 /// One message to a receiver.
 pub struct Event {
@@ -54,13 +54,13 @@ impl Event {
 }
 
 #[derive(PartialEq)]
-pub enum Target {
+pub enum ReceiverTarget {
     /// With the time of its creation: one that is deleted and created again is another receiver.
     Webhook(Box<Webhook>, Timestamp),
     Syslog(Syslog),
 }
 
-impl Target {
+impl ReceiverTarget {
     /// None if the receiver no longer exists.
     pub fn of(state: &State, receiver: &Receiver) -> Option<Self> {
         match receiver {
@@ -90,7 +90,7 @@ impl Target {
         let Self::Webhook(webhook, _) = self else {
             return crate::RECORD.contains(&stream);
         };
-        let may_read = |scope| rights.may(Verb::Read, &access::Target::any(scope));
+        let may_read = |scope| rights.may(Verb::Read, &access::AccessTarget::any(scope));
         events::wants_stream(&webhook.events, stream)
             && match stream {
                 Stream::Audit | Stream::Alerts | Stream::Machines => true,
@@ -126,7 +126,7 @@ impl Target {
 }
 
 /// An entry as far as it may be read. An alert is stored without a detail, and gets it here.
-fn data(rights: &Rights, state: &State, found: &Found) -> Option<Value> {
+fn data(rights: &Rights, state: &State, found: &FoundEntry) -> Option<Value> {
     let mut data = to_json(&crate::shown(rights, state, found)?);
     if let Some(Subject::Alert(alert)) = found.act().and_then(|act| act.subject.as_deref()) {
         data["detail"] =

@@ -123,14 +123,14 @@ pub fn key(secret: &str) -> Result<hmac::Key, String> {
     }
 }
 
-pub struct Link {
+pub struct WebhookLink {
     client: Client,
     url: Url,
     key: hmac::Key,
     format: Option<WebhookFormat>,
 }
 
-impl Link {
+impl WebhookLink {
     pub async fn open(cluster: &Cluster, webhook: &Webhook) -> Result<Self, String> {
         let url = guard::url(&webhook.url)?;
         let secret = prepare::open_secret(cluster, &Object::Webhook(webhook.clone()))

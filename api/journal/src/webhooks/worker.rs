@@ -11,8 +11,8 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 use super::backlog::{Backlog, Item};
-use super::progress::Progress;
-use super::target::{Event, Target};
+use super::progress::DeliveryProgress;
+use super::target::{Event, ReceiverTarget};
 use super::webhook::Undelivered;
 use super::{syslog, webhook};
 
@@ -50,12 +50,12 @@ pub fn describe_metrics() {
     );
 }
 
-enum Link {
-    Webhook(Box<webhook::Link>),
-    Syslog(Box<syslog::Link>),
+enum ReceiverLink {
+    Webhook(Box<webhook::WebhookLink>),
+    Syslog(Box<syslog::SyslogLink>),
 }
 
-struct Failure {
+struct DeliveryFailure {
     why: String,
     /// How many attempts in a row have failed for this cause.
     repeats: u32,
@@ -68,11 +68,11 @@ struct Failure {
 struct DeliveryWorker {
     cluster: Cluster,
     receiver: Receiver,
-    target: Target,
-    progress: Progress,
-    link: Option<Link>,
+    target: ReceiverTarget,
+    progress: DeliveryProgress,
+    link: Option<ReceiverLink>,
     /// Stays until something has arrived again.
-    failure: Option<Failure>,
+    failure: Option<DeliveryFailure>,
     stored_at: Instant,
     /// Whether something has arrived since the position was stored.
     has_news: bool,
@@ -80,8 +80,8 @@ struct DeliveryWorker {
 
 /// Serves a receiver until it is changed or deleted. After a change it must be started again.
 pub async fn serve(cluster: Cluster, receiver: Receiver, changes: watch::Receiver<Revision>) {
-    let stored =
-        cluster.read(|state| Target::of(state, &receiver).zip(state.delivery(&receiver).cloned()));
+    let stored = cluster
+        .read(|state| ReceiverTarget::of(state, &receiver).zip(state.delivery(&receiver).cloned()));
     let Some((
         target,
         Delivery {
@@ -92,7 +92,7 @@ pub async fn serve(cluster: Cluster, receiver: Receiver, changes: watch::Receive
         return;
     };
     let now = Instant::now();
-    let failure = problem.map(|why| Failure {
+    let failure = problem.map(|why| DeliveryFailure {
         why,
         repeats: 0,
         pauses: BACKOFF.build(),
@@ -103,7 +103,7 @@ pub async fn serve(cluster: Cluster, receiver: Receiver, changes: watch::Receive
         cluster,
         receiver,
         target,
-        progress: Progress::at(through),
+        progress: DeliveryProgress::at(through),
         link: None,
         failure,
         stored_at: now,
@@ -138,7 +138,7 @@ impl DeliveryWorker {
 
     fn is_current(&self) -> bool {
         self.cluster
-            .read(|state| Target::of(state, &self.receiver))
+            .read(|state| ReceiverTarget::of(state, &self.receiver))
             .as_ref()
             == Some(&self.target)
     }
@@ -149,7 +149,7 @@ impl DeliveryWorker {
             return;
         };
         while matches!(self.step(&mut backlog).await, Ok(true)) {}
-        if let Some(Link::Syslog(link)) = &mut self.link {
+        if let Some(ReceiverLink::Syslog(link)) = &mut self.link {
             link.close().await;
         }
     }
@@ -210,19 +210,19 @@ impl DeliveryWorker {
     async fn send(&mut self, item: &Item, event: Event) -> Result<(), Undelivered> {
         let mut link = match (self.link.take(), &self.target) {
             (Some(link), _) => link,
-            (None, Target::Webhook(it, _)) => {
-                Link::Webhook(webhook::Link::open(&self.cluster, it).await?.into())
+            (None, ReceiverTarget::Webhook(it, _)) => {
+                ReceiverLink::Webhook(webhook::WebhookLink::open(&self.cluster, it).await?.into())
             }
-            (None, Target::Syslog(it)) => {
-                Link::Syslog(syslog::Link::open(&self.cluster, it).await?.into())
+            (None, ReceiverTarget::Syslog(it)) => {
+                ReceiverLink::Syslog(syslog::SyslogLink::open(&self.cluster, it).await?.into())
             }
         };
         match &mut link {
-            Link::Webhook(link) => {
+            ReceiverLink::Webhook(link) => {
                 self.post(link, item, &event).await?;
                 self.note_arrival();
             }
-            Link::Syslog(link) => {
+            ReceiverLink::Syslog(link) => {
                 link.send(&self.cluster, event).await?;
                 self.progress.doubt_until(Instant::now() + syslog::DOUBT);
             }
@@ -234,7 +234,7 @@ impl DeliveryWorker {
     /// An event is passed over only if the receiver keeps refusing it, but takes the news of that.
     async fn post(
         &self,
-        link: &webhook::Link,
+        link: &webhook::WebhookLink,
         item: &Item,
         event: &Event,
     ) -> Result<(), Undelivered> {
@@ -268,7 +268,7 @@ impl DeliveryWorker {
 
     /// Syslog has no answers. A message counts as arrived when the connection has outlived it for some time.
     fn watch_link(&mut self) -> Result<(), String> {
-        let Some(Link::Syslog(link)) = &mut self.link else {
+        let Some(ReceiverLink::Syslog(link)) = &mut self.link else {
             return Ok(());
         };
         match link.end() {
@@ -296,7 +296,7 @@ impl DeliveryWorker {
         let same = last.as_ref().filter(|it| it.why == why);
         let repeats = same.map_or(0, |it| it.repeats).saturating_add(1);
         let mut pauses = last.map_or_else(|| BACKOFF.build(), |it| it.pauses);
-        self.failure = Some(Failure {
+        self.failure = Some(DeliveryFailure {
             why,
             repeats,
             backoff: pauses.next().unwrap_or(BACKOFF_MAX).max(wait),

@@ -126,7 +126,7 @@ pub fn documents(text: &str, dialect: Dialect) -> Result<Vec<YamlNode>, AnswerFa
         emit_anchor_events: true,
         emit_unresolved_aliases: true,
     };
-    Reader {
+    VerbatimYamlReader {
         text: &text,
         parser: Parser::new_from_str_with_options(&text, options),
         dialect,
@@ -137,7 +137,7 @@ pub fn documents(text: &str, dialect: Dialect) -> Result<Vec<YamlNode>, AnswerFa
     .documents()
 }
 
-struct Reader<'a> {
+struct VerbatimYamlReader<'a> {
     text: &'a str,
     parser: Parser<'a, StrInput<'a>>,
     dialect: Dialect,
@@ -148,7 +148,7 @@ struct Reader<'a> {
     checked: Span,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> VerbatimYamlReader<'a> {
     fn documents(&mut self) -> Result<Vec<YamlNode>, AnswerFault> {
         let mut documents = Vec::new();
         loop {

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use muster_storage::State;
 use muster_storage::model::{Bootenv, Machine, Sha256, Subnet, Subnet6};
 
-use super::{Language, Line, loaded};
+use super::{KernelLine, Language, loaded};
 use crate::machine_token::as_long;
 use muster_input::options;
 
@@ -30,7 +30,7 @@ impl Loaders {
 
     /// Why the machine would be held with these rendered arguments, whichever loader it gets.
     pub fn problem(&self, arguments: &str) -> Option<String> {
-        let line = match Line::read(&as_long(arguments)) {
+        let line = match KernelLine::read(&as_long(arguments)) {
             Ok(line) => line,
             Err(problem) => return Some(problem),
         };

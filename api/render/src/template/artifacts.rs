@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use muster_storage::model::{Artifact, Listed as _, Object, ObjectKind, Record};
+use muster_storage::model::{Artifact, Listed as _, Object, ObjectKind, StoredRecord};
 use muster_storage::{Revision, State};
 use serde_json::{Value, json};
 
@@ -17,7 +17,7 @@ pub(super) const WANTED: &str = "the list of artifacts is needed";
 
 /// The artifacts of a state at one moment. Cheap to take.
 #[derive(Clone, Debug)]
-pub(super) struct Artifacts(Arc<Vec<Arc<Record<Object>>>>);
+pub(super) struct Artifacts(Arc<Vec<Arc<StoredRecord<Object>>>>);
 
 impl Artifacts {
     pub fn of(state: &State) -> Self {

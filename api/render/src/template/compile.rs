@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, LazyLock};
 
-use muster_storage::model::{Object, ObjectKind, Record, Template};
+use muster_storage::model::{Object, ObjectKind, StoredRecord, Template};
 use muster_storage::{Revision, State, Timestamp};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -229,7 +229,7 @@ fn field_in<'a>(root: &str, expression: &'a str) -> Option<&'a str> {
 
 /// The templates of a state at one moment. Cheap to take.
 #[derive(Clone, Debug, Default)]
-pub struct Sources(Arc<Vec<Arc<Record<Object>>>>);
+pub struct Sources(Arc<Vec<Arc<StoredRecord<Object>>>>);
 
 impl Sources {
     /// All templates of `state`.
@@ -260,14 +260,14 @@ impl Sources {
         if changed.is_empty() {
             return self;
         }
-        let stays = |record: &Arc<Record<Object>>| match &record.object {
+        let stays = |record: &Arc<StoredRecord<Object>>| match &record.object {
             Object::Template(template) => !changed.contains_key(template.name.as_str()),
             _ => false,
         };
         let mut records = Arc::unwrap_or_clone(self.0);
         records.retain(stays);
         records.extend(changed.values().flatten().map(|object| {
-            Arc::new(Record {
+            Arc::new(StoredRecord {
                 revision: Revision::default(),
                 created_at: Timestamp::default(),
                 updated_at: Timestamp::default(),

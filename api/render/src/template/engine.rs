@@ -24,7 +24,7 @@ const DEPTH_MAX: u8 = 5;
 const YAML_MAX: usize = 1 << 20;
 
 /// A rendering that is running. Functions of the engine get no data of ours, so they find it through their thread.
-struct Running {
+struct RunningRendering {
     templates: SharedSet,
     context: tera::Context,
     /// The list for `artifact`, if the rendering has asked for it.
@@ -38,10 +38,10 @@ struct Running {
 }
 
 thread_local! {
-    static RUNNING: RefCell<Option<Rc<Running>>> = const { RefCell::new(None) };
+    static RUNNING: RefCell<Option<Rc<RunningRendering>>> = const { RefCell::new(None) };
 }
 
-fn running() -> TeraResult<Rc<Running>> {
+fn running() -> TeraResult<Rc<RunningRendering>> {
     RUNNING
         .with_borrow(Clone::clone)
         .ok_or_else(|| tera::Error::message("nothing is being rendered"))
@@ -53,7 +53,7 @@ pub(super) fn render_here(
     variables: Variables,
     what: &What,
 ) -> Result<String, Problem> {
-    let running = Rc::new(Running {
+    let running = Rc::new(RunningRendering {
         templates: Arc::clone(templates),
         inspector: RefCell::new(
             matches!(what, What::Inspect(_)).then(|| Inspector::new(&variables.context)),
@@ -73,7 +73,7 @@ pub(super) fn render_here(
     text
 }
 
-impl Running {
+impl RunningRendering {
     /// Renders a template in this format, or else in the one that it declares.
     fn render_as(&self, name: &str, format: Option<&str>) -> Result<String, Problem> {
         let mut text = self.render(&What::Named(name.to_owned()))?;

@@ -122,9 +122,9 @@ impl Inspector {
 }
 
 /// The number of a line, and its text without indentation.
-type Line<'a> = (usize, &'a str);
+type TemplateLine<'a> = (usize, &'a str);
 
-fn filled_lines(text: &str) -> Vec<Line<'_>> {
+fn filled_lines(text: &str) -> Vec<TemplateLine<'_>> {
     (1..)
         .zip(text.lines().map(str::trim))
         .filter(|(_, line)| !line.is_empty())
@@ -133,7 +133,10 @@ fn filled_lines(text: &str) -> Vec<Line<'_>> {
 
 impl Hook {
     /// The places of its text among these lines.
-    fn copies_in<'a>(&'a self, lines: &'a [Line<'a>]) -> impl Iterator<Item = &'a [Line<'a>]> {
+    fn copies_in<'a>(
+        &'a self,
+        lines: &'a [TemplateLine<'a>],
+    ) -> impl Iterator<Item = &'a [TemplateLine<'a>]> {
         let own: Vec<&str> = filled_lines(&self.text)
             .into_iter()
             .map(|(_, line)| line)
@@ -144,7 +147,7 @@ impl Hook {
     }
 
     /// The number that the line with this number has in the hook.
-    fn own_line(&self, lines: &[Line<'_>], number: usize) -> Option<usize> {
+    fn own_line(&self, lines: &[TemplateLine<'_>], number: usize) -> Option<usize> {
         let index = self
             .copies_in(lines)
             .find_map(|copy| copy.iter().position(|(other, _)| *other == number))?;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
 use muster_storage::State;
-use muster_storage::access::{ADMIN, Rights, Target, Verb};
+use muster_storage::access::{ADMIN, AccessTarget, Rights, Verb};
 use muster_storage::model::{Job, LeaseState, Machine, ObjectKind, Reservation, Selector};
 use muster_storage::state::AddressSource;
 use serde_json::{Map, Value, json};
@@ -93,7 +93,7 @@ pub(super) struct Others<'a> {
 
 impl<'a> Others<'a> {
     fn may_read(&self, machine: &Machine, field: &'static str) -> bool {
-        let target = Target::machine(machine);
+        let target = AccessTarget::machine(machine);
         self.rights
             .is_some_and(|it| it.may(Verb::Read, &target.field(field)))
     }
@@ -112,7 +112,7 @@ impl<'a> Others<'a> {
             self.rights.zip(record).is_some_and(|(rights, record)| {
                 rights.may(
                     Verb::Read,
-                    &Target::object(self.state, &record.object).field("pools"),
+                    &AccessTarget::object(self.state, &record.object).field("pools"),
                 )
             })
         };
@@ -136,7 +136,7 @@ impl<'a> Others<'a> {
         let record = state.object(ObjectKind::Reservation, address)?;
         if !self
             .rights?
-            .may(Verb::Read, &Target::object(state, &record.object))
+            .may(Verb::Read, &AccessTarget::object(state, &record.object))
         {
             return None;
         }

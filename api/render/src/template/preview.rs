@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::context::{OUTPUTS, PARAMS};
 use super::tags::{Tag, fields_of, is_in_word, tags};
-use super::{Job, Problem, What, run_all};
+use super::{Problem, RenderJob, What, run_all};
 
 /// What a dry run shows for a value that comes later.
 pub(super) const LATER: &str = "<output>";
@@ -40,7 +40,7 @@ const GUARDS: [&str; 5] = ["default", "defined", "if", "or", "and"];
 /// A script with made-up values, ready to be rendered.
 #[derive(Debug)]
 pub struct Preview {
-    job: Job,
+    job: RenderJob,
     /// The params whose values are made up.
     made_up: BTreeSet<String>,
     /// Whether its step has a condition. It may then use what exists only if that holds.
@@ -85,7 +85,7 @@ pub fn preview_all(previews: Vec<Preview>) -> Vec<Result<Previewed, Problem>> {
 }
 
 impl Preview {
-    pub(super) fn new(job: Job, made_up: BTreeSet<String>, is_conditional: bool) -> Self {
+    pub(super) fn new(job: RenderJob, made_up: BTreeSet<String>, is_conditional: bool) -> Self {
         Self {
             job,
             made_up,

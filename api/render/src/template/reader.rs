@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use muster_storage::State;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::model::{HIDDEN, Machine, ObjectKind, bios_passwords};
 use muster_storage::state::{GLOBAL, Owner, ParamValue};
 use serde_json::{Value, json};
 
-use super::Job;
+use super::RenderJob;
 use super::context::{MEDIUM, PARAMS, STORAGE_PLAN};
 
 /// The params of a machine that may be read, both on the machine and on the object that sets them.
@@ -28,10 +28,15 @@ pub fn only_readable<'a>(
     machine: &Machine,
     mut params: BTreeMap<&'a str, ParamValue<'a>>,
 ) -> BTreeMap<&'a str, ParamValue<'a>> {
-    let on_machine = |field: &str| rights.may(Verb::Read, &Target::machine(machine).field(field));
+    let on_machine =
+        |field: &str| rights.may(Verb::Read, &AccessTarget::machine(machine).field(field));
     params.retain(|name, ParamValue { from, .. }| {
-        let on_owner =
-            |field: &str| rights.may(Verb::Read, &Target::named(from.kind, from.key).field(field));
+        let on_owner = |field: &str| {
+            rights.may(
+                Verb::Read,
+                &AccessTarget::named(from.kind, from.key).field(field),
+            )
+        };
         let field = format!("params.{}", bios_passwords::param_of(name));
         on_machine(&field)
             && match from.kind {
@@ -60,23 +65,26 @@ pub fn reads_params(rights: &Rights, state: &State, machine: &Machine, names: &[
 /// Whether a secret of a machine may be read. The right on the machine is not enough: who may give it a profile would
 /// get the secrets of that profile.
 pub fn may_open(rights: &Rights, machine: &Machine, owner: Owner<'_>) -> bool {
-    rights.may(Verb::Secrets, &Target::machine(machine))
+    rights.may(Verb::Secrets, &AccessTarget::machine(machine))
         && (matches!(owner.kind, ObjectKind::Machine | ObjectKind::MachinePool)
-            || rights.may(Verb::Secrets, &Target::named(owner.kind, owner.key)))
+            || rights.may(Verb::Secrets, &AccessTarget::named(owner.kind, owner.key)))
 }
 
-impl Job {
+impl RenderJob {
     /// Leaves out the templates, the params, the artifacts and the medium that may not be read.
     #[must_use]
     pub fn for_reader(mut self, rights: &Rights, state: &State, machine: &Machine) -> Self {
-        if !rights.may(Verb::Read, &Target::all(ObjectKind::Template)) {
-            self.sources = self
-                .sources
-                .only(|it| rights.may(Verb::Read, &Target::object(state, it).field("contents")));
+        if !rights.may(Verb::Read, &AccessTarget::all(ObjectKind::Template)) {
+            self.sources = self.sources.only(|it| {
+                rights.may(
+                    Verb::Read,
+                    &AccessTarget::object(state, it).field("contents"),
+                )
+            });
         }
         self.seen
             .artifacts
-            .retain(|it| rights.may(Verb::Read, &Target::object(state, it)));
+            .retain(|it| rights.may(Verb::Read, &AccessTarget::object(state, it)));
         let readable = readable_params(rights, state, machine);
         self.seen
             .secrets
@@ -90,7 +98,7 @@ impl Job {
             }
             let medium = variables.get(MEDIUM).and_then(|it| it["name"].as_str());
             if medium.is_some_and(|name| {
-                !rights.may(Verb::Read, &Target::named(ObjectKind::Medium, name))
+                !rights.may(Verb::Read, &AccessTarget::named(ObjectKind::Medium, name))
             }) {
                 variables.remove(MEDIUM);
             }

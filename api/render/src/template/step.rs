@@ -16,7 +16,7 @@ use super::context::{OUTPUTS, PARAMS, Secret, Seen, harmless};
 use super::others::{Others, addresses_in_job, rights_of};
 use super::preview::{LATER, Preview};
 use super::tags::{fields_of, is_in_word, tags};
-use super::{Job, RenderContext, Sources, What};
+use super::{RenderContext, RenderJob, Sources, What};
 
 /// What a dry run shows for a delegate, which is chosen later.
 const DELEGATE: &str = "<delegate>";
@@ -41,7 +41,7 @@ impl StepScript<'_> {
         state: &State,
         context: &RenderContext<'_>,
         keyring: &Keyring,
-    ) -> (Job, Vec<String>) {
+    ) -> (RenderJob, Vec<String>) {
         let rights = rights_of(state, self.job);
         self.prepare_for(rights.as_ref(), runs, state, context, keyring)
     }
@@ -76,7 +76,7 @@ impl StepScript<'_> {
         state: &State,
         context: &RenderContext<'_>,
         keyring: &Keyring,
-    ) -> (Job, Vec<String>) {
+    ) -> (RenderJob, Vec<String>) {
         let sources = match self.task.script.contains('{') {
             true => Sources::of(state),
             false => Sources::default(),
@@ -112,7 +112,7 @@ impl StepScript<'_> {
             Ok(()) => What::Text(script_as_template(&self.task.script)),
             Err(why) => What::Refusal(why),
         };
-        let rendering = Job {
+        let rendering = RenderJob {
             masks: self.is_preview,
             ..seen.job(&sources, what).with_secrets(keyring.clone())
         };

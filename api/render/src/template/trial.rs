@@ -19,7 +19,7 @@ use muster_types::writes::{InTemplate, RenderFailure};
 use super::context::MEDIUM;
 use super::inspection::{Inspection, NEVER_REPORTS};
 use super::others::is_discovery_rule;
-use super::{Job, NodeView, Problem, RenderContext, Sources, What};
+use super::{NodeView, Problem, RenderContext, RenderJob, Sources, What};
 use crate::kernel::Loaders;
 use crate::machine_token;
 use muster_input::options::{code_of, is_template};
@@ -32,12 +32,12 @@ const BUDGET: Duration = Duration::from_millis(1500);
 struct Text {
     /// `kernel_args`, `files.PATH`, `options.NUMBER`, `subnets.NAME.options.NUMBER`.
     place: String,
-    job: Job,
+    job: RenderJob,
 }
 
 /// All texts of a machine.
 #[derive(Debug)]
-pub struct Case {
+pub struct TrialCase {
     /// Its name.
     pub machine: String,
     texts: Vec<Text>,
@@ -51,9 +51,9 @@ pub struct Case {
 
 impl Text {
     /// Its job for a trial, which does not need the text of a file.
-    fn into_trial(self, inspects: bool) -> Job {
+    fn into_trial(self, inspects: bool) -> RenderJob {
         match self.job.what {
-            What::Named(name) if self.place.starts_with(FILES) => Job {
+            What::Named(name) if self.place.starts_with(FILES) => RenderJob {
                 // A placeholder for a secret need not be valid in the place of its value.
                 what: if inspects && !self.job.masks {
                     What::Inspect(name)
@@ -62,12 +62,12 @@ impl Text {
                 },
                 ..self.job
             },
-            what => Job { what, ..self.job },
+            what => RenderJob { what, ..self.job },
         }
     }
 }
 
-impl Case {
+impl TrialCase {
     /// Lets its templates see only that secrets are set, and not their values.
     pub fn mask(&mut self) {
         for text in &mut self.texts {
@@ -94,7 +94,7 @@ const CHECKS: &str = "checks";
 
 /// A text that does not render for a machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Failure {
+pub struct TrialFailure {
     /// The machine.
     pub machine: String,
     /// Which text: `kernel_args`, `files.PATH`, `options.NUMBER`, `subnets.NAME.options.NUMBER`.
@@ -105,7 +105,7 @@ pub struct Failure {
     pub has_secrets: bool,
 }
 
-impl Failure {
+impl TrialFailure {
     /// The line that the checks of the bootenv have printed. None for a text that does not render.
     pub fn printed_line(&self) -> Option<&str> {
         let is_printed = self.place == CHECKS && self.problem.template.is_none();
@@ -154,7 +154,7 @@ impl Failure {
     }
 }
 
-impl std::fmt::Display for Failure {
+impl std::fmt::Display for TrialFailure {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
@@ -272,7 +272,7 @@ impl<'a> Overlay<'a> {
         node: &NodeView,
         nodes: &[NodeView],
         keyring: Option<&Keyring>,
-    ) -> Option<Case> {
+    ) -> Option<TrialCase> {
         let seen = |node: &NodeView| node.seen_at_boot(self.state, machine);
         let (node, nodes): (_, Vec<_>) = (seen(node), nodes.iter().map(seen).collect());
         let mut case = self.texts(machine, &node, &nodes, keyring)?;
@@ -291,7 +291,7 @@ impl<'a> Overlay<'a> {
         node: &NodeView,
         nodes: &[NodeView],
         keyring: Option<&Keyring>,
-    ) -> Option<Case> {
+    ) -> Option<TrialCase> {
         let mut case = self.texts(machine, node, nodes, keyring)?;
         case.texts
             .retain(|text| text.place.starts_with(FILES) || text.place == CHECKS);
@@ -308,7 +308,7 @@ impl<'a> Overlay<'a> {
         node: &NodeView,
         nodes: &[NodeView],
         keyring: Option<&Keyring>,
-    ) -> Option<Case> {
+    ) -> Option<TrialCase> {
         let bootenv = self.get::<Bootenv>(&machine.bootenv);
         let options: Vec<(String, &str)> = self.options(machine).collect();
         let args = bootenv.map(|bootenv| bootenv.kernel_args.as_str());
@@ -327,7 +327,7 @@ impl<'a> Overlay<'a> {
         let params = self.params(machine);
         let seen = context.seen(self.state, bootenv, params).with_address();
         let public = |text: &str| seen.text(&self.sources, text);
-        let private = |name: &str| Job {
+        let private = |name: &str| RenderJob {
             keyring: keyring.cloned(),
             ..seen.named(&self.sources, name)
         };
@@ -335,7 +335,7 @@ impl<'a> Overlay<'a> {
         let checks = checks.filter(|name| self.sources.text(name).is_some());
         let mut texts = Vec::from_iter(checks.map(|name| Text {
             place: CHECKS.to_owned(),
-            job: Job {
+            job: RenderJob {
                 masks: true,
                 ..private(name)
             },
@@ -362,7 +362,7 @@ impl<'a> Overlay<'a> {
             place,
             job: public(value),
         }));
-        Some(Case {
+        Some(TrialCase {
             machine: machine.name.clone(),
             texts,
             loaders: None,
@@ -388,7 +388,7 @@ impl<'a> Overlay<'a> {
         node: NodeView,
         nodes: Vec<NodeView>,
         name: &str,
-    ) -> Job {
+    ) -> RenderJob {
         let context = RenderContext {
             machine: Some(machine),
             node,
@@ -411,7 +411,7 @@ pub struct Tried {
     /// How many texts were rendered.
     pub texts: usize,
     /// Texts that do not render.
-    pub failures: Vec<Failure>,
+    pub failures: Vec<TrialFailure>,
     /// What the checks of bootenvs warn about, with the name of the machine.
     pub warnings: Vec<(String, String)>,
     /// Whether there was enough time for all texts.
@@ -431,7 +431,7 @@ impl Tried {
                 Some(warning) => self
                     .warnings
                     .push((machine.to_owned(), warning.trim().to_owned())),
-                None => self.failures.push(Failure {
+                None => self.failures.push(TrialFailure {
                     machine: machine.to_owned(),
                     place: CHECKS.to_owned(),
                     problem: Problem::message(line.trim_start_matches("error:").trim()),
@@ -484,7 +484,7 @@ impl Tried {
 }
 
 /// Renders all texts of these machines, until the time is up. Blocks, so do not call it from an async task.
-pub fn run(cases: Vec<Case>) -> Tried {
+pub fn run(cases: Vec<TrialCase>) -> Tried {
     let began = Instant::now();
     let mut tried = Tried::done();
     for case in cases {
@@ -498,7 +498,11 @@ pub fn run(cases: Vec<Case>) -> Tried {
 }
 
 /// Renders the texts of one machine, and adds the result to `tried`. `others` are rendered in the same batch, and returned.
-fn run_case(case: Case, others: Vec<Job>, tried: &mut Tried) -> Vec<Result<String, Problem>> {
+fn run_case(
+    case: TrialCase,
+    others: Vec<RenderJob>,
+    tried: &mut Tried,
+) -> Vec<Result<String, Problem>> {
     let others_count = others.len();
     let (mut jobs, mut about) = (others, Vec::new());
     for text in case.texts {
@@ -520,7 +524,7 @@ fn run_case(case: Case, others: Vec<Job>, tried: &mut Tried) -> Vec<Result<Strin
             Ok(printed) if place == CHECKS => is_refused = tried.checked(&case.machine, &printed),
             // Templates may rely on what the checks demand.
             Err(problem) if is_refused && problem.param.is_none() => {}
-            Err(problem) => tried.failures.push(Failure {
+            Err(problem) => tried.failures.push(TrialFailure {
                 machine: case.machine.clone(),
                 place,
                 problem,

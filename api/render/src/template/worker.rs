@@ -82,7 +82,7 @@ pub(super) fn render(sources: &Sources, wanted: &[(&Value, &What)]) -> Option<Ve
     while let Some(left) = wanted.get(rendered.len()..).filter(|left| !left.is_empty()) {
         let failure = match Instant::now() < end {
             true => ask(program, sources, left, end, &mut rendered),
-            false => Err(Failure::Unreached),
+            false => Err(WorkerFailure::Unreached),
         };
         // The first text without an answer caused the failure. Another worker gets the texts after it.
         if let Err(failure) = failure {
@@ -119,27 +119,27 @@ fn ask(
     wanted: &[(&Value, &What)],
     end: Instant,
     rendered: &mut Vec<Rendered>,
-) -> Result<(), Failure> {
+) -> Result<(), WorkerFailure> {
     let idle = IDLE.lock().pop();
     let before = rendered.len();
     if let Some(mut worker) = idle {
         match worker.ask(sources, wanted, end, rendered) {
             // The worker may have ended while it was idle, or had too little memory left from earlier
             // orders. That is not the fault of this order.
-            Err(Failure::Gone(_)) => {}
+            Err(WorkerFailure::Gone(_)) => {}
             asked => return asked.map(|()| worker.keep()),
         }
     }
     let answered = rendered.len().saturating_sub(before);
     let left = wanted.get(answered..).unwrap_or_default();
-    let mut worker = Worker::start(program).map_err(Failure::Start)?;
+    let mut worker = Worker::start(program).map_err(WorkerFailure::Start)?;
     worker.ask(sources, left, end, rendered)?;
     worker.keep();
     Ok(())
 }
 
 /// Why a worker gave no answer.
-enum Failure {
+enum WorkerFailure {
     Start(io::Error),
     Late,
     /// The text was not rendered, because others took too long.
@@ -149,7 +149,7 @@ enum Failure {
     TooLong,
 }
 
-impl Failure {
+impl WorkerFailure {
     fn problem(self) -> Problem {
         let unreached = matches!(self, Self::Unreached);
         let message = match self {
@@ -178,12 +178,12 @@ impl Failure {
 }
 
 /// The socket that is the standard input and output of a worker. Unlike a pipe, it can be read with a time limit.
-struct Connection {
+struct WorkerConnection {
     socket: UnixStream,
     deadline: Instant,
 }
 
-impl Read for Connection {
+impl Read for WorkerConnection {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         // A limit of zero is not valid, and an answer that has arrived counts even after the deadline.
         let left = self.deadline.saturating_duration_since(Instant::now());
@@ -195,7 +195,7 @@ impl Read for Connection {
 
 struct Worker {
     child: Child,
-    connection: BufReader<Connection>,
+    connection: BufReader<WorkerConnection>,
     /// The templates that it has.
     sources: Option<Sources>,
 }
@@ -212,7 +212,7 @@ impl Worker {
             .stdout(OwnedFd::from(of_worker))
             .stderr(Stdio::null())
             .spawn()?;
-        let connection = Connection {
+        let connection = WorkerConnection {
             socket,
             deadline: Instant::now(),
         };
@@ -230,7 +230,7 @@ impl Worker {
         wanted: &[(&Value, &What)],
         end: Instant,
         rendered: &mut Vec<Rendered>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), WorkerFailure> {
         let began = Instant::now();
         let known = self
             .sources
@@ -247,9 +247,9 @@ impl Worker {
             texts: (!known).then(|| sources.texts().collect()),
             wanted: changed.collect(),
         };
-        let order = serde_json::to_vec(&order).map_err(|_| Failure::TooLong)?;
+        let order = serde_json::to_vec(&order).map_err(|_| WorkerFailure::TooLong)?;
         if order.len() > FRAME_MAX {
-            return Err(Failure::TooLong);
+            return Err(WorkerFailure::TooLong);
         }
         if write_frame(&mut self.connection.get_mut().socket, &order).is_err() {
             return Err(self.gone());
@@ -271,7 +271,9 @@ impl Worker {
                 | What::Refusal(_) => end.saturating_duration_since(Instant::now()).min(RENDER),
             };
             let answer = match self.answer_within(patience) {
-                Err(Failure::Late) if patience < RENDER => return Err(Failure::Unreached),
+                Err(WorkerFailure::Late) if patience < RENDER => {
+                    return Err(WorkerFailure::Unreached);
+                }
                 answer => answer?,
             };
             let answer = serde_json::from_slice(&answer).map_err(|_| self.gone())?;
@@ -287,19 +289,19 @@ impl Worker {
         }
     }
 
-    fn answer_within(&mut self, patience: Duration) -> Result<Vec<u8>, Failure> {
+    fn answer_within(&mut self, patience: Duration) -> Result<Vec<u8>, WorkerFailure> {
         self.connection.get_mut().deadline = Instant::now() + patience;
         match read_frame(&mut self.connection) {
             Ok(Some(answer)) => Ok(answer),
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(Failure::Late),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(WorkerFailure::Late),
             Ok(None) | Err(_) => Err(self.gone()),
         }
     }
 
     /// Returns how the worker ended. If it had already ended, the kill does not change its status.
-    fn gone(&mut self) -> Failure {
+    fn gone(&mut self) -> WorkerFailure {
         let _ = self.child.kill();
-        Failure::Gone(self.child.wait().ok())
+        WorkerFailure::Gone(self.child.wait().ok())
     }
 }
 

@@ -27,7 +27,7 @@ const LINKS_MAX: usize = 64;
 const NAMED_MAX: usize = 3;
 
 /// A NIC in a subnet.
-type Link<'a> = (Mac, &'a Subnet);
+type NicInSubnet<'a> = (Mac, &'a Subnet);
 
 /// How firmware boots from the network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -184,7 +184,7 @@ fn resolves_to_cluster(state: &State, name: &str) -> bool {
 /// One way to boot one NIC.
 struct Trial<'a> {
     state: &'a State,
-    link: Link<'a>,
+    link: NicInSubnet<'a>,
     bootenv: Option<&'a str>,
 }
 
@@ -230,7 +230,7 @@ impl Trial<'_> {
 }
 
 /// Where the NICs have been. If they were nowhere: the subnets of their reservations, or else all that serve anybody.
-fn links<'a>(state: &'a State, macs: &[Mac], machine: Option<&'a Machine>) -> Vec<Link<'a>> {
+fn links<'a>(state: &'a State, macs: &[Mac], machine: Option<&'a Machine>) -> Vec<NicInSubnet<'a>> {
     let subnet_of = |address: Ipv4Addr| state.subnet_with(&[address], address);
     let last_address = |mac: Mac| {
         let mut external = machine
@@ -246,7 +246,7 @@ fn links<'a>(state: &'a State, macs: &[Mac], machine: Option<&'a Machine>) -> Ve
             .map(|lease| lease.address)
             .or(own.map(|lease| lease.address))
     };
-    let mut links: Vec<Link<'a>> = macs
+    let mut links: Vec<NicInSubnet<'a>> = macs
         .iter()
         .filter_map(|mac| Some((*mac, subnet_of(last_address(*mac)?)?)))
         .collect();
@@ -284,7 +284,7 @@ struct Cases {
 
 impl Cases {
     /// `if it boots by … in …, `, or nothing if the cases are all there are.
-    fn condition(&self, arch: Arch, links: &[Link<'_>]) -> String {
+    fn condition(&self, arch: Arch, links: &[NicInSubnet<'_>]) -> String {
         let mut parts = Vec::new();
         if self.methods.len() < Method::all_of(arch).len() {
             let names: Vec<&str> = self.methods.iter().map(|method| method.name()).collect();

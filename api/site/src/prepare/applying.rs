@@ -3,13 +3,14 @@
 
 use std::sync::Arc;
 
-use muster_input::merge::{Before, Digest, Fields, changes, edited, left, merge, remembered};
+use muster_input::merge::{Before, Digest, MergedFields, changes, edited, left, merge, remembered};
 use muster_input::{Draft, PASSWORD, PASSWORD_HASH, required};
 use muster_input::{options, options6};
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{
-    Applied, AppliedBootenv, AppliedFields, LOCAL, Object, ObjectKind, Record, SetName, Settings,
+    Applied, AppliedBootenv, AppliedFields, LOCAL, Object, ObjectKind, SetName, Settings,
+    StoredRecord,
 };
 use muster_storage::{Command, Revision, State};
 use muster_types::apply::{AppliedObject, Became};
@@ -40,10 +41,10 @@ const BOOTENV: &str = "bootenv";
 /// An object of a file, with the stored object.
 pub struct Applying {
     /// What the file says.
-    file: Fields,
+    file: MergedFields,
     /// The name of the file, if the client has said it.
     file_name: Option<String>,
-    known: Option<Arc<Record<Object>>>,
+    known: Option<Arc<StoredRecord<Object>>>,
     set: SetName,
     last: Option<Arc<Applied>>,
     /// What other sets have written into it.
@@ -75,7 +76,7 @@ pub fn became(kind: ObjectKind, key: String, result: Became) -> AppliedObject {
 }
 
 /// What to propose for an object.
-pub struct Step {
+pub struct ApplyStep {
     /// A condition that must hold. All conditions come before the writes.
     pub guard: Option<Command>,
     /// The write, if there is something to write.
@@ -111,7 +112,7 @@ impl Applying {
         let may = |verb| {
             known
                 .as_ref()
-                .is_none_or(|it| rights.may(verb, &Target::object(state, &it.object)))
+                .is_none_or(|it| rights.may(verb, &AccessTarget::object(state, &it.object)))
         };
         let reads_secrets = may(Verb::Secrets);
         let is_limited = is_partial || !may(Verb::Write);
@@ -135,7 +136,7 @@ impl Applying {
         }
         let mut fields = match &known {
             Some(record) => editable(rights, state, &record.object),
-            None => Fields::new(),
+            None => MergedFields::new(),
         };
         let names = |owner: &&str| file.get(*owner).is_some_and(|value| !value.is_null());
         // A part of a reservation may name only one of the two ids of its switch port.
@@ -219,7 +220,7 @@ impl Applying {
     }
 
     /// An existing machine keeps what a file cannot change: its UUID, and a bootenv from an install.
-    fn settle_machine(&mut self, state: &State, fields: &mut Fields) -> Result<(), Problem> {
+    fn settle_machine(&mut self, state: &State, fields: &mut MergedFields) -> Result<(), Problem> {
         let Some(Object::Machine(machine)) = self.known.as_deref().map(|known| &known.object)
         else {
             return Ok(());
@@ -248,7 +249,7 @@ impl Applying {
     }
 
     /// An existing webhook or driver keeps a URL if the file has it as a reader sees it, without its path.
-    fn settle_urls(&self, fields: &mut Fields) {
+    fn settle_urls(&self, fields: &mut MergedFields) {
         let Some(known) = self.known.as_deref() else {
             return;
         };
@@ -304,7 +305,7 @@ impl Applying {
     }
 
     /// What to propose, now that the object is checked and its secrets are encrypted.
-    pub fn step(self, object: Object, digests: &Digests) -> Step {
+    pub fn step(self, object: Object, digests: &Digests) -> ApplyStep {
         let (kind, key) = (object.kind(), object.key());
         let written = digests.look_into(&object);
         let became = self.became(&object, &written, digests);
@@ -361,7 +362,7 @@ impl Applying {
             let mode = PutMode::Apply;
             write = Some(Command::Put { object, mode });
         }
-        Step {
+        ApplyStep {
             guard,
             write,
             became,
@@ -370,7 +371,7 @@ impl Applying {
         }
     }
 
-    fn became(&self, object: &Object, written: &Fields, digests: &Digests) -> AppliedObject {
+    fn became(&self, object: &Object, written: &MergedFields, digests: &Digests) -> AppliedObject {
         let (kind, key) = (object.kind(), object.key());
         let mut became = became(kind, key, Became::Created);
         let Some(known) = self.known.as_deref().map(|record| &record.object) else {
@@ -439,7 +440,7 @@ impl Applying {
         &self,
         kind: ObjectKind,
         key: &str,
-        mut written: Fields,
+        mut written: MergedFields,
         digests: &Digests,
     ) -> AppliedFields {
         if let Some(bootenv) = &self.bootenv {
@@ -466,13 +467,13 @@ impl Applying {
 }
 
 /// The fields of a stored object that changes are merged into. A hidden machine is given by its UUID.
-pub fn editable(rights: &Rights, state: &State, object: &Object) -> Fields {
+pub fn editable(rights: &Rights, state: &State, object: &Object) -> MergedFields {
     let mut fields = view::public_fields(state, object);
     if let Object::Reservation(reservation) = object
         && let Some(machine) = reservation
             .machine
             .and_then(|uuid| state.machine_with_uuid(uuid))
-        && !rights.sees(&Target::machine(machine))
+        && !rights.sees(&AccessTarget::machine(machine))
     {
         fields.insert("machine".to_owned(), machine.uuid.to_string().into());
     }
@@ -480,7 +481,7 @@ pub fn editable(rights: &Rights, state: &State, object: &Object) -> Fields {
 }
 
 /// Gives the options of a file the same names as the stored ones. An option by number and by name is the same.
-fn name_options_alike(kind: ObjectKind, file: &mut Fields, known: &Fields) {
+fn name_options_alike(kind: ObjectKind, file: &mut MergedFields, known: &MergedFields) {
     if let (Some(Value::Object(file)), Some(Value::Object(known))) =
         (file.get_mut("dhcp"), known.get("dhcp"))
     {
@@ -506,6 +507,6 @@ fn name_options_alike(kind: ObjectKind, file: &mut Fields, known: &Fields) {
     }
 }
 
-fn text<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
+fn text<'a>(fields: &'a MergedFields, name: &str) -> Option<&'a str> {
     fields.get(name)?.as_str()
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use muster_storage::State;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::model::{
     Applied, AppliedBootenv, Install, InstallPhase, LOCAL, Machine, Object, ObjectKind, Run,
 };
@@ -127,10 +127,10 @@ pub fn without_install(rights: &Rights, state: &State, written: &[&Object]) -> V
     for object in written {
         if let Object::Machine(machine) = object
             && lacks_install(state, machine)
-            && rights.may(Verb::Read, &Target::machine(machine))
+            && rights.may(Verb::Read, &AccessTarget::machine(machine))
             && rights.may(
                 Verb::Read,
-                &Target::named(ObjectKind::Bootenv, &*machine.bootenv),
+                &AccessTarget::named(ObjectKind::Bootenv, &*machine.bootenv),
             )
         {
             by_bootenv

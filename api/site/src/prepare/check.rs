@@ -15,14 +15,14 @@ use super::{newer_params, ratcheting, size};
 use crate::param_schemas::Schemas;
 
 /// A problem of an object, with the position of the object among those that were checked.
-pub type Found = (usize, Problem);
+pub type FoundProblem = (usize, Problem);
 
 /// Takes from the state what is needed to check `objects`, which are written together. The returned function
 /// does the check, and does not need the state.
 pub fn check_all(
     state: &State,
     objects: &[Object],
-) -> impl FnOnce(&[Object]) -> Vec<Found> + use<> {
+) -> impl FnOnce(&[Object]) -> Vec<FoundProblem> + use<> {
     let origins = origins(objects);
     let objects = &*unpacked(objects);
     let has_templates = objects.iter().any(|object| match object {
@@ -88,7 +88,10 @@ fn step_params(object: &Object) -> Vec<(String, &String, &Value)> {
 }
 
 /// Checks each object, and adds its position to its problems.
-fn each(objects: &[Object], check: impl Fn(&Object) -> Vec<Result<(), Problem>>) -> Vec<Found> {
+fn each(
+    objects: &[Object],
+    check: impl Fn(&Object) -> Vec<Result<(), Problem>>,
+) -> Vec<FoundProblem> {
     let problems = |(index, object)| {
         let checked = check(object).into_iter();
         checked.filter_map(move |checked| Some((index, checked.err()?)))
@@ -96,7 +99,7 @@ fn each(objects: &[Object], check: impl Fn(&Object) -> Vec<Result<(), Problem>>)
     objects.iter().enumerate().flat_map(problems).collect()
 }
 
-fn check_templates(sources: &Sources, objects: &[Object]) -> Vec<Found> {
+fn check_templates(sources: &Sources, objects: &[Object]) -> Vec<FoundProblem> {
     let written: Vec<(&str, &str)> = objects
         .iter()
         .filter_map(|object| match object {
@@ -208,7 +211,7 @@ fn check_params(
     mut declared: BTreeMap<String, Param>,
     stored: &ratcheting::Stored,
     objects: &[Object],
-) -> Vec<Found> {
+) -> Vec<FoundProblem> {
     let written = objects.iter().filter_map(Param::of);
     declared.extend(written.map(|param| (param.name.clone(), param.clone())));
     let (schemas, invalid) = Schemas::of(declared.values());
@@ -221,7 +224,7 @@ fn check_params(
         let problem = format!("the schema of param `{name}` is not a valid JSON Schema: {error}");
         Some((place(&name)?, Problem::invalid("schema", problem)))
     });
-    let mut found: Vec<Found> = invalid.collect();
+    let mut found: Vec<FoundProblem> = invalid.collect();
     found.extend(each(objects, |object| {
         let known = stored.version_of(object).into_iter().flat_map(param_values);
         let known = BTreeMap::from_iter(known.map(|(field, _, value)| (field, value)));

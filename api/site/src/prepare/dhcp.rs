@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 
 use muster_input::options::boot::{BOOT_FILE, SERVER_NAME};
-use muster_input::options::{self, Written};
+use muster_input::options::{self, WrittenOption};
 use muster_storage::State;
 use muster_storage::model::{Class, LeaseState, Object, Subnet, SubnetMode};
 use muster_storage::state::addresses_in;
@@ -115,7 +115,7 @@ pub(super) fn behind_proxy(state: &State, object: &Object) -> Vec<String> {
 /// Names the options of an object that proxy mode does not send.
 fn unsent_by_proxy(object: &Object) -> Option<String> {
     let is_for_all = matches!(object, Object::Subnet(_) | Object::Settings(_));
-    let is_sent = |(place, key, _): &Written<'_>| match options::code_of(key) {
+    let is_sent = |(place, key, _): &WrittenOption<'_>| match options::code_of(key) {
         Ok(SERVER_NAME | BOOT_FILE) | Err(_) => true,
         // PXE ROMs do not get that of the subnet or the site.
         Ok(VENDOR_OPTIONS) => !is_for_all || place.contains("classes["),
@@ -172,7 +172,7 @@ fn said_twice(subnet: &Subnet) -> Vec<String> {
 }
 
 /// The servers in a subnet, each with its field.
-pub(super) fn servers(subnet: &Subnet, written: &[Written<'_>]) -> Vec<(String, Ipv4Addr)> {
+pub(super) fn servers(subnet: &Subnet, written: &[WrittenOption<'_>]) -> Vec<(String, Ipv4Addr)> {
     let lists = [
         ("dns_servers", subnet.dns_servers.as_slice()),
         ("foreign_servers", &subnet.foreign_servers),
@@ -192,7 +192,7 @@ pub(super) fn servers(subnet: &Subnet, written: &[Written<'_>]) -> Vec<(String, 
 }
 
 /// The servers in DHCP options, each with its field.
-pub(super) fn in_options(written: &[Written<'_>]) -> Vec<(String, Ipv4Addr)> {
+pub(super) fn in_options(written: &[WrittenOption<'_>]) -> Vec<(String, Ipv4Addr)> {
     let mut servers = Vec::new();
     let written = written
         .iter()
@@ -205,7 +205,7 @@ pub(super) fn in_options(written: &[Written<'_>]) -> Vec<(String, Ipv4Addr)> {
 }
 
 /// Routers and servers whose addresses are leased to clients or reserved for them.
-fn in_use(state: &State, subnet: &Subnet, written: &[Written<'_>]) -> Vec<String> {
+fn in_use(state: &State, subnet: &Subnet, written: &[WrittenOption<'_>]) -> Vec<String> {
     let leased_to = |address: Ipv4Addr| {
         let lease = &state.lease(address)?.object;
         (lease.state == LeaseState::Bound).then(|| lease.client.to_string())

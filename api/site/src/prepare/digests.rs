@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use muster_input::merge::Fields;
+use muster_input::merge::MergedFields;
 use muster_raft::{Cluster, Digester, Keyring, Purpose};
 use muster_storage::model::{BIOS_PARAM, Bmc, Object, ObjectKind, Sealed, Webhook, bios_passwords};
 use muster_storage::state::Owner;
@@ -50,7 +50,7 @@ impl Digests {
     }
 
     /// As [`Self::look_into`], for an object without any settings.
-    pub fn look_into_blank(&self, kind: ObjectKind) -> Fields {
+    pub fn look_into_blank(&self, kind: ObjectKind) -> MergedFields {
         self.look_into(&kind.blank())
     }
 
@@ -63,13 +63,13 @@ impl Digests {
     /// The fields of an object without its key, with its secrets decrypted: only to compare them, never to show
     /// them. A secret counts as one value, because the names in it are secret too. So a map becomes the only
     /// item of a list.
-    pub fn look_into(&self, object: &Object) -> Fields {
+    pub fn look_into(&self, object: &Object) -> MergedFields {
         self.look_into_change(object, object)
     }
 
     /// As [`Self::look_into`] for `new`, but secrets that were encrypted anew differ from all other values. So a
     /// comparison with `old` does not tell whether they are the same.
-    pub fn look_into_change(&self, old: &Object, new: &Object) -> Fields {
+    pub fn look_into_change(&self, old: &Object, new: &Object) -> MergedFields {
         self.open(old, new, |secret| match secret {
             Value::Object(map) => json!([map]),
             value => value,
@@ -77,7 +77,7 @@ impl Digests {
     }
 
     /// Decrypts those secrets of `object` that `old` has in the same form.
-    fn open(&self, old: &Object, object: &Object, shown: fn(Value) -> Value) -> Fields {
+    fn open(&self, old: &Object, object: &Object, shown: fn(Value) -> Value) -> MergedFields {
         let (kind, key) = (object.kind(), object.key());
         let kept: BTreeMap<_, _> = old.sealed().collect();
         let open = |param: &str, sealed: &Sealed| {
@@ -132,7 +132,7 @@ impl Digests {
 }
 
 /// Moves the decrypted headers of a webhook into the map in which people write them.
-fn gather_headers(webhook: &Webhook, fields: &mut Fields) {
+fn gather_headers(webhook: &Webhook, fields: &mut MergedFields) {
     for (name, _) in webhook.sealed_headers() {
         if let Some(value) = fields.remove(&Webhook::sealed_name(name)) {
             fields.entry("headers").or_insert(Value::Null)[name] = value;

@@ -11,7 +11,7 @@ use std::net::Ipv4Addr;
 
 use muster_raft::Cluster;
 use muster_storage::State;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::listing::shortened;
 use muster_storage::model::{Listed, Machine, Object, ObjectKind, Profile};
 use muster_types::writes::CAN_HURT;
@@ -90,7 +90,7 @@ pub async fn hurts(rights: &Rights, cluster: &Cluster, proposed: &Proposed<'_>) 
                     Vec::from_iter(leases::of_subnet(rights, cluster, proposed, key).await)
                 }
                 _ => cluster.read(|state| {
-                    let site = Site {
+                    let site = SiteImpact {
                         rights,
                         state,
                         proposed,
@@ -114,13 +114,13 @@ pub fn told_of_hurts(hurts: &[Warning]) -> Vec<String> {
 }
 
 /// The site before and after a change, and who asks.
-struct Site<'a> {
+struct SiteImpact<'a> {
     rights: &'a Rights,
     state: &'a State,
     proposed: &'a Proposed<'a>,
 }
 
-impl<'a> Site<'a> {
+impl<'a> SiteImpact<'a> {
     /// Who loses something by the change of an object that is not an IPv4 subnet.
     fn hurt_by(&self, kind: ObjectKind, key: &str) -> Vec<String> {
         match kind {
@@ -164,7 +164,7 @@ impl<'a> Site<'a> {
             && !self.proposed.machines.contains_key(&machine.uuid);
         let passwords = &self.state.power(machine.uuid)?.passwords;
         let has_generated = passwords.iter().any(|kept| kept.is_generated);
-        (is_deleted && has_generated && self.rights.may(Verb::Read, &Target::machine(machine))).then(|| {
+        (is_deleted && has_generated && self.rights.may(Verb::Read, &AccessTarget::machine(machine))).then(|| {
             format!(
                 "Muster has generated the password of its BMC, and keeps that only for `deleted_secrets_days`; to save it, run \
                  `muster machines bmc password {key} --all`"
@@ -190,7 +190,7 @@ impl<'a> Site<'a> {
 
     /// The name of an object for a text. `None` if the user may not read the object.
     fn name_of(&self, object: &Object) -> Option<String> {
-        let target = Target::object(self.state, object);
+        let target = AccessTarget::object(self.state, object);
         let is_readable = self.rights.may(Verb::Read, &target);
         is_readable.then(|| format!("{} `{}`", object.kind(), object.key()))
     }

@@ -76,8 +76,8 @@ pub fn unusable_key(state: &State, object: &Object) -> Option<(String, String)> 
 
 /// Values that are unlikely to work. They are not refused, because a system may be newer than this program.
 pub fn warnings(state: &State, object: &Object) -> Vec<String> {
-    type Rule = fn(&Value) -> Vec<String>;
-    let rules: [(&str, Rule); 3] = [
+    type InstallParamRule = fn(&Value) -> Vec<String>;
+    let rules: [(&str, InstallParamRule); 3] = [
         ("timezone", |it| {
             Vec::from_iter(it.as_str().and_then(unknown_zone))
         }),

@@ -10,7 +10,7 @@ use muster_storage::model::layout::INSTALL_STORAGE;
 use muster_storage::model::{Content, Listed as _, Object, Param};
 use muster_types::Problem;
 
-use super::check::Found;
+use super::check::FoundProblem;
 
 /// Each such param, with the name and the version of the built-in pack that declares it.
 static GUARDED: LazyLock<BTreeMap<String, Content>> = LazyLock::new(|| {
@@ -59,7 +59,7 @@ pub fn check_param_is_current(state: &State, name: &str) -> Result<(), Problem> 
 }
 
 /// Checks the params of objects that are written together.
-pub(super) fn check(state: &State, objects: &[Object]) -> Vec<Found> {
+pub(super) fn check(state: &State, objects: &[Object]) -> Vec<FoundProblem> {
     let mut problems = BTreeMap::from_iter(
         objects
             .iter()

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use muster_content::Catalog;
 use muster_storage::State;
-use muster_storage::access::{Rights, Target};
+use muster_storage::access::{AccessTarget, Rights};
 use muster_storage::model::{
     BIOS_PARAM, Bootenv, MachinePool, Object, ObjectKind, RAID_PARAM, Task, Template, Workflow,
 };
@@ -106,7 +106,7 @@ impl<'a> ParamTypos<'a> {
         let is_similar = |known: &&String| is_misspelling(name, known);
         let visible = declared.filter(is_similar).find(|known| {
             self.rights
-                .sees(&Target::named(ObjectKind::Param, known.as_str()))
+                .sees(&AccessTarget::named(ObjectKind::Param, known.as_str()))
         });
         let meant = visible.or_else(|| BUILT_IN.iter().find(is_similar))?;
         (!self.is_used(name)).then_some(meant)

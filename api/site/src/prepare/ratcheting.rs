@@ -9,12 +9,12 @@ use muster_input::{lacking, missing_secret, no_value, options6};
 use muster_render::template::options_with_token;
 use muster_storage::State;
 use muster_storage::model::{
-    HIDDEN, Listed as _, Mac, Object, ObjectKind, Param, Record, Settings,
+    HIDDEN, Listed as _, Mac, Object, ObjectKind, Param, Settings, StoredRecord,
 };
 use muster_types::{Problem, bearer};
 use serde_json::Value;
 
-use super::check::Found;
+use super::check::FoundProblem;
 use super::install_params;
 
 /// A field, and its problem.
@@ -23,7 +23,7 @@ type Violation = (String, String);
 /// The stored versions of objects that are written. The value of a param may stay as long as its schema does, even if it does
 /// not fit: the schema may have been forced, or an upgrade may read a pattern more strictly.
 pub struct Stored {
-    records: BTreeMap<(ObjectKind, String), Arc<Record<Object>>>,
+    records: BTreeMap<(ObjectKind, String), Arc<StoredRecord<Object>>>,
     new_schemas: BTreeSet<String>,
 }
 
@@ -55,7 +55,7 @@ impl Stored {
 }
 
 /// Refuses new problems. An object that already has the problem can still be written.
-pub fn check(state: &State, objects: &[Object]) -> Vec<Found> {
+pub fn check(state: &State, objects: &[Object]) -> Vec<FoundProblem> {
     let found = objects.iter().enumerate().flat_map(|(index, object)| {
         let odd = odd(state, object);
         let known = match odd.is_empty() {

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use muster_input::secrets::names::is_password_setting;
 use muster_input::{missing_secret, no_value};
 use muster_raft::{Cluster, Keyring, Purpose};
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::model::{
     BIOS_PARAM, Bmc, HIDDEN, KeptPassword, Listed as _, Machine, MachineClaim, Object, ObjectKind,
-    ParamsMut, Record, Sealed, Webhook, bios_passwords, is_bios_password,
+    ParamsMut, Sealed, StoredRecord, Webhook, bios_passwords, is_bios_password,
 };
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_storage::{Command, State, command::PutMode};
@@ -35,15 +35,15 @@ pub struct Sealing {
     has_secret_field: bool,
     /// The stored objects whose secrets the writer may read. For the others every secret that is sent counts as a
     /// change, or the answer would tell whether a guess is right.
-    known: BTreeMap<(ObjectKind, String), Arc<Record<Object>>>,
+    known: BTreeMap<(ObjectKind, String), Arc<StoredRecord<Object>>>,
     /// Objects that have values of params that become secure.
-    holders: Vec<Arc<Record<Object>>>,
+    holders: Vec<Arc<StoredRecord<Object>>>,
 }
 
 /// Takes from the state what is needed to encrypt `objects`.
 pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sealing, Problem> {
     let mut secure = BTreeSet::new();
-    let mut holders: BTreeMap<(ObjectKind, String), Arc<Record<Object>>> = BTreeMap::new();
+    let mut holders: BTreeMap<(ObjectKind, String), Arc<StoredRecord<Object>>> = BTreeMap::new();
     for object in objects {
         let params = object.params().into_iter();
         let names = params.flat_map(|params| params.plain.keys());
@@ -84,7 +84,7 @@ pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sea
     let known = objects.iter().filter_map(|object| {
         let (kind, key) = (object.kind(), object.key());
         let record = state.object(kind, &key)?;
-        let may_compare = rights.may(Verb::Secrets, &Target::object(state, &record.object));
+        let may_compare = rights.may(Verb::Secrets, &AccessTarget::object(state, &record.object));
         may_compare.then(|| ((kind, key), Arc::clone(record)))
     });
     Ok(Sealing {

@@ -1,6 +1,6 @@
 //! Several sets can write fields of one object. None of them takes back or changes a field of another one.
 
-use muster_input::merge::{Digest, Fields, join};
+use muster_input::merge::{Digest, MergedFields, join};
 use muster_storage::model::{AppliedField, AppliedFields};
 use serde_json::Value;
 
@@ -22,9 +22,9 @@ pub fn subtract(own: AppliedFields, other: &AppliedFields) -> AppliedFields {
 /// One map of an object: in the file, as it is stored, and as it would be written.
 #[derive(Clone, Copy)]
 pub struct Versions<'a> {
-    pub file: Option<&'a Fields>,
-    pub stored: Option<&'a Fields>,
-    pub written: Option<&'a Fields>,
+    pub file: Option<&'a MergedFields>,
+    pub stored: Option<&'a MergedFields>,
+    pub written: Option<&'a MergedFields>,
 }
 
 /// The fields of another set to which this apply would give a different value. If the key of their digests was

@@ -6,7 +6,7 @@ use muster_storage::state::{OBJECT_COST_MAX, too_costly};
 use muster_types::Problem;
 use serde_json::Value;
 
-use super::check::Found;
+use super::check::FoundProblem;
 
 /// How much an object may still grow that was too large before there was a limit: enough for a label or another
 /// bootenv.
@@ -14,7 +14,7 @@ const GROWTH_MAX: usize = 4 << 10;
 
 /// Refuses objects that are too large. An object that was larger before there was a limit may stay, and may become
 /// smaller.
-pub fn check(state: &State, objects: &[Object]) -> Vec<Found> {
+pub fn check(state: &State, objects: &[Object]) -> Vec<FoundProblem> {
     let found = objects.iter().enumerate().filter_map(|(index, object)| {
         let (field, text) = too_large(object)?;
         let known = state.object(object.kind(), &object.key());

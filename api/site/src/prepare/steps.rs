@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use muster_render::template::Sources;
 use muster_storage::State;
 use muster_storage::model::{Job, Object, Template, Workflow, outputs_in};
-use muster_storage::state::Plan;
+use muster_storage::state::JobPlan;
 
 /// Warnings about a workflow that is written.
 pub fn warnings(_: &State, object: &Object) -> Vec<String> {
@@ -16,7 +16,7 @@ pub fn warnings(_: &State, object: &Object) -> Vec<String> {
 }
 
 /// Warnings about the steps of an order.
-pub fn step_warnings(state: &State, plan: &Plan) -> Vec<String> {
+pub fn step_warnings(state: &State, plan: &JobPlan) -> Vec<String> {
     let mut all = unwritten_outputs(state, &plan.job);
     for name in &plan.workflows {
         let texts = state.get::<Workflow>(name).map(unfilled_params);

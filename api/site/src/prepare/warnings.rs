@@ -6,7 +6,7 @@ use std::fmt;
 use muster_input::outdated_advice;
 use muster_input::secrets;
 use muster_storage::State;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::model::bios_passwords::hidden_in;
 use muster_storage::model::{
     BIOS_PARAM, LOCAL, Object, ObjectKind, RAID_PARAM, RaidVolume, Reference, Settings, Webhook,
@@ -42,7 +42,7 @@ impl fmt::Display for Warning {
 }
 
 /// Returns warnings about an object in `state`.
-type Rule = fn(&State, &Object) -> Vec<String>;
+type WarningRule = fn(&State, &Object) -> Vec<String>;
 
 /// It is not refused, because a task of the site may read it.
 fn bios_passwords(state: &State, object: &Object) -> Vec<String> {
@@ -81,7 +81,7 @@ fn wrong_raid_volumes(_: &State, object: &Object) -> Vec<String> {
 
 /// Rules that look at one object. To add a rule, add it here: then both writes and the doctor report what it
 /// finds.
-const RULES: &[Rule] = &[
+const RULES: &[WarningRule] = &[
     ratcheting::warnings,
     bios_passwords,
     wrong_raid_volumes,
@@ -95,7 +95,7 @@ const RULES: &[Rule] = &[
 ];
 
 /// As [`RULES`], but their warnings tell of other objects or of leases.
-const SITE_RULES: &[Rule] = &[
+const SITE_RULES: &[WarningRule] = &[
     dhcp::behind_proxy,
     dhcp::clashes,
     dhcp::unknown_classes,
@@ -147,7 +147,7 @@ fn of_each<'a>(
         let conflicts = state.address_conflicts(object).into_iter();
         texts.extend(conflicts.map(|conflict| visible::address_conflict(rights, &conflict)));
         if let Object::Machine(machine) = object
-            && visible::field(rights, &Target::machine(machine), fields::IN_USE)
+            && visible::field(rights, &AccessTarget::machine(machine), fields::IN_USE)
         {
             texts.extend(state.pending_loss_of_purpose(machine));
         }
@@ -171,7 +171,8 @@ fn of_each<'a>(
         };
         texts.into_iter().map(warning).collect::<Vec<_>>()
     };
-    let is_readable = |object: &&Object| rights.may(Verb::Read, &Target::object(state, object));
+    let is_readable =
+        |object: &&Object| rights.may(Verb::Read, &AccessTarget::object(state, object));
     objects
         .into_iter()
         .filter(is_readable)
@@ -186,12 +187,13 @@ fn stops_webhooks(rights: &Rights, state: &State, object: &Object) -> Option<Str
     let own = state
         .all::<Webhook>()
         .filter(|it| user.disabled && it.owner == user.name);
-    let names = own.map(
-        |it| match rights.sees(&Target::named(ObjectKind::Webhook, &*it.name)) {
-            true => format!("`{}`", it.name),
-            false => "one that you may not read".to_owned(),
-        },
-    );
+    let names =
+        own.map(
+            |it| match rights.sees(&AccessTarget::named(ObjectKind::Webhook, &*it.name)) {
+                true => format!("`{}`", it.name),
+                false => "one that you may not read".to_owned(),
+            },
+        );
     let names = Some(Vec::from_iter(names).join(", ")).filter(|it| !it.is_empty())?;
     Some(format!(
         "while it is disabled, its webhooks send nothing: {names}; to let one go on, run `muster webhooks patch NAME -p 'owner: USER'`"
@@ -209,7 +211,7 @@ fn differs_in_case(rights: &Rights, state: &State, object: &Object) -> Option<St
     let older = others.find(|other| {
         let own = state.object(kind, &name);
         own.is_none_or(|own| (other.created_at, other.revision) <= (own.created_at, own.revision))
-            && rights.sees(&Target::object(state, &other.object))
+            && rights.sees(&AccessTarget::object(state, &other.object))
     })?;
     Some(format!(
         "name: it differs from {kind} `{}` only in letter case; if you meant that one, delete this one",
@@ -272,7 +274,7 @@ fn names_nothing(
     meant: &mut Meant,
 ) -> Vec<String> {
     let missing = state.missing(object.references());
-    let missing = missing.filter(|it| rights.sees(&Target::named(it.kind, &*it.key)));
+    let missing = missing.filter(|it| rights.sees(&AccessTarget::named(it.kind, &*it.key)));
     let mut told = BTreeSet::new();
     let missing = missing.filter(|it| told.insert((it.kind, it.key.to_string())));
     let texts = missing.map(|named| {
@@ -372,7 +374,7 @@ fn nearest(rights: &Rights, state: &State, named: &Reference<'_>) -> Option<Stri
         _ => Vec::new(),
     };
     let known = state.objects_after(named.kind, None);
-    let known = known.filter(|record| rights.sees(&Target::object(state, &record.object)));
+    let known = known.filter(|record| rights.sees(&AccessTarget::object(state, &record.object)));
     let known = known.map(|record| record.object.key()).chain(built_in);
     muster_types::nearest::nearest(&named.key, known)
 }

@@ -15,5 +15,5 @@ pub use condition::Condition;
 pub use field::Field;
 pub use order::{Order, Rank};
 pub use rights::require;
-pub use row::{Item, Reader};
+pub use row::{Item, ItemReader};
 pub use scan::Scan;

@@ -22,11 +22,11 @@ pub struct Order(Vec<(Field, bool)>);
 
 /// The position of an item: its values, then its key.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Rank(Vec<Part>, String);
+pub struct Rank(Vec<SortKeyPart>, String);
 
 /// Items without a value come last in both directions.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-enum Part {
+enum SortKeyPart {
     Up(Sortable),
     Down(Reverse<Sortable>),
     Absent,
@@ -72,9 +72,9 @@ impl Order {
             .0
             .iter()
             .map(|(field, reversed)| match Sortable::of(value_of(field)) {
-                None => Part::Absent,
-                Some(value) if *reversed => Part::Down(Reverse(value)),
-                Some(value) => Part::Up(value),
+                None => SortKeyPart::Absent,
+                Some(value) if *reversed => SortKeyPart::Down(Reverse(value)),
+                Some(value) => SortKeyPart::Up(value),
             });
         Rank(parts.collect(), key)
     }

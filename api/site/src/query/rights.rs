@@ -1,6 +1,6 @@
 //! Which fields somebody may select and sort by. A hidden field must not count as absent, or `!=` would select all.
 
-use muster_storage::access::{Denied, Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Denied, Rights, Verb};
 use muster_types::Problem;
 use muster_types::fields::splits;
 use muster_types::resource::Resource;
@@ -14,7 +14,7 @@ pub fn require<'a>(
     resource: Resource,
     fields: impl IntoIterator<Item = &'a Field>,
 ) -> Result<(), Problem> {
-    let target = Target::any(resource.scope());
+    let target = AccessTarget::any(resource.scope());
     Ok(fields
         .into_iter()
         .try_for_each(|field| field.require(rights, &target))?)
@@ -22,12 +22,12 @@ pub fn require<'a>(
 
 impl Field {
     /// Whether it may be read, or the value that it is inside of.
-    pub(super) fn is_readable(&self, rights: &Rights, target: &Target<'_>) -> bool {
+    pub(super) fn is_readable(&self, rights: &Rights, target: &AccessTarget<'_>) -> bool {
         splits(&self.path).any(|(name, _)| visible::field(rights, target, name))
     }
 
     /// Checks that it may be read on the target.
-    pub fn require(&self, rights: &Rights, target: &Target<'_>) -> Result<(), Denied> {
+    pub fn require(&self, rights: &Rights, target: &AccessTarget<'_>) -> Result<(), Denied> {
         match self.is_readable(rights, target) {
             true => Ok(()),
             false => rights.require(Verb::Read, &target.field(&self.path)),

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use muster_raft::{Cluster, Placement};
 use muster_storage::State;
-use muster_storage::access::{Rights, Scope, Target, Verb};
-use muster_storage::model::{HIDDEN, Lease, Machine, Object, ObjectKind, Record};
+use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
+use muster_storage::model::{HIDDEN, Lease, Machine, Object, ObjectKind, StoredRecord};
 use muster_types::fields::{self, lookup, splits};
 use muster_types::liveness::AGENT;
 use muster_types::resource::Resource;
@@ -25,20 +25,20 @@ use crate::visible;
 #[derive(Clone, Debug)]
 pub enum Item {
     /// An object.
-    Object(Arc<Record<Object>>),
+    Object(Arc<StoredRecord<Object>>),
     /// A lease.
-    Lease(Arc<Record<Lease>>),
+    Lease(Arc<StoredRecord<Lease>>),
     /// A node, by its name and as the API shows it.
     Node(Arc<(String, Value)>),
 }
 
 impl Item {
     /// What rights are asked about.
-    pub fn target<'a>(&'a self, state: &'a State) -> Target<'a> {
+    pub fn target<'a>(&'a self, state: &'a State) -> AccessTarget<'a> {
         match self {
-            Self::Object(record) => Target::object(state, &record.object),
-            Self::Lease(record) => Target::lease(state, &record.object),
-            Self::Node(_) => Target::all(Scope::Cluster),
+            Self::Object(record) => AccessTarget::object(state, &record.object),
+            Self::Lease(record) => AccessTarget::lease(state, &record.object),
+            Self::Node(_) => AccessTarget::all(Scope::Cluster),
         }
     }
 
@@ -106,7 +106,7 @@ impl Field {
 }
 
 /// An item, with those of its fields that were taken from the state.
-pub(super) struct Row {
+pub(super) struct ItemRow {
     pub item: Item,
     joined: Map<String, Value>,
     /// Whether only `joined` is read, because the record may have hidden fields.
@@ -114,7 +114,7 @@ pub(super) struct Row {
 }
 
 /// Reads items of one resource, as far as a user may read them.
-pub struct Reader {
+pub struct ItemReader {
     rights: Rights,
     /// Whether all items and all their fields may be read.
     reads_all: bool,
@@ -126,7 +126,7 @@ pub struct Reader {
     hearing: Option<AgentLiveness>,
 }
 
-impl Reader {
+impl ItemReader {
     /// A reader for these fields.
     pub fn new<'a>(
         rights: &Rights,
@@ -143,7 +143,7 @@ impl Reader {
         Self {
             rights: rights.clone(),
             reads_all: visible::all(rights, resource.scope())
-                && visible::reads_url(rights, &Target::all(resource.scope())),
+                && visible::reads_url(rights, &AccessTarget::all(resource.scope())),
             checks: Checks::of(cluster, kind),
             placement: view::placement(cluster, kind),
             joined: joined.map(|it| it.split().0.to_owned()).collect(),
@@ -186,7 +186,7 @@ impl Reader {
         shown.unwrap_or_default()
     }
 
-    /// As [`Reader::show`], as JSON text. A lease takes a shorter way.
+    /// As [`ItemReader::show`], as JSON text. A lease takes a shorter way.
     pub fn text(&self, state: &State, item: &Item) -> String {
         let text = match item {
             Item::Lease(record) => {
@@ -219,7 +219,12 @@ impl Reader {
     }
 
     /// The row to compare these fields of an item. None if the item or one of the fields is hidden.
-    pub(super) fn comparable(&self, state: &State, item: Item, fields: &[&Field]) -> Option<Row> {
+    pub(super) fn comparable(
+        &self,
+        state: &State,
+        item: Item,
+        fields: &[&Field],
+    ) -> Option<ItemRow> {
         let is_readable = self.reads_all || {
             let target = item.target(state);
             self.rights.sees(&target)
@@ -228,7 +233,7 @@ impl Reader {
                     .all(|it| it.is_readable(&self.rights, &target))
         };
         is_readable.then(|| match fields {
-            [] => Row {
+            [] => ItemRow {
                 item,
                 joined: Map::new(),
                 is_partial: true,
@@ -237,7 +242,7 @@ impl Reader {
         })
     }
 
-    fn row(&self, state: &State, item: Item) -> Row {
+    fn row(&self, state: &State, item: Item) -> ItemRow {
         let is_partial = !self.reads_all && {
             let target = item.target(state);
             !self.rights.may(Verb::Read, &target) || !visible::reads_url(&self.rights, &target)
@@ -260,7 +265,7 @@ impl Reader {
             };
             joined.insert(name.clone(), quick.unwrap_or_else(|| lookup(whole(), name)));
         }
-        Row {
+        ItemRow {
             item,
             joined,
             is_partial,
@@ -283,7 +288,7 @@ impl Reader {
             (Object::Machine(machine), fields::STATUS_FLAG) => {
                 let may_read = |source: &str| {
                     self.reads_all
-                        || visible::field(&self.rights, &Target::machine(machine), source)
+                        || visible::field(&self.rights, &AccessTarget::machine(machine), source)
                 };
                 let flag = view::status_flag(state, machine, may_read, is_available);
                 Some(to_json(&flag))
@@ -364,7 +369,7 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
     Some(value.unwrap_or_default())
 }
 
-impl Row {
+impl ItemRow {
     /// Gives the value of each field. The whole record is turned into JSON only if that is needed, and only once.
     pub fn values(&self) -> impl Fn(&Field) -> Value {
         let whole = OnceCell::new();
@@ -401,7 +406,7 @@ fn of_lease(lease: &Lease, path: &str) -> Option<Value> {
 }
 
 /// The fields that most searches use, straight from the record.
-fn common(record: &Record<Object>, top: &str, rest: &str) -> Option<Value> {
+fn common(record: &StoredRecord<Object>, top: &str, rest: &str) -> Option<Value> {
     match (&record.object, top, rest) {
         (object, _, "") if top == object.kind().key_field() => Some(object.key().into()),
         (_, "revision", "") => Some(record.revision.0.into()),

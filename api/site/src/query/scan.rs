@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::access::Rights;
-use muster_storage::model::{Object, ObjectKind, Record};
+use muster_storage::model::{Object, ObjectKind, StoredRecord};
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
 use tokio::sync::{Mutex, oneshot};
 
-use super::row::Row;
-use super::{Condition, Item, Order, Rank, Reader, require};
+use super::row::ItemRow;
+use super::{Condition, Item, ItemReader, Order, Rank, require};
 use crate::view;
 
 /// How many records are taken at a time, and how many if some of their fields have to be read from the state.
@@ -27,11 +27,11 @@ const TURN: Duration = Duration::from_millis(2);
 /// How much lower the priority of searches is. On a busy core they still get a tenth of the time.
 const NICENESS: i32 = 10;
 
-type Job = Box<dyn FnOnce() + Send>;
+type ScanJob = Box<dyn FnOnce() + Send>;
 
 /// The way to the thread. Whoever holds the lock has the turn, so at most one job waits.
-static THREAD: LazyLock<Mutex<mpsc::Sender<Job>>> = LazyLock::new(|| {
-    let (sender, jobs) = mpsc::channel::<Job>();
+static THREAD: LazyLock<Mutex<mpsc::Sender<ScanJob>>> = LazyLock::new(|| {
+    let (sender, jobs) = mpsc::channel::<ScanJob>();
     let started = std::thread::Builder::new()
         .name("search".to_owned())
         .spawn(|| {
@@ -50,13 +50,13 @@ static THREAD: LazyLock<Mutex<mpsc::Sender<Job>>> = LazyLock::new(|| {
 pub struct Scan<'a> {
     cluster: &'a Cluster,
     resource: Resource,
-    reader: Reader,
+    reader: ItemReader,
     /// Whether the user may ask this query.
     allowed: Result<(), Problem>,
     query: Arc<(Condition, Order)>,
     after: Option<String>,
     /// Records that were taken, but not compared in the last turn.
-    rest: Vec<Row>,
+    rest: Vec<ItemRow>,
 }
 
 impl<'a> Scan<'a> {
@@ -73,7 +73,7 @@ impl<'a> Scan<'a> {
         Self {
             cluster,
             resource,
-            reader: Reader::new(rights, cluster, resource, fields()),
+            reader: ItemReader::new(rights, cluster, resource, fields()),
             allowed: require(rights, resource, fields()),
             query: Arc::new((condition, order)),
             after,
@@ -114,7 +114,7 @@ impl<'a> Scan<'a> {
         Ok(Some(matches))
     }
 
-    fn rows(&mut self) -> Result<Option<Vec<Row>>, Problem> {
+    fn rows(&mut self) -> Result<Option<Vec<ItemRow>>, Problem> {
         if !self.rest.is_empty() {
             return Ok(Some(std::mem::take(&mut self.rest)));
         }
@@ -127,7 +127,7 @@ impl<'a> Scan<'a> {
         let (condition, order) = &*self.query;
         let fields = Vec::from_iter(condition.fields().into_iter().chain(order.fields()));
         let mut last = None;
-        let mut take = |state: &_, items: &mut dyn Iterator<Item = Item>| -> Vec<Row> {
+        let mut take = |state: &_, items: &mut dyn Iterator<Item = Item>| -> Vec<ItemRow> {
             let items = Vec::from_iter(items.take(size));
             last = items.last().map(Item::key);
             items
@@ -172,7 +172,7 @@ fn candidates<'a>(
     kind: ObjectKind,
     condition: &Condition,
     after: Option<&'a str>,
-) -> Box<dyn Iterator<Item = &'a Arc<Record<Object>>> + 'a> {
+) -> Box<dyn Iterator<Item = &'a Arc<StoredRecord<Object>>> + 'a> {
     let label = condition.required_label();
     let label = label.filter(|_| kind == ObjectKind::Machine);
     let labelled =
@@ -180,12 +180,12 @@ fn candidates<'a>(
     let Some(labelled) = labelled else {
         return Box::new(state.objects_after(kind, after));
     };
-    let is_later = move |record: &&Arc<Record<Object>>| Some(&*record.object.key()) > after;
+    let is_later = move |record: &&Arc<StoredRecord<Object>>| Some(&*record.object.key()) > after;
     Box::new(labelled.into_iter().filter(is_later))
 }
 
 /// The matches among the rows for which there was time, and the other rows.
-fn take_turn(query: &(Condition, Order), rows: Vec<Row>) -> (Vec<(Rank, Item)>, Vec<Row>) {
+fn take_turn(query: &(Condition, Order), rows: Vec<ItemRow>) -> (Vec<(Rank, Item)>, Vec<ItemRow>) {
     let (begun, mut rows, mut matches) = (Instant::now(), rows.into_iter(), Vec::new());
     for row in rows.by_ref() {
         matches.extend(ranked(query, row));
@@ -196,7 +196,7 @@ fn take_turn(query: &(Condition, Order), rows: Vec<Row>) -> (Vec<(Rank, Item)>, 
     (matches, rows.collect())
 }
 
-fn ranked((condition, order): &(Condition, Order), row: Row) -> Option<(Rank, Item)> {
+fn ranked((condition, order): &(Condition, Order), row: ItemRow) -> Option<(Rank, Item)> {
     let rank = {
         let values = row.values();
         condition

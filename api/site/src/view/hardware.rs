@@ -1,6 +1,6 @@
 //! The JSON form of the power and the hardware of machines, and of discovered machines.
 
-use muster_storage::model::{Discovered, Inventory, Power, PowerAction, PowerPhase, Step};
+use muster_storage::model::{Discovered, Inventory, Power, PowerAction, PowerPhase, TimelineStep};
 use muster_storage::{State, Timestamp};
 use muster_types::{discovery, power};
 
@@ -14,7 +14,7 @@ pub fn power(state: &State, power: &Power) -> power::Power {
         let asked = || {
             facts.any(|it| {
                 it.node.is_some()
-                    && it.step != Step::Reported
+                    && it.step != TimelineStep::Reported
                     && it.until.unwrap_or(it.at) >= order.ordered_at
             })
         };

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use muster_storage::State;
-use muster_storage::access::{Denied, Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Denied, Rights, Scope, Verb};
 use muster_storage::model::{
-    self, HIDDEN, Job, JobStatus, Run, RunPhase, StepOutcome, StepResult, Work,
+    self, HIDDEN, Job, JobStatus, Run, RunPhase, StepOutcome, StepResult, StepWork,
 };
 use muster_types::jobs::{self as api, AttemptResult, JobFile, JobMachine, JobStep};
-use muster_types::values::Fields;
+use muster_types::values::OpenFields;
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
@@ -21,7 +21,7 @@ pub fn shown_phase(job: &Job, group: Option<usize>, phase: RunPhase) -> RunPhase
 }
 
 /// A job, without its machines.
-pub fn job(state: &State, job: &Job, status: &JobStatus) -> api::Job {
+pub fn job(state: &State, job: &Job, status: &JobStatus) -> api::JobAnswer {
     let shown = |phase| shown_phase(job, Some(status.group), phase);
     let count = |phase| state.count_runs(job.id, |it| shown(it) == phase);
     let counts = RunPhase::ALL
@@ -31,7 +31,7 @@ pub fn job(state: &State, job: &Job, status: &JobStatus) -> api::Job {
     let steps = steps.map(|(number, it)| step(state, job, number, it));
     let mut params = shown_params(state, &job.params);
     params.extend(job.sealed.keys().map(|name| (name.clone(), HIDDEN.into())));
-    api::Job {
+    api::JobAnswer {
         id: job.id,
         name: job.name.clone(),
         phase: status.phase.into(),
@@ -85,7 +85,7 @@ fn step(state: &State, job: &Job, number: usize, step: &model::JobStep) -> JobSt
         always: job.is_always(number),
         delegate_to: delegation.map(|it| it.on.clone()),
         delegate_when: delegation.and_then(|it| it.when.clone()),
-        params: (!params.is_empty()).then(|| Fields::from(params)),
+        params: (!params.is_empty()).then(|| OpenFields::from(params)),
     }
 }
 
@@ -101,7 +101,7 @@ fn shown_params(state: &State, params: &BTreeMap<String, Value>) -> Map<String, 
 /// One machine in a job. A delegate that is deleted, or hidden from the reader, has its UUID as its name.
 pub fn job_machine(rights: &Rights, state: &State, job: &Job, run: &Run) -> JobMachine {
     let name_of = |uuid: Uuid| match state.machine_with_uuid(uuid) {
-        Some(machine) if rights.sees(&Target::machine(machine)) => machine.name.clone(),
+        Some(machine) if rights.sees(&AccessTarget::machine(machine)) => machine.name.clone(),
         _ => uuid.to_string(),
     };
     let delegate = run.delegate.map(name_of);
@@ -144,10 +144,10 @@ pub fn check_fetch(
     result: &StepResult,
 ) -> Result<(), Denied> {
     for uuid in std::iter::once(run.machine).chain(result.delegate) {
-        let known = state.machine_with_uuid(uuid).map(Target::machine);
+        let known = state.machine_with_uuid(uuid).map(AccessTarget::machine);
         // No rule names a deleted machine, and no refusal may name a hidden one.
         let seen = known.filter(|it| rights.sees(it));
-        let target = seen.unwrap_or_else(|| Target::all(Scope::MACHINES));
+        let target = seen.unwrap_or_else(|| AccessTarget::all(Scope::MACHINES));
         rights.require(Verb::Secrets, &target)?;
     }
     Ok(())
@@ -206,13 +206,13 @@ fn own_detail<'a>(job: &'a Job, run: &'a Run) -> &'a str {
             "it waits for the machine that does this step"
         }
         (RunPhase::Waiting, _) => "it waits for its turn to reboot",
-        (RunPhase::Asking, Some(Work::Approve(question))) => question,
-        (RunPhase::Ready, Some(Work::Install(_) | Work::Boot(_))) => {
+        (RunPhase::Asking, Some(StepWork::Approve(question))) => question,
+        (RunPhase::Ready, Some(StepWork::Install(_) | StepWork::Boot(_))) => {
             "it waits for a restart, by its agent or by hand"
         }
         (RunPhase::Ready, _) => "it waits for its agent",
         (RunPhase::Running, _) if job.running_script(run).is_some() => "the script is running",
-        (RunPhase::Running, Some(Work::Install(_))) => "it is being installed",
+        (RunPhase::Running, Some(StepWork::Install(_))) => "it is being installed",
         (RunPhase::Running, Some(work)) if work.is_power_action() => "it waits for its BMC",
         (RunPhase::Running, _) => "it is restarting",
         _ => run.message(),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use muster_raft::{Cluster, NodeStatus, Role};
 use muster_storage::NodeId;
-use muster_storage::model::{Member, Record};
+use muster_storage::model::{Member, StoredRecord};
 use muster_types::cluster::{self as api, ClusterNode};
 use muster_types::values::to_json;
 use serde_json::Value;
@@ -69,7 +69,7 @@ fn millis(duration: Duration) -> f64 {
 /// applied.
 pub fn nodes(cluster: &Cluster) -> BTreeMap<String, Value> {
     let status = cluster.status();
-    let shown = |record: &Record<Member>| {
+    let shown = |record: &StoredRecord<Member>| {
         let mut shown = member(record);
         if let Some(node) = status.nodes.iter().find(|it| it.id == record.object.id) {
             let now = node_status(node, status.leader);

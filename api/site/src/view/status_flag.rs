@@ -2,7 +2,7 @@
 
 use muster_storage::State;
 use muster_storage::access::JOBS;
-use muster_storage::model::{Bootenv, Install, Machine, RunPhase, Settings, Step};
+use muster_storage::model::{Bootenv, Install, Machine, RunPhase, Settings, TimelineStep};
 use muster_storage::state::MachineStatus;
 use muster_types::fields::{INSTALL, TIMELINE};
 use muster_types::lifecycle::StatusFlag;
@@ -77,13 +77,17 @@ fn of_boot(state: &State, machine: &Machine) -> Option<StatusFlag> {
         .filter(|fact| {
             !matches!(
                 fact.step,
-                Step::ExternallyBound { .. } | Step::OsBound6 { .. } | Step::Used6 { .. }
+                TimelineStep::ExternallyBound { .. }
+                    | TimelineStep::OsBound6 { .. }
+                    | TimelineStep::Used6 { .. }
             )
         })
         .max_by_key(|fact| fact.at)?;
     match &last.step {
-        Step::Stalled => Some(StatusFlag::Late),
-        Step::Script { boots, why, .. } if *boots == Settings::hold() || !why.is_empty() => {
+        TimelineStep::Stalled => Some(StatusFlag::Late),
+        TimelineStep::Script { boots, why, .. }
+            if *boots == Settings::hold() || !why.is_empty() =>
+        {
             Some(StatusFlag::Waiting)
         }
         _ => None,

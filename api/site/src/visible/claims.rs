@@ -1,7 +1,7 @@
 //! Who may read a claim: whoever may read the field `claim` of its machines.
 
 use muster_storage::State;
-use muster_storage::access::{Rights, Target};
+use muster_storage::access::{AccessTarget, Rights};
 use muster_storage::model::{HIDDEN, Machine, MachineClaim, Pooled};
 use muster_storage::state::AddressSource;
 use muster_types::claims::{Claim, ClaimedMachine, CreationPhase};
@@ -37,7 +37,7 @@ pub fn claim(
         .collect();
     machines.sort_by(|(left, _), (right, _)| left.name.cmp(&right.name));
     // All its machines have its params, so the right on one of them is enough.
-    let target = Target::machine(machines.first()?.0);
+    let target = AccessTarget::machine(machines.first()?.0);
     let plain = claim
         .params
         .iter()
@@ -96,7 +96,7 @@ fn texts(value: Value) -> Vec<String> {
 }
 
 fn claimed(rights: &Rights, state: &State, machine: &Machine, pooled: &Pooled) -> ClaimedMachine {
-    let target = Target::machine(machine);
+    let target = AccessTarget::machine(machine);
     let reads = |name: &str| field(rights, &target, name);
     let mut shown = ClaimedMachine {
         name: machine.name.clone(),
@@ -160,7 +160,7 @@ fn addresses(state: &State, machine: &Machine) -> Vec<String> {
 fn address_warnings(rights: &Rights, state: &State, machines: &[&Machine]) -> Vec<String> {
     let readable = machines
         .iter()
-        .filter(|machine| field(rights, &Target::machine(machine), "address"));
+        .filter(|machine| field(rights, &AccessTarget::machine(machine), "address"));
     let warnings = readable.flat_map(|machine| {
         let conflicts = state.address_conflicts_of(machine).into_iter();
         let of_claim = state.has_network_of_claim(machine);

@@ -1,10 +1,10 @@
 //! Who may read an event or an act: whoever may read the thing that it is about.
 
-use muster_storage::access::{JOBS, Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, JOBS, Rights, Scope, Verb};
 use muster_storage::event::Subject;
 use muster_storage::journal::{Act, JournalEntry};
 use muster_storage::model::{AlertKind, Object, ObjectKind};
-use muster_storage::{Change, Revision, State, Timestamp};
+use muster_storage::{Revision, State, StateChange, Timestamp};
 use muster_types::events::Event;
 use muster_types::fields::{
     CLAIM, HARDWARE, HEALTH, INSTALL, LOCKED, MAINTENANCE, POWER, RETIRED, TIMELINE,
@@ -19,7 +19,7 @@ pub const OF_PROFILE: &str = "profiles/";
 use crate::view;
 
 /// An event, as far as it may be read. None if it is hidden.
-pub fn change(rights: &Rights, state: &State, change: &Change) -> Option<Event> {
+pub fn change(rights: &Rights, state: &State, change: &StateChange) -> Option<Event> {
     let written = (change.revision, change.at);
     // Building the JSON form costs much more than this.
     event(rights, state, &change.subject, written, Value::Null)?;
@@ -66,7 +66,10 @@ fn is_own_claim(rights: &Rights, state: &State, about: &Subject, at: Timestamp) 
     let account = reader.and_then(|user| state.object(ObjectKind::User, user));
     // A deleted user may have had the same name.
     account.is_some_and(|account| account.created_at <= at)
-        && rights.may(Verb::Claim, &Target::named(Scope::POOLS, pool.as_str()))
+        && rights.may(
+            Verb::Claim,
+            &AccessTarget::named(Scope::POOLS, pool.as_str()),
+        )
 }
 
 /// Whether a revision is older than the claim by which a machine is read.
@@ -79,8 +82,9 @@ pub fn is_before_claim(rights: &Rights, state: &State, machine: Uuid, revision: 
 fn held_without_rule(rights: &Rights, state: &State, uuid: Uuid) -> Option<Revision> {
     let pooled = state.pooled(uuid).filter(|it| it.is_held())?;
     let target = machine(state, uuid);
-    let needs_claim =
-        |part: &Target<'_>| rights.may(Verb::Read, part) && !rights.may_by_rule(Verb::Read, part);
+    let needs_claim = |part: &AccessTarget<'_>| {
+        rights.may(Verb::Read, part) && !rights.may_by_rule(Verb::Read, part)
+    };
     (needs_claim(&target) || needs_claim(&target.any_field())).then_some(pooled.revision)
 }
 
@@ -168,7 +172,7 @@ fn version(rights: &Rights, state: &State, then: &Object, shown: Value) -> Optio
     if let Object::Machine(then) = then
         && let Some(now) = state.machine_with_uuid(then.uuid)
     {
-        return readable_fields(rights, &Target::machine(now), shown);
+        return readable_fields(rights, &AccessTarget::machine(now), shown);
     }
     Some(shown)
 }
@@ -215,8 +219,8 @@ fn part_of_machine(act: &Act) -> Option<&'static str> {
 /// Whether the thing with the key and the labels of an act may be read. True if only its subject can decide that.
 fn as_recorded(rights: &Rights, act: &Act) -> bool {
     let target = |scope| match act.key.as_str() {
-        "" => Target::all(scope),
-        key => Target::named(scope, key).labelled(Some(&act.labels)),
+        "" => AccessTarget::all(scope),
+        key => AccessTarget::named(scope, key).labelled(Some(&act.labels)),
     };
     if let Some(part) = part_of_machine(act) {
         return field(rights, &target(Scope::MACHINES), part);
@@ -225,7 +229,7 @@ fn as_recorded(rights: &Rights, act: &Act) -> bool {
         (_, Some(_)) => true,
         ("secret" | "console", None) => {
             let owner = match act.key.strip_prefix(OF_PROFILE) {
-                Some(name) => Target::named(ObjectKind::Profile, name),
+                Some(name) => AccessTarget::named(ObjectKind::Profile, name),
                 None => target(Scope::MACHINES),
             };
             all(rights, Scope::Audit) && rights.sees(&owner)

@@ -1,7 +1,7 @@
 //! The interfaces of a machine, and the conflicts of its static addresses in words.
 
 use muster_storage::State;
-use muster_storage::access::{Rights, Target};
+use muster_storage::access::{AccessTarget, Rights};
 use muster_storage::model::Machine;
 use muster_storage::model::netplan::{InterfaceKind, NetworkOmission};
 use muster_storage::state::{AddressConflict, AddressRival, AddressSource, MachineInterface};
@@ -68,7 +68,7 @@ pub fn address_conflict(rights: &Rights, conflict: &AddressConflict<'_>) -> Stri
             "is in a DHCP pool, so another client may get it; choose one outside the pools, or ask an administrator to reserve it"
                 .to_owned()
         }
-        AddressRival::Machine(other) if rights.sees(&Target::machine(other)) => {
+        AddressRival::Machine(other) if rights.sees(&AccessTarget::machine(other)) => {
             format!("is also that of machine `{}`; change one of them", other.name)
         }
         AddressRival::Site(fixed) if site(rights) => format!("is {fixed}; choose another one"),

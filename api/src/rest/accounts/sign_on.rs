@@ -18,8 +18,8 @@ use muster_site::cluster_error::OrProblem as _;
 use muster_storage::journal::Origin;
 use muster_storage::model::Provider;
 use muster_types::access::{
-    self as api, BegunSignOn, Logout, ReturnedSignOn, Session, SignOn, SignOnOffer, SignOnOffers,
-    SignOnWish,
+    self as api, BegunSignOn, Logout, NewSession, ReturnedSignOn, SignOn, SignOnOffer,
+    SignOnOffers, SignOnWish,
 };
 use muster_types::{Code, Problem};
 use tokio::sync::Semaphore;
@@ -27,7 +27,7 @@ use tokio::sync::Semaphore;
 use crate::oidc::{self};
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
-use crate::{App, Shared, audit, server};
+use crate::{App, SharedApp, audit, server};
 
 /// The longest body, in bytes. Anybody can send one. A token with a thousand groups fits.
 const BODY_MAX: usize = 128 << 10;
@@ -41,7 +41,7 @@ const AT_ONCE: usize = 8;
 /// How long a request may take, with its wait and its body.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-type Queues = (Shared, Arc<[Semaphore; QUEUES]>, RandomState);
+type Queues = (SharedApp, Arc<[Semaphore; QUEUES]>, RandomState);
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_SIGN_ON_OFFERS, providers);
@@ -52,7 +52,7 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 /// Limits what strangers can make these routes do.
-pub fn limited(router: Router<Shared>, app: Shared) -> Router<Shared> {
+pub fn limited(router: Router<SharedApp>, app: SharedApp) -> Router<SharedApp> {
     let queues: Queues = (
         app,
         Arc::new([const { Semaphore::const_new(AT_ONCE) }; QUEUES]),
@@ -78,7 +78,7 @@ async fn take_turns(
     answer.map_err(|_| Problem::new(Code::Unavailable, "the SSO login took too long; try again"))
 }
 
-async fn providers(State(app): State<Shared>) -> Result<Json<SignOnOffers>, Problem> {
+async fn providers(State(app): State<SharedApp>) -> Result<Json<SignOnOffers>, Problem> {
     let offers =
         |state: &muster_storage::State| state.all::<Provider>().cloned().map(Into::into).collect();
     // Without a quorum the sign-on would fail only after the person has been to the provider.
@@ -87,17 +87,17 @@ async fn providers(State(app): State<Shared>) -> Result<Json<SignOnOffers>, Prob
 }
 
 async fn sign_on(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     parts: Parts,
     body: Result<Bytes, BytesRejection>,
-) -> Result<Encoded<Session>, Problem> {
+) -> Result<Encoded<NewSession>, Problem> {
     let given: SignOn = read_body(body, "JSON with `id_token`")?;
     let granted = oidc::sign_on(&app, origin(&app, &parts), &given).await?;
     Ok(Encoded::created(NO_STORE, granted))
 }
 
 async fn begin(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Encoded<BegunSignOn>, Problem> {
     let wish: SignOnWish = read_body(body, "JSON with `provider` and `redirect_url`")?;
@@ -118,10 +118,10 @@ async fn begin(
 }
 
 async fn finish(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     parts: Parts,
     body: Result<Bytes, BytesRejection>,
-) -> Result<Encoded<Session>, Problem> {
+) -> Result<Encoded<NewSession>, Problem> {
     let back: ReturnedSignOn = read_body(body, "JSON with the code of the provider")?;
     let offer = offer(&app, &back.provider).await?;
     let flow = Flow::new(&offer, back.verifier).await;
@@ -161,7 +161,7 @@ fn read_body<T: serde::de::DeserializeOwned + schemars::JsonSchema>(
 }
 
 async fn logout(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     parts: Parts,
     form: Result<Form<Logout>, FormRejection>,
 ) -> Result<Response, Problem> {

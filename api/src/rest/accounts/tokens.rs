@@ -3,8 +3,8 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
-use muster_storage::access::{Scope, Target, Verb};
-use muster_storage::model::{ObjectKind, Session, Token};
+use muster_storage::access::{AccessTarget, Scope, Verb};
+use muster_storage::model::{ObjectKind, SignOnSession, Token};
 use muster_storage::{Command, State as Remembered};
 use muster_types::access::{
     self as api, NewToken, SessionKind, TOKEN_TTL_SECS_MAX, TokenInfo, TokenQuery,
@@ -17,10 +17,10 @@ use crate::access::{Access, Credential, Sender};
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::{Key, Params, location};
+use crate::rest::request::extract::{KeyInPath, Params, location};
 use crate::rest::write::{AuthenticatedCaller, write};
 use crate::rest::{DONE, lookup};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// The most tokens that a user gets without an administrator. Even somebody without a role can create them, and every
 /// node keeps them in memory.
@@ -34,9 +34,9 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn create(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(user): Key,
+    KeyInPath(user): KeyInPath,
     body: Document<NewToken>,
 ) -> Result<Encoded<api::Token>, Problem> {
     let NewToken {
@@ -109,7 +109,7 @@ fn join_session(app: &App, sender: &Sender, new: &mut Token) {
     }
     new.session = match own {
         Some(Token {
-            session: session @ Some(Session::Provider { .. }),
+            session: session @ Some(SignOnSession::Provider { .. }),
             expires_at,
             ..
         }) => {
@@ -118,12 +118,14 @@ fn join_session(app: &App, sender: &Sender, new: &mut Token) {
         }
         _ if new.name.is_some() => None,
         Some(own) => own.session,
-        None => matches!(sender.credential, Credential::Password(_)).then_some(Session::Password),
+        None => {
+            matches!(sender.credential, Credential::Password(_)).then_some(SignOnSession::Password)
+        }
     };
 }
 
 async fn list(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(asked): Params<TokenQuery>,
 ) -> Result<Json<Page<TokenInfo>>, Problem> {
@@ -160,9 +162,9 @@ async fn list(
 }
 
 async fn revoke(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(id): Key,
+    KeyInPath(id): KeyInPath,
 ) -> Result<StatusCode, Problem> {
     let found = app.cluster.read(|state| {
         state
@@ -184,9 +186,9 @@ async fn revoke(
 }
 
 async fn revoke_all(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(user): Key,
+    KeyInPath(user): KeyInPath,
 ) -> Result<StatusCode, Problem> {
     let missing = |state: &Remembered| match state.user(&user) {
         Some(_) => Ok(()),
@@ -214,12 +216,12 @@ fn sees(sender: &Sender, token: &Token) -> bool {
         && (is_own
             || sender
                 .rights
-                .may(Verb::Read, &Target::named(Scope::USERS, &token.user)))
+                .may(Verb::Read, &AccessTarget::named(Scope::USERS, &token.user)))
 }
 
 /// Fails unless this is the sender, or a user that the sender may read.
 pub fn check_known(state: &Remembered, sender: &Sender, name: &str) -> Result<(), Problem> {
-    let target = Target::named(Scope::USERS, name);
+    let target = AccessTarget::named(Scope::USERS, name);
     match state.user(name) {
         Some(_) if name == sender.actor.0 => Ok(()),
         Some(_) if sender.rights.sees(&target) => Ok(sender.rights.require(Verb::Read, &target)?),
@@ -248,8 +250,8 @@ pub fn shown(app: &App, token: &Token) -> TokenInfo {
         name: token.name.clone(),
         roles: token.roles.clone(),
         session: token.session.as_ref().map(|session| match session {
-            Session::Password => SessionKind::Password,
-            Session::Provider { .. } => SessionKind::Provider,
+            SignOnSession::Password => SessionKind::Password,
+            SignOnSession::Provider { .. } => SessionKind::Provider,
         }),
         created_at: token.created_at.map(Into::into),
         expires_at: token.expires_at.into(),

@@ -11,20 +11,20 @@ use muster_types::{Code, Problem};
 use crate::rest::DONE;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::Key;
+use crate::rest::request::extract::KeyInPath;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::passwords::check_length;
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, busy, write};
-use crate::{Shared, auth};
+use crate::{SharedApp, auth};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::SET_PASSWORD, set_password);
 }
 
 async fn set_password(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(name): Key,
+    KeyInPath(name): KeyInPath,
     conditions: Conditions,
     body: Document<NewPassword>,
 ) -> Result<StatusCode, Problem> {

@@ -5,26 +5,26 @@ use std::collections::BTreeSet;
 use axum::Json;
 use axum::extract::State;
 use muster_storage::State as Remembered;
-use muster_storage::access::{ADMIN, Rights, Scope, Target, Verb};
+use muster_storage::access::{ADMIN, AccessTarget, Rights, Scope, Verb};
 use muster_storage::model::{Object, Role, Token, User};
 use muster_types::Problem;
 use muster_types::access::{self as api, Account, Decision, RightQuery};
 use muster_types::nearest::advice;
-use muster_types::values::Fields;
+use muster_types::values::OpenFields;
 
 use super::tokens;
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::{Access, Credential};
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
-use crate::rest::request::extract::{Key, Params};
+use crate::rest::request::extract::{KeyInPath, Params};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::WHOAMI, whoami);
     handlers.on(&api::CHECK_RIGHT, can);
 }
 
-async fn whoami(State(app): State<Shared>, access: Access) -> Json<Account> {
+async fn whoami(State(app): State<SharedApp>, access: Access) -> Json<Account> {
     let token = tokens::token_of(&app, &access);
     app.cluster.read(|state| {
         let (user, roles) = match access.credential {
@@ -51,8 +51,11 @@ async fn whoami(State(app): State<Shared>, access: Access) -> Json<Account> {
             robot: user.is_some_and(User::is_robot),
             roles: roles.into_iter().map(str::to_owned).collect(),
             administrator: access.rights.is_administrator(),
-            rules: held.flat_map(|role| &role.rules).map(Fields::of).collect(),
-            identity: user.and_then(|it| it.identity.as_ref()).map(Fields::of),
+            rules: held
+                .flat_map(|role| &role.rules)
+                .map(OpenFields::of)
+                .collect(),
+            identity: user.and_then(|it| it.identity.as_ref()).map(OpenFields::of),
             token: token.as_ref().map(|it| tokens::shown(&app, it)),
             arrival: (&access.origin).into(),
         })
@@ -69,9 +72,9 @@ fn roles_of<'a>(state: &'a Remembered, name: &str) -> BTreeSet<&'a str> {
 }
 
 async fn can(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(user): Key,
+    KeyInPath(user): KeyInPath,
     Params(asked): Params<RightQuery>,
 ) -> Result<Json<Decision>, Problem> {
     let unknown = |what: &str, word: &str, known: &[&str]| {
@@ -94,7 +97,7 @@ async fn can(
         tokens::check_known(state, &access, &user)?;
         let (mut target, object) = match &asked.key {
             Some(key) => find(&access.rights, state, scope, key),
-            None => (Target::all(scope), None),
+            None => (AccessTarget::all(scope), None),
         };
         if let Some(field) = &asked.field {
             target = target.field(field);
@@ -123,19 +126,19 @@ fn find<'a>(
     state: &'a Remembered,
     scope: Scope,
     key: &'a str,
-) -> (Target<'a>, Option<&'a Object>) {
+) -> (AccessTarget<'a>, Option<&'a Object>) {
     let found = match scope {
         Scope::Objects(kind) => lookup::find(asker, state, kind, key)
-            .map(|it| (Target::object(state, &it.object), Some(&it.object))),
+            .map(|it| (AccessTarget::object(state, &it.object), Some(&it.object))),
         Scope::Leases => {
             let lease = key.parse().ok().and_then(|address| state.lease(address));
             lease
-                .map(|it| (Target::lease(state, &it.object), None))
+                .map(|it| (AccessTarget::lease(state, &it.object), None))
                 .filter(|(it, _)| asker.sees(it))
         }
         _ => None,
     };
-    found.unwrap_or_else(|| (Target::named(scope, key), None))
+    found.unwrap_or_else(|| (AccessTarget::named(scope, key), None))
 }
 
 /// The rights of the user if its rules allow this, else why they do not.
@@ -143,7 +146,7 @@ fn decide(
     state: &Remembered,
     user: &str,
     verb: Verb,
-    target: &Target<'_>,
+    target: &AccessTarget<'_>,
 ) -> Result<Rights, String> {
     let rights =
         Rights::of_user(state, user).ok_or_else(|| format!("user `{user}` is disabled"))?;
@@ -152,7 +155,7 @@ fn decide(
     }
     let less = if rights.may(verb, &target.any_field()) {
         ", only on some fields".to_owned()
-    } else if rights.may(verb, &Target::any(target.scope)) {
+    } else if rights.may(verb, &AccessTarget::any(target.scope)) {
         format!(", only on some {}", target.scope)
     } else {
         String::new()
@@ -162,7 +165,7 @@ fn decide(
     ))
 }
 
-fn why_allowed(state: &Remembered, user: &str, verb: Verb, target: &Target<'_>) -> String {
+fn why_allowed(state: &Remembered, user: &str, verb: Verb, target: &AccessTarget<'_>) -> String {
     let is_enough = |role: &&str| {
         let only = Token {
             user: user.to_owned(),

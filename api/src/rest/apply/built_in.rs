@@ -2,17 +2,17 @@
 
 use axum::Json;
 use axum::extract::State;
-use muster_content::{Catalog, Catalogs, Names, Refusal};
-use muster_storage::access::{Target, Verb};
+use muster_content::{Catalog, Catalogs, ContentRefusal, PackNames};
+use muster_storage::access::{AccessTarget, Verb};
 use muster_storage::model::{Content, ObjectKind};
 use muster_types::Problem;
 use muster_types::apply::{self as api, BuiltIn, ContentOrder};
 use muster_types::values::Page;
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
-use crate::rest::request::extract::Key;
+use crate::rest::request::extract::KeyInPath;
 use crate::rest::write::rejected::of_content;
 
 pub fn bind(handlers: &mut Handlers) {
@@ -24,10 +24,10 @@ async fn catalog() -> Result<Catalog, Problem> {
     let read = tokio::task::spawn_blocking(Catalog::built_in).await;
     let read = read.map_err(|it| it.to_string());
     let read = read.and_then(|it| it.map_err(|error| error.to_string()));
-    read.map_err(|why| of_content(Refusal::Failed(why)))
+    read.map_err(|why| of_content(ContentRefusal::Failed(why)))
 }
 
-async fn list(State(app): State<Shared>) -> Result<Json<Page<BuiltIn>>, Problem> {
+async fn list(State(app): State<SharedApp>) -> Result<Json<Page<BuiltIn>>, Problem> {
     let shown = |content: &Content| BuiltIn {
         name: content.name.clone(),
         version: content.version.clone(),
@@ -40,12 +40,12 @@ async fn list(State(app): State<Shared>) -> Result<Json<Page<BuiltIn>>, Problem>
 }
 
 async fn lacking(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(name): Key,
+    KeyInPath(name): KeyInPath,
 ) -> Result<Json<ContentOrder>, Problem> {
     // The answer tells of all installed content.
-    let all = Target::all(ObjectKind::Content);
+    let all = AccessTarget::all(ObjectKind::Content);
     access.rights.require(Verb::Read, &all)?;
     let catalogs = Catalogs {
         built_in: catalog().await?,
@@ -54,7 +54,7 @@ async fn lacking(
             .read(|state| state.all::<Content>().cloned().collect()),
         own: Catalog::default(),
     };
-    let names = Names::of(&catalogs.installed);
+    let names = PackNames::of(&catalogs.installed);
     let lacking = catalogs.to_install(&[name]).map_err(of_content)?;
     let content = lacking.into_iter().map(|it| names.applied_to(it)).collect();
     Ok(Json(ContentOrder { content }))

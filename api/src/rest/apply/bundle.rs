@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, header};
-use muster_input::read::{Content, Node};
+use muster_input::read::{Content, InputNode};
 use muster_input::{Draft, Repeated};
 use muster_site::prepare::{self, Applying, Digests, Warning, warnings_for};
 use muster_storage::access::Rights;
@@ -26,7 +26,7 @@ use muster_types::apply::{self as api, Applied, AppliedObject, Became, Expectati
 use muster_types::fields::PARTIAL;
 use muster_types::limits::{BUNDLE_OBJECTS_MAX, DELETIONS_DEFAULT};
 use muster_types::query::Force;
-use muster_types::values::Fields;
+use muster_types::values::OpenFields;
 use muster_types::writes::{Sides, Told};
 use muster_types::{Code, Problem};
 use serde_json::Value;
@@ -44,9 +44,9 @@ use crate::rest::request::extract::Params;
 use crate::rest::write::conditions::unchanged_since;
 use crate::rest::write::dry_run::readable;
 use crate::rest::write::settle::{admitted, check_file, settle_together};
-use crate::rest::write::trial::{self, Report};
+use crate::rest::write::trial::{self, WriteTrialReport};
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, kept_disks, permit};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 use exports::Sources;
 use protected::Protection;
@@ -77,7 +77,7 @@ struct Bundle<'a> {
 
 /// Writes an array of objects, each with its `kind`, in any order.
 async fn apply(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     Set(set): Set,
     Params(options): Params<api::Pruning>,
@@ -136,7 +136,7 @@ async fn read_and_apply(
     options: api::Pruning,
     force: Force,
     sources: Sources,
-    items: Vec<Node>,
+    items: Vec<InputNode>,
 ) -> Result<Applied, Problem> {
     let mut sent = valid(app, caller.rights(), &set, options, items).await?;
     let mut drafts = sent.iter().filter_map(|item| item.draft.as_ref().ok());
@@ -167,7 +167,7 @@ async fn valid(
     rights: &Rights,
     set: &SetName,
     options: api::Pruning,
-    items: Vec<Node>,
+    items: Vec<InputNode>,
 ) -> Result<Vec<Sent>, Problem> {
     if items.len() > BUNDLE_OBJECTS_MAX {
         let detail = format!(
@@ -195,7 +195,7 @@ async fn valid(
 }
 
 /// The objects of a bundle. An object that is sent several times with the same contents is kept once.
-async fn read(app: &App, rights: &Rights, items: Vec<Node>) -> Result<Vec<Sent>, Problem> {
+async fn read(app: &App, rights: &Rights, items: Vec<InputNode>) -> Result<Vec<Sent>, Problem> {
     let read = items.into_iter().map(|mut item| {
         match item.take("if").map(muster_input::read_as).transpose() {
             Ok(expectation) => (draft(item), expectation),
@@ -229,7 +229,7 @@ async fn read(app: &App, rights: &Rights, items: Vec<Node>) -> Result<Vec<Sent>,
     Ok(sent)
 }
 
-fn draft(mut item: Node) -> Result<Draft, Problem> {
+fn draft(mut item: InputNode) -> Result<Draft, Problem> {
     let is_partial = item.take(PARTIAL).map(muster_input::read_as::<bool>);
     let is_partial = is_partial.transpose();
     let is_partial = is_partial.map_err(|_| Problem::invalid(PARTIAL, "must be true or false"))?;
@@ -502,7 +502,7 @@ impl Bundle<'_> {
         mut prepared: Prepared,
         renames: &[Rename],
         mut revision: u64,
-        report: Option<Report>,
+        report: Option<WriteTrialReport>,
     ) -> Applied {
         let (cluster, rights) = (&self.app.cluster, self.caller.rights());
         if let Some(dry_run) = &self.caller.dry_run {
@@ -523,9 +523,9 @@ impl Bundle<'_> {
                     .map(|kind| Sides {
                         before: cluster.read(|state| {
                             readable(rights, state, &state.object(kind, &item.key)?.object)
-                                .map(Fields)
+                                .map(OpenFields)
                         }),
-                        after: shown.remove(&(kind, item.key.clone())).map(Fields),
+                        after: shown.remove(&(kind, item.key.clone())).map(OpenFields),
                     });
             }
             revision = cluster.read(muster_storage::State::revision).0;
@@ -542,7 +542,7 @@ impl Bundle<'_> {
         .concat();
         let told = Told {
             warnings: Some([hurts.clone(), prepare::told(&prepared.told)].concat()),
-            trial: report.as_ref().map(Report::trial),
+            trial: report.as_ref().map(WriteTrialReport::trial),
         };
         Applied {
             items: prepared.items,

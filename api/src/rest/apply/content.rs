@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::Json;
 use axum::extract;
 use muster_render::template;
-use muster_render::template::trial::{Case, Overlay, varied};
+use muster_render::template::trial::{Overlay, TrialCase, varied};
 use muster_site::prepare;
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
@@ -21,14 +21,14 @@ use crate::rest::request::extract::Forced;
 use crate::rest::write::settle::settle_together;
 use crate::rest::write::trial::{self, Cases, insight};
 use crate::rest::write::{AuthenticatedCaller, permit, write};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::INSTALL_CONTENT, install);
 }
 
 async fn install(
-    extract::State(app): extract::State<Shared>,
+    extract::State(app): extract::State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     Forced(force): Forced,
     body: Document<ContentOrder>,
@@ -138,7 +138,7 @@ async fn changed_texts(
 }
 
 /// The texts by machine and place. Each machine takes its own turn, so that booting machines do not wait.
-async fn rendered(cases: Vec<Case>) -> Result<BTreeMap<(String, String), String>, Problem> {
+async fn rendered(cases: Vec<TrialCase>) -> Result<BTreeMap<(String, String), String>, Problem> {
     let mut all = BTreeMap::new();
     for case in cases {
         let machine = case.machine.clone();

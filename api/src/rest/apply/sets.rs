@@ -22,7 +22,7 @@ use crate::rest::handlers::Handlers;
 use crate::rest::handlers::Takes;
 use crate::rest::lookup::stored;
 use crate::rest::write::{AuthenticatedCaller, write};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// The set in the path, or the default one.
 pub struct Set(pub SetName);
@@ -82,7 +82,7 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::FORGET_SET, forget);
 }
 
-async fn list(State(app): State<Shared>, access: Access) -> Json<Page<SetSummary>> {
+async fn list(State(app): State<SharedApp>, access: Access) -> Json<Page<SetSummary>> {
     app.cluster.read(|state| {
         let sets = sizes(&access.rights, state).into_iter();
         let items = sets.map(|(name, objects)| SetSummary {
@@ -94,7 +94,7 @@ async fn list(State(app): State<Shared>, access: Access) -> Json<Page<SetSummary
 }
 
 async fn get(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Set(set): Set,
 ) -> Result<Json<SetMembers>, Problem> {
@@ -115,7 +115,7 @@ async fn get(
 }
 
 async fn forget(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     Set(set): Set,
 ) -> Result<StatusCode, Problem> {

@@ -7,7 +7,7 @@ mod uses;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use muster_render::template::trial::{Failure, Overlay};
+use muster_render::template::trial::{Overlay, TrialFailure};
 use muster_storage::access::Rights;
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::listing::{shortened, some_of};
@@ -121,7 +121,7 @@ async fn of_install(app: &App, caller: &Caller, machine: &Machine) -> Vec<String
             .await
             .failures
             .iter()
-            .map(Failure::for_machine),
+            .map(TrialFailure::for_machine),
     );
     problems
 }

@@ -1,15 +1,15 @@
 //! What a bulk request does to each object.
 
 use muster_input::Draft;
-use muster_input::read::Node;
+use muster_input::read::InputNode;
 use muster_site::prepare::{self, Proposed, Warning};
 use muster_site::query::Item;
 use muster_site::view;
 use muster_storage::access::Rights;
 use muster_storage::command::{LifecycleCommand, PowerCommand, PutMode};
 use muster_storage::model::{
-    Batch, BmcChange, LeaseState, Listed as _, Machine, Object, ObjectKind, PowerAction, Record,
-    ServiceNote,
+    Batch, BmcChange, LeaseState, Listed as _, Machine, Object, ObjectKind, PowerAction,
+    ServiceNote, StoredRecord,
 };
 use muster_storage::{Command, Revision, State};
 use muster_types::bulk::{
@@ -29,9 +29,9 @@ use crate::rest::machines::installs::labelling;
 use crate::rest::machines::raid::raid_change;
 use crate::rest::machines::redfish;
 use crate::rest::objects::patch::Patch;
-use crate::rest::write::trial::{self, Report};
+use crate::rest::write::trial::{self, WriteTrialReport};
 
-pub enum Action {
+pub enum BulkAction {
     Patch(Patch),
     Delete,
     /// With the batch of its netboots, if it has power.
@@ -84,10 +84,10 @@ impl PowerRequest {
 }
 
 /// The write for one object. It is refused if the object has changed since it was selected.
-pub struct Plan {
+pub struct BulkPlan {
     pub command: Command,
     pub if_match: Option<Revision>,
-    pub report: Option<Report>,
+    pub report: Option<WriteTrialReport>,
     pub warnings: Vec<Warning>,
     /// Warnings about the whole request.
     pub notes: Vec<String>,
@@ -96,7 +96,7 @@ pub struct Plan {
 
 /// What becomes of one object.
 pub enum Decision {
-    Write(Box<Plan>),
+    Write(Box<BulkPlan>),
     /// It is already as it should be.
     Unchanged,
     /// The first try of this request has written it. With the warnings that can be given again.
@@ -104,9 +104,9 @@ pub enum Decision {
     Skip(PlannedMachine),
 }
 
-impl Plan {
+impl BulkPlan {
     /// These commands, if the object is still as it was selected.
-    pub fn new(record: &Record<Object>, commands: Vec<Command>) -> Self {
+    pub fn new(record: &StoredRecord<Object>, commands: Vec<Command>) -> Self {
         let unchanged = Command::Expect {
             kind: record.object.kind(),
             key: record.object.key(),
@@ -135,85 +135,88 @@ impl Plan {
     }
 }
 
-impl From<Plan> for Decision {
-    fn from(plan: Plan) -> Self {
+impl From<BulkPlan> for Decision {
+    fn from(plan: BulkPlan) -> Self {
         Self::Write(Box::new(plan))
     }
 }
 
 /// The part of a request that is not its selector.
-pub trait Change: 'static {
+pub trait BulkChange: 'static {
     /// The last part of the path.
     const VERB: &str;
 
-    fn action(resource: Resource, body: Node) -> Result<Action, Problem>;
+    fn action(resource: Resource, body: InputNode) -> Result<BulkAction, Problem>;
 }
 
-impl Change for InstallAll {
+impl BulkChange for InstallAll {
     const VERB: &str = "install";
 
-    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+    fn action(_: Resource, body: InputNode) -> Result<BulkAction, Problem> {
         let order: Self = muster_input::read_as(body)?;
         let batch =
             (order.power || order.virtual_media).then(|| batch(order.batch.clone(), order.at_once));
-        Ok(Action::Install(order, batch))
+        Ok(BulkAction::Install(order, batch))
     }
 }
 
-impl Change for PowerAll {
+impl BulkChange for PowerAll {
     const VERB: &str = "power";
 
-    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+    fn action(_: Resource, body: InputNode) -> Result<BulkAction, Problem> {
         let order: Self = muster_input::read_as(body)?;
-        Ok(Action::Power(
+        Ok(BulkAction::Power(
             PowerRequest::Plain(order.action),
             batch(order.batch, order.at_once),
         ))
     }
 }
 
-impl Change for BiosAll {
+impl BulkChange for BiosAll {
     const VERB: &str = "bios";
 
-    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+    fn action(_: Resource, body: InputNode) -> Result<BulkAction, Problem> {
         let order: Self = muster_input::read_as(body)?;
-        Ok(Action::Power(
+        Ok(BulkAction::Power(
             PowerRequest::Bios,
             batch(order.batch, order.at_once),
         ))
     }
 }
 
-impl Change for RotatePasswordAll {
+impl BulkChange for RotatePasswordAll {
     const VERB: &str = "rotate-password";
 
-    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+    fn action(_: Resource, body: InputNode) -> Result<BulkAction, Problem> {
         let order: Self = muster_input::read_as(body)?;
-        Ok(Action::Power(
+        Ok(BulkAction::Power(
             PowerRequest::Password,
             batch(order.batch, order.at_once),
         ))
     }
 }
 
-impl Change for RaidAll {
+impl BulkChange for RaidAll {
     const VERB: &str = "raid";
 
-    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+    fn action(_: Resource, body: InputNode) -> Result<BulkAction, Problem> {
         let order: Self = muster_input::read_as(body)?;
         let request = PowerRequest::Raid {
             may_erase: order.erase,
         };
-        Ok(Action::Power(request, batch(order.batch, order.at_once)))
+        Ok(BulkAction::Power(
+            request,
+            batch(order.batch, order.at_once),
+        ))
     }
 }
 
-impl Change for FirmwareAll {
+impl BulkChange for FirmwareAll {
     const VERB: &str = "firmware";
 
-    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+    fn action(_: Resource, body: InputNode) -> Result<BulkAction, Problem> {
         let order: Self = muster_input::read_as(body)?;
-        Ok(Action::Power(
+        Ok(BulkAction::Power(
             PowerRequest::Firmware(order.update),
             batch(order.batch, order.at_once),
         ))
@@ -227,44 +230,44 @@ fn batch(name: Option<String>, at_once: Option<u32>) -> Batch {
     }
 }
 
-impl Change for LabelAll {
+impl BulkChange for LabelAll {
     const VERB: &str = "label";
 
-    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
-        muster_input::read_as(body).map(Action::Label)
+    fn action(_: Resource, body: InputNode) -> Result<BulkAction, Problem> {
+        muster_input::read_as(body).map(BulkAction::Label)
     }
 }
 
-impl Change for MaintainAll {
+impl BulkChange for MaintainAll {
     const VERB: &str = "maintenance";
 
-    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+    fn action(_: Resource, body: InputNode) -> Result<BulkAction, Problem> {
         muster_input::read_as(body)
-            .map(|Self { reason, end }| Action::Maintain((!end).then_some(reason)))
+            .map(|Self { reason, end }| BulkAction::Maintain((!end).then_some(reason)))
     }
 }
 
-impl Change for RetireAll {
+impl BulkChange for RetireAll {
     const VERB: &str = "retire";
 
-    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+    fn action(_: Resource, body: InputNode) -> Result<BulkAction, Problem> {
         muster_input::read_as(body)
-            .map(|Self { reason, undo }| Action::Retire((!undo).then_some(reason)))
+            .map(|Self { reason, undo }| BulkAction::Retire((!undo).then_some(reason)))
     }
 }
 
-impl Change for DeleteAll {
+impl BulkChange for DeleteAll {
     const VERB: &str = "delete";
 
-    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
-        muster_input::parse(body.into()).map(|Self {}| Action::Delete)
+    fn action(_: Resource, body: InputNode) -> Result<BulkAction, Problem> {
+        muster_input::parse(body.into()).map(|Self {}| BulkAction::Delete)
     }
 }
 
-impl Change for PatchAll {
+impl BulkChange for PatchAll {
     const VERB: &str = "patch";
 
-    fn action(resource: Resource, mut body: Node) -> Result<Action, Problem> {
+    fn action(resource: Resource, mut body: InputNode) -> Result<BulkAction, Problem> {
         let Resource::Objects(kind) = resource else {
             return Err(Problem::new(Code::Invalid, "only objects can be patched"));
         };
@@ -278,11 +281,12 @@ impl Change for PatchAll {
                 "belongs to one object; leave it out",
             ));
         }
-        muster_input::parse(body.into()).map(|DeleteAll {}| Action::Patch(Patch::Merge(changes)))
+        muster_input::parse(body.into())
+            .map(|DeleteAll {}| BulkAction::Patch(Patch::Merge(changes)))
     }
 }
 
-impl Action {
+impl BulkAction {
     /// Says so if the item is a machine that one of these marks keeps from this action.
     pub fn spares(&self, state: &State, item: &Item, marks: &[&str]) -> Option<PlannedMachine> {
         let Item::Object(record) = item else {
@@ -328,9 +332,9 @@ impl Action {
                     address: record.object.address,
                 };
                 permit::command(app, rights, &command)?;
-                let plan = Plan {
+                let plan = BulkPlan {
                     if_match: Some(record.revision),
-                    ..Plan::of(command)
+                    ..BulkPlan::of(command)
                 };
                 Ok(plan.write_if(record.object.free || record.object.state == LeaseState::Bound))
             }
@@ -343,7 +347,7 @@ impl Action {
         &self,
         app: &App,
         rights: &Rights,
-        record: &Record<Object>,
+        record: &StoredRecord<Object>,
     ) -> Result<Decision, Problem> {
         let Object::Machine(stored) = &record.object else {
             return Ok(Decision::Unchanged);
@@ -390,9 +394,9 @@ impl Action {
         };
         permit::command(app, rights, &command)?;
         let may_erase = matches!(self, Self::Power(PowerRequest::Raid { may_erase: true }, _));
-        let plan = Plan {
+        let plan = BulkPlan {
             overwritten: may_erase.then(|| cluster.read(|state| view::overwritten(state, machine))),
-            ..Plan::new(record, vec![command])
+            ..BulkPlan::new(record, vec![command])
         };
         Ok(plan.write_if(is_needed))
     }
@@ -401,7 +405,7 @@ impl Action {
 async fn plan_patch(
     app: &App,
     rights: &Rights,
-    record: &Record<Object>,
+    record: &StoredRecord<Object>,
     patch: &Patch,
     force: Force,
 ) -> Result<Decision, Problem> {
@@ -419,27 +423,27 @@ async fn plan_patch(
         object: settled.object,
         mode: PutMode::Replace,
     });
-    Ok(Decision::from(Plan {
+    Ok(Decision::from(BulkPlan {
         report,
         warnings,
-        ..Plan::new(record, commands)
+        ..BulkPlan::new(record, commands)
     }))
 }
 
 async fn plan_delete(
     app: &App,
     rights: &Rights,
-    record: &Record<Object>,
+    record: &StoredRecord<Object>,
     force: Force,
 ) -> Result<Decision, Problem> {
     let (kind, key) = (record.object.kind(), record.object.key());
     let deleted = [(kind, key.clone())];
     let command = Command::Delete { kind, key };
     permit::command(app, rights, &command)?;
-    Ok(Decision::from(Plan {
+    Ok(Decision::from(BulkPlan {
         report: trial::before_write(app, rights, &[], &deleted, force).await?,
         warnings: warnings_of(app, rights, &[], &deleted).await,
-        ..Plan::new(record, vec![command])
+        ..BulkPlan::new(record, vec![command])
     }))
 }
 

@@ -5,12 +5,14 @@ use muster_site::{dhcp_notes, view};
 use muster_storage::Command;
 use muster_storage::access::Rights;
 use muster_storage::command::{PowerCommand, PutMode};
-use muster_storage::model::{Batch, InstallPhase, Machine, Object, ObjectKind, PowerPhase, Record};
+use muster_storage::model::{
+    Batch, InstallPhase, Machine, Object, ObjectKind, PowerPhase, StoredRecord,
+};
 use muster_types::Problem;
 use muster_types::bulk::InstallAll;
 use muster_types::query::Force;
 
-use super::action::{Decision, Plan};
+use super::action::{BulkPlan, Decision};
 use crate::App;
 use crate::rest::machines::install_inputs::InstallInputs;
 use crate::rest::machines::{boot_iso, redfish};
@@ -20,7 +22,7 @@ use crate::rest::write::{permit, trial};
 pub async fn plan(
     app: &App,
     rights: &Rights,
-    record: &Record<Object>,
+    record: &StoredRecord<Object>,
     order: &InstallAll,
     batch: Option<&Batch>,
     force: Force,
@@ -59,7 +61,7 @@ pub async fn plan(
         given = inputs.given_to(app, rights, stored, bootenv)?;
         commands.insert(0, inputs.put(app, rights, &given, PutMode::Replace)?);
     }
-    let mut plan = Plan::new(record, commands);
+    let mut plan = BulkPlan::new(record, commands);
     if virtual_media {
         boot_iso::check(app, machine).await?;
     } else {

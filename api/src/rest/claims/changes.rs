@@ -12,13 +12,13 @@ use serde_json::json;
 use super::changed;
 use crate::rest::request::body::Document;
 use crate::rest::write::{AuthenticatedCaller, Caller, write};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// The most SSH keys of a transfer. They go into the log before the size of the claim is checked.
 const KEYS_MAX: usize = 100;
 
 pub(super) async fn extend(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<ClaimExtension>,
 ) -> Result<Json<PooledMachinePage>, Problem> {
@@ -53,7 +53,7 @@ pub(super) async fn extend(
 }
 
 pub(super) async fn transfer(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<ClaimTransfer>,
 ) -> Result<Json<PooledMachinePage>, Problem> {

@@ -24,7 +24,7 @@ use crate::rest::os_inputs::{self, Values};
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, write};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// The fields by which everybody may choose, though they may not read free machines.
 const OPEN_FIELDS: [&str; 5] = ["name", "uuid", "macs", "labels", HARDWARE];
@@ -34,7 +34,7 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn claim(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     Forced(force): Forced,
     body: Document<NewClaim>,

@@ -4,10 +4,10 @@ use axum::Json;
 use axum::extract::State;
 use muster_site::{view, visible};
 use muster_storage::Command;
-use muster_storage::access::Target;
+use muster_storage::access::AccessTarget;
 use muster_storage::command::{ClaimCommand, JobOrder, PutMode};
 use muster_storage::model::{MachineClaim, MachinePool, Object, ObjectKind};
-use muster_storage::state::Plan;
+use muster_storage::state::JobPlan;
 use muster_types::Problem;
 use muster_types::claims::{
     self as api, ClaimsQuery, Offer, PoolState, PoolUsage, PooledMachinePage, Withdrawal,
@@ -16,7 +16,7 @@ use muster_types::values::Page;
 use uuid::Uuid;
 
 use super::{changed, is_meant, named, page};
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::jobs::trial::{Doubts, try_bootenvs};
@@ -54,7 +54,7 @@ fn check_no_user_data(
 }
 
 async fn offer(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Offer>,
 ) -> Result<Json<PooledMachinePage>, Problem> {
@@ -148,7 +148,7 @@ fn plan_release(
     pool: &str,
     machines: &[Uuid],
     power: bool,
-) -> Option<Plan> {
+) -> Option<JobPlan> {
     let is_planned = |uuid: &Uuid| {
         let machine = state.machine_with_uuid(*uuid);
         machine.is_some_and(|machine| machine.bmc.is_some() == power)
@@ -169,7 +169,7 @@ fn plan_release(
 }
 
 async fn withdraw(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Withdrawal>,
 ) -> Result<Json<PooledMachinePage>, Problem> {
@@ -196,7 +196,7 @@ async fn withdraw(
 }
 
 async fn list(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(query): Params<ClaimsQuery>,
 ) -> Result<Json<PooledMachinePage>, Problem> {
@@ -210,16 +210,17 @@ async fn list(
 }
 
 async fn usage(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
 ) -> Result<Json<Page<PoolUsage>>, Problem> {
     Ok(Json(app.cluster.read(|state| {
         let items = state
             .all::<MachinePool>()
             .filter(|it| {
-                access
-                    .rights
-                    .sees(&Target::named(ObjectKind::MachinePool, it.name.as_str()))
+                access.rights.sees(&AccessTarget::named(
+                    ObjectKind::MachinePool,
+                    it.name.as_str(),
+                ))
             })
             .map(|it| view::pool_usage(state, &it.name));
         Page::whole(items.collect(), state.revision())

@@ -16,10 +16,10 @@ use crate::rest::os_inputs::{self, Values};
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::{AuthenticatedCaller, permit, rejected, write};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub(super) async fn rebuild(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     Forced(force): Forced,
     body: Document<Rebuild>,

@@ -11,7 +11,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures::StreamExt as _;
 use muster_site::cluster_error::OrProblem as _;
-use muster_storage::access::{Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Scope, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::Artifact;
 use muster_types::cluster::{self as api, BackupQuery};
@@ -22,7 +22,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Params, text};
-use crate::{App, Shared, audit, auth};
+use crate::{App, SharedApp, audit, auth};
 
 /// The passphrase in Base64, so that it may have any characters.
 pub const PASSPHRASE: HeaderName = HeaderName::from_static("muster-passphrase");
@@ -43,7 +43,7 @@ pub fn bind(handlers: &mut Handlers) {
 /// Everything that this node has applied, as one file. It includes all writes that were confirmed before. A file
 /// without its end is incomplete, so check it.
 async fn get(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     OriginalUri(uri): OriginalUri,
     Params(BackupQuery { artifacts }): Params<BackupQuery>,
@@ -52,7 +52,7 @@ async fn get(
     auth::informed_for(&app, &access).await?;
     access
         .rights
-        .require(Verb::Secrets, &Target::all(Scope::Backups))?;
+        .require(Verb::Secrets, &AccessTarget::all(Scope::Backups))?;
     let passphrase = passphrase(&headers)?;
     if artifacts {
         app.refuse_on_witness("stores no artifacts")?;
@@ -91,7 +91,7 @@ async fn get(
     });
     // An error before the first byte becomes a normal answer. A later one breaks off the answer.
     let first = match pieces.recv().await {
-        Some(Err(muster_raft::Error::Refused(detail))) => {
+        Some(Err(muster_raft::ClusterError::Refused(detail))) => {
             return Err(Problem::invalid("passphrase", detail));
         }
         Some(first) => first.or_problem()?,
@@ -149,7 +149,7 @@ fn check_artifacts(app: &App) -> Result<(), Problem> {
 }
 
 /// Passes on what is written.
-struct Pieces(mpsc::Sender<Result<Bytes, muster_raft::Error>>);
+struct Pieces(mpsc::Sender<Result<Bytes, muster_raft::ClusterError>>);
 
 impl Write for Pieces {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {

@@ -14,7 +14,7 @@ use crate::rest::DONE;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::write::{AuthenticatedCaller, Caller};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_CA_ROTATION, status);
@@ -23,12 +23,12 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::CANCEL_CA_ROTATION, cancel);
 }
 
-async fn status(State(app): State<Shared>, access: Access) -> Json<CaRotation> {
+async fn status(State(app): State<SharedApp>, access: Access) -> Json<CaRotation> {
     Json(ca_rotation::status(&app.cluster, &access.rights).await)
 }
 
 async fn begin(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Nothing>,
 ) -> Result<Json<CaRotation>, Problem> {
@@ -42,7 +42,7 @@ async fn begin(
 }
 
 async fn finish(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<CaRotationEnd>,
 ) -> Result<StatusCode, Problem> {
@@ -87,7 +87,7 @@ fn key_to_keep(state: &muster_storage::State, next_ca: Sha256) -> Option<u32> {
 }
 
 async fn cancel(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
 ) -> Result<StatusCode, Problem> {
     let author = orders::authorize(&app, &caller.access)?;

@@ -7,11 +7,11 @@ use axum::response::Response;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::node::Question;
 use muster_site::visible;
-use muster_storage::access::{Denied, Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Denied, Rights, Scope, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::ObjectKind;
 use muster_types::Problem;
-use muster_types::cluster::{self as api, Diagnosis, Failure, NodeFacts, NodeLog, Probe};
+use muster_types::cluster::{self as api, Diagnosis, DrillFailure, NodeFacts, NodeLog, Probe};
 use serde_json::Value;
 
 use super::health::exposition;
@@ -21,8 +21,8 @@ use crate::rest::DONE;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::{Key, Params};
-use crate::{Shared, audit};
+use crate::rest::request::extract::{KeyInPath, Params};
+use crate::{SharedApp, audit};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::DIAGNOSE, diagnose);
@@ -34,7 +34,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 /// Findings about the site, with the facts behind them.
 async fn diagnose(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(asked): Params<Probe>,
 ) -> Result<Json<Diagnosis>, Problem> {
@@ -57,12 +57,12 @@ async fn diagnose(
 /// Whether the object that a finding is about may be read. It may be one that viewers do not see, such as a user.
 fn may_read(rights: &Rights, kind: Option<&str>, key: Option<&str>) -> bool {
     let object = kind.and_then(|it| it.parse::<ObjectKind>().ok()).zip(key);
-    object.is_none_or(|(kind, key)| rights.may(Verb::Read, &Target::named(kind, key)))
+    object.is_none_or(|(kind, key)| rights.may(Verb::Read, &AccessTarget::named(kind, key)))
 }
 
 /// Findings and logs are free text that can name anything in the site.
 fn require_site(rights: &Rights) -> Result<(), Denied> {
-    let cluster = Target::all(Scope::Cluster);
+    let cluster = AccessTarget::all(Scope::Cluster);
     rights.require(Verb::Read, &cluster)?;
     let why = "the answer can name anything in the site, so you need the permission `read` on all of it; ask an \
                administrator for the role `viewer`";
@@ -74,9 +74,9 @@ fn require_site(rights: &Rights) -> Result<(), Denied> {
 
 /// Facts about a node.
 async fn facts(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(asked): Params<Probe>,
 ) -> Result<Encoded<NodeFacts>, Problem> {
     require_site(&access.rights)?;
@@ -89,27 +89,27 @@ async fn facts(
 
 /// The metrics of a node, in the Prometheus text format.
 async fn metrics(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Response, Problem> {
     access
         .rights
-        .require(Verb::Read, &Target::all(Scope::Metrics))?;
+        .require(Verb::Read, &AccessTarget::all(Scope::Metrics))?;
     let text = ask(&app, &key, Question::Metrics).await?;
     Ok(exposition(text.as_str().unwrap_or_default().to_owned()))
 }
 
 /// The latest log lines of a node. They tell who did what, as the audit record does.
 async fn log(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<NodeLog>, Problem> {
     require_site(&access.rights)?;
     access
         .rights
-        .require(Verb::Read, &Target::all(Scope::Audit))?;
+        .require(Verb::Read, &AccessTarget::all(Scope::Audit))?;
     let act = orders::on_node(&app, &access, "read", app.cluster.find(&key).or_problem()?);
     audit::record(
         &app,
@@ -126,15 +126,15 @@ async fn log(
 
 /// Makes a node fail, for a drill. The caller measures the effect.
 async fn fail(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
-    body: Document<Failure>,
+    KeyInPath(key): KeyInPath,
+    body: Document<DrillFailure>,
 ) -> Result<StatusCode, Problem> {
-    let how: Failure = body.parse()?;
+    let how: DrillFailure = body.parse()?;
     let order = match how {
-        Failure::Kill { .. } => "kill for a drill".to_owned(),
-        Failure::Pause { millis } => format!("pause {millis} ms for a drill"),
+        DrillFailure::Kill { .. } => "kill for a drill".to_owned(),
+        DrillFailure::Pause { millis } => format!("pause {millis} ms for a drill"),
     };
     orders::record(
         &app,
@@ -149,7 +149,7 @@ async fn fail(
     Ok(DONE)
 }
 
-async fn ask(app: &Shared, key: &str, question: Question) -> Result<Value, Problem> {
+async fn ask(app: &SharedApp, key: &str, question: Question) -> Result<Value, Problem> {
     let node = app.cluster.find(key).or_problem()?;
     app.node.ask(node, question).await.or_problem()
 }

@@ -5,13 +5,13 @@ use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use muster_raft::HealthState;
-use muster_storage::access::{Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Scope, Verb};
 use muster_types::service::{self as api, Checked, Health};
 use muster_types::{Code, Problem};
 
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_HEALTH, healthz);
@@ -29,7 +29,7 @@ pub fn not_serving(why: &str, fault: Option<String>) -> Json<Health> {
 }
 
 /// The process is alive and answers, with or without a quorum. The answer includes the fault of the node, if any.
-async fn healthz(State(app): State<Shared>) -> Json<Health> {
+async fn healthz(State(app): State<SharedApp>) -> Json<Health> {
     Json(Health {
         status: Checked::Alive,
         fault: app.cluster.fault(),
@@ -38,7 +38,7 @@ async fn healthz(State(app): State<Shared>) -> Json<Health> {
 }
 
 /// The node serves, reaches a quorum and is healthy.
-async fn readyz(State(app): State<Shared>) -> Result<Json<Health>, Problem> {
+async fn readyz(State(app): State<SharedApp>) -> Result<Json<Health>, Problem> {
     match why_not_ready(&app) {
         Some(why) => Err(Problem::new(Code::NotReady, why)),
         None => Ok(Json(Health {
@@ -75,10 +75,10 @@ fn why_not_ready(app: &App) -> Option<String> {
 }
 
 /// Metrics of this node.
-pub async fn metrics(State(app): State<Shared>, access: Access) -> Result<Response, Problem> {
+pub async fn metrics(State(app): State<SharedApp>, access: Access) -> Result<Response, Problem> {
     access
         .rights
-        .require(Verb::Read, &Target::all(Scope::Metrics))?;
+        .require(Verb::Read, &AccessTarget::all(Scope::Metrics))?;
     Ok(exposition(app.node.metrics()))
 }
 

@@ -17,7 +17,7 @@ use crate::rest::handlers::Handlers;
 use crate::rest::request::body::without_wishes;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, write};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// How many objects are encrypted again in one write.
 const PART: usize = 500;
@@ -35,7 +35,7 @@ pub fn bind(handlers: &mut Handlers) {
 /// Encrypts all secrets with a new key, then deletes the older keys. If it is interrupted, it can be started again,
 /// and then does everything from the beginning.
 async fn rotate(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     Forced(force): Forced,
     body: Body,

@@ -9,7 +9,7 @@ use muster_site::visible;
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, NodeId};
 use muster_types::cluster::{
-    self as api, LastCopy, Node, NodeImpact, Outage, OutageQuery, RemovedNode,
+    self as api, LastCopy, NodeAnswer, NodeImpact, Outage, OutageQuery, RemovedNode,
 };
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
@@ -19,11 +19,11 @@ use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::{Key, Params};
+use crate::rest::request::extract::{KeyInPath, Params};
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::{AuthenticatedCaller, write};
 use crate::rest::{DONE, lookup};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_NODE, get_one);
@@ -34,10 +34,10 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn get_one(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
-) -> Result<Encoded<Node>, Problem> {
+    KeyInPath(key): KeyInPath,
+) -> Result<Encoded<NodeAnswer>, Problem> {
     match lookup::item(&access.rights, &app, Resource::Nodes, &key) {
         Some(Item::Node(node)) => Ok(Encoded::new(Json(&node.1))),
         _ => Err(lookup::missing(&access.rights, &app, Resource::Nodes, &key)),
@@ -45,9 +45,9 @@ async fn get_one(
 }
 
 async fn remove(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
     let author = orders::authorize(&app, &caller.access)?;
@@ -59,7 +59,7 @@ async fn remove(
 }
 
 async fn confirm_off(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<RemovedNode>,
 ) -> Result<StatusCode, Problem> {
@@ -92,16 +92,16 @@ async fn confirm_off(
 }
 
 async fn get_impact(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<NodeImpact>, Problem> {
     let node = app.cluster.find(&key).or_problem()?;
     Ok(Json(impact(&app, &access, node).await))
 }
 
 async fn get_outage(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     Params(OutageQuery { nodes }): Params<OutageQuery>,
 ) -> Result<Json<Outage>, Problem> {
     let keys = nodes

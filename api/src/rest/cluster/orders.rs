@@ -2,7 +2,7 @@
 
 use muster_raft::Author;
 use muster_storage::NodeId;
-use muster_storage::access::{Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Scope, Verb};
 use muster_storage::journal::Act;
 use muster_types::Problem;
 
@@ -14,7 +14,7 @@ pub fn authorize(app: &App, sender: &Sender) -> Result<Author, Problem> {
     let now = app.cluster.now();
     app.cluster.read(|state| {
         let rights = sender.rights_now(state, now)?;
-        rights.require(Verb::Admin, &Target::all(Scope::Cluster))?;
+        rights.require(Verb::Admin, &AccessTarget::all(Scope::Cluster))?;
         Ok(Author {
             actor: sender.actor.clone(),
             origin: Some(Box::new(sender.origin.clone())),

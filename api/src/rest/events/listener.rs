@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use muster_site::visible;
-use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
 use muster_types::Problem;
 
 use crate::App;
@@ -38,9 +38,9 @@ impl Listener {
         let readable = self
             .scopes
             .iter()
-            .find(|scope| rights.sees(&Target::any(**scope)));
+            .find(|scope| rights.sees(&AccessTarget::any(**scope)));
         if let (None, Some(first)) = (readable, self.scopes.first()) {
-            rights.require(Verb::Read, &Target::any(*first))?;
+            rights.require(Verb::Read, &AccessTarget::any(*first))?;
         }
         Ok(rights)
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
-use muster_site::query::{Condition, Reader};
+use muster_site::query::{Condition, ItemReader};
 use muster_storage::Revision;
 use muster_storage::access::Rights;
 use muster_types::objects::{self as api, Awaited, WAIT_SECS_MAX, WaitQuery};
@@ -22,8 +22,8 @@ use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::extract::ResourcePath;
-use crate::rest::request::extract::{Key, Params};
-use crate::{App, Shared};
+use crate::rest::request::extract::{KeyInPath, Params};
+use crate::{App, SharedApp};
 
 /// How long a request waits by default, in seconds.
 const TIMEOUT_SECS: u64 = 30 * 60;
@@ -49,10 +49,10 @@ pub fn bind(handlers: &mut Handlers) {
 
 /// Answers when the condition holds.
 async fn wait(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     ResourcePath(resource): ResourcePath,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(asked): Params<WaitQuery>,
 ) -> Result<Json<Awaited>, Problem> {
     let goal = match asked.r#for.trim() {
@@ -133,7 +133,7 @@ impl Goal {
                 .iter()
                 .try_for_each(|field| field.require(rights, &target))
         })?;
-        let mut reader = Reader::new(rights, &app.cluster, resource, condition.fields());
+        let mut reader = ItemReader::new(rights, &app.cluster, resource, condition.fields());
         reader.hear_agents(&app.cluster, Some(&item)).await;
         let is_met = reader.matches(&app.cluster, &item, condition);
         Ok(app.cluster.read(|state| match is_met {

@@ -9,17 +9,17 @@ use axum::http::HeaderMap;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse as _, Response};
 use futures::StreamExt as _;
-use muster_site::query::{Condition, Item, Order, Reader, Scan};
+use muster_site::query::{Condition, Item, ItemReader, Order, Scan};
 use muster_site::{query, visible};
-use muster_storage::access::{Rights, Scope, Target};
-use muster_storage::event::{Action, Subject};
-use muster_storage::model::{Machine, Object, Record};
-use muster_storage::{Change, Revision};
+use muster_storage::access::{AccessTarget, Rights, Scope};
+use muster_storage::event::{ChangeAction, Subject};
+use muster_storage::model::{Machine, Object, StoredRecord};
+use muster_storage::{Revision, StateChange};
 use muster_types::events::{self as api, EventAction, WatchQuery};
 use muster_types::resource::{Resource, event_kind, event_kinds};
 use muster_types::selector::quoted;
 use muster_types::values::to_json;
-use muster_types::values::{Fields, Time};
+use muster_types::values::{OpenFields, Time};
 use muster_types::{Problem, fields};
 use serde_json::json;
 use tokio::sync::mpsc;
@@ -31,7 +31,7 @@ use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::Params;
 use crate::rest::{events, lookup};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// How many events wait for a slow client. The rest stays in the history.
 const QUEUE_MAX: usize = 16;
@@ -62,7 +62,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 /// Answers with a stream of server-sent events.
 async fn get(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(asked): Params<WatchQuery>,
     headers: HeaderMap,
@@ -85,7 +85,7 @@ async fn get(
     let (after, permit) = events::start(&app, resumed)?;
     let (client, events) = mpsc::channel(QUEUE_MAX);
     let mut watch = Watch {
-        reader: Reader::new(&rights, &app.cluster, Resource::MACHINES, []),
+        reader: ItemReader::new(&rights, &app.cluster, Resource::MACHINES, []),
         rights,
         listener: listener.clone(),
         app: Arc::clone(&app),
@@ -145,14 +145,14 @@ fn selector(
 }
 
 struct Watch {
-    app: Shared,
+    app: SharedApp,
     listener: Listener,
     /// The rights by which `reader` reads.
     rights: Rights,
     client: mpsc::Sender<Event>,
     kinds: BTreeSet<&'static str>,
     selector: Condition,
-    reader: Reader,
+    reader: ItemReader,
     /// The machines that match the selector and may be read, if the watch is narrowed.
     selected: BTreeSet<Uuid>,
     /// For changes up to this revision it is not known whether their machine matched before.
@@ -168,7 +168,9 @@ impl Watch {
             let whole = Resource::all().map(|resource| (resource, resource.singular()));
             let parts = ["install", "lock", "claim"].map(|kind| (Resource::MACHINES, kind));
             for (resource, kind) in whole.chain(parts) {
-                if self.kinds.contains(kind) && self.rights.sees(&Target::any(resource.scope())) {
+                if self.kinds.contains(kind)
+                    && self.rights.sees(&AccessTarget::any(resource.scope()))
+                {
                     self.list(resource, kind).await?;
                 }
             }
@@ -195,7 +197,7 @@ impl Watch {
             };
             let rights = self.listener.rights(&self.app).ok()?;
             if rights != self.rights {
-                self.reader = Reader::new(&rights, &self.app.cluster, Resource::MACHINES, []);
+                self.reader = ItemReader::new(&rights, &self.app.cluster, Resource::MACHINES, []);
                 self.rights = rights;
                 self.selected.clear();
                 self.select(before).await?;
@@ -221,7 +223,8 @@ impl Watch {
     /// Whether machines can leave the watch without being deleted.
     fn is_narrowed(&self) -> bool {
         !self.selector.is_empty()
-            || self.kinds.contains("machine") && !self.rights.sees(&Target::all(Scope::MACHINES))
+            || self.kinds.contains("machine")
+                && !self.rights.sees(&AccessTarget::all(Scope::MACHINES))
     }
 
     async fn select(&mut self, after: Revision) -> Option<()> {
@@ -244,7 +247,7 @@ impl Watch {
                 self.selected_at = state.revision();
                 let changes = state.events_after(after).into_iter().flatten();
                 changes
-                    .filter(|it| it.action == Action::Deleted)
+                    .filter(|it| it.action == ChangeAction::Deleted)
                     .cloned()
                     .collect()
             });
@@ -262,7 +265,7 @@ impl Watch {
     /// These events have no id. So a client that loses the stream here gets the whole list again.
     async fn list(&self, resource: Resource, kind: &str) -> Option<()> {
         let cluster = &self.app.cluster;
-        let reader = Reader::new(&self.rights, cluster, resource, []);
+        let reader = ItemReader::new(&self.rights, cluster, resource, []);
         let mut scan = Scan::new(
             &self.rights,
             cluster,
@@ -300,7 +303,7 @@ impl Watch {
                         actor: None,
                         kind: Some(kind.to_owned()),
                         key: key.as_str().map(str::to_owned),
-                        object: Some(Fields(object.clone())),
+                        object: Some(OpenFields(object.clone())),
                     };
                     self.client.send(events::data(&listed)).await.ok()?;
                 }
@@ -317,7 +320,7 @@ impl Watch {
     }
 
     /// A change as the client gets it, if it wants it.
-    fn show(&mut self, change: &Change) -> Option<api::Event> {
+    fn show(&mut self, change: &StateChange) -> Option<api::Event> {
         let subject = &change.subject;
         match subject {
             Subject::Object(Object::Machine(machine)) if self.is_narrowed() => self
@@ -328,13 +331,13 @@ impl Watch {
         }
     }
 
-    fn visible(&self, change: &Change) -> Option<api::Event> {
+    fn visible(&self, change: &StateChange) -> Option<api::Event> {
         self.app
             .cluster
             .read(|state| visible::change(&self.rights, state, change))
     }
 
-    fn show_machine(&mut self, change: &Change, machine: &Machine) -> Option<api::Event> {
+    fn show_machine(&mut self, change: &StateChange, machine: &Machine) -> Option<api::Event> {
         let was_selected = self.selected.contains(&machine.uuid);
         let (matched, matches) = self.reselect(change, machine);
         let Some(mut shown) = (matched || matches).then(|| self.visible(change))? else {
@@ -347,7 +350,9 @@ impl Watch {
                 actor: None,
                 kind: Some("machine".to_owned()),
                 key: Some(machine.name.clone()),
-                object: Some(Fields(json!({"name": machine.name, "uuid": machine.uuid}))),
+                object: Some(OpenFields(
+                    json!({"name": machine.name, "uuid": machine.uuid}),
+                )),
             });
         };
         if !matches {
@@ -357,8 +362,8 @@ impl Watch {
     }
 
     /// Whether a machine may have matched the selector before a change, and whether it matches after it.
-    fn reselect(&mut self, change: &Change, machine: &Machine) -> (bool, bool) {
-        let item = Item::Object(Arc::new(Record {
+    fn reselect(&mut self, change: &StateChange, machine: &Machine) -> (bool, bool) {
+        let item = Item::Object(Arc::new(StoredRecord {
             revision: change.revision,
             created_at: change.at,
             updated_at: change.at,
@@ -375,10 +380,10 @@ impl Watch {
         };
         let is_unknown = change.revision <= self.selected_at && can_change();
         let matched = self.selected.remove(&machine.uuid) || is_unknown;
-        if matches && change.action != Action::Deleted {
+        if matches && change.action != ChangeAction::Deleted {
             self.selected.insert(machine.uuid);
         }
-        (matched && change.action == Action::Updated, matches)
+        (matched && change.action == ChangeAction::Updated, matches)
     }
 }
 

@@ -23,9 +23,9 @@ use crate::rest::DONE;
 use crate::rest::accounts::tokens::token_of;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::Key;
+use crate::rest::request::extract::KeyInPath;
 use crate::rest::write::{AuthenticatedCaller, Caller, write};
-use crate::{App, Shared, auth};
+use crate::{App, SharedApp, auth};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::ANNOUNCE_UPLOADS, announce);
@@ -64,7 +64,7 @@ async fn file(app: &App, parts: &mut Parts) -> Option<String> {
         return None;
     }
     let uploads = path.starts_with("/uploads/");
-    let Key(key) = Key::from_request_parts(parts, &()).await.ok()?;
+    let KeyInPath(key) = KeyInPath::from_request_parts(parts, &()).await.ok()?;
     match uploads {
         true => app.cluster.upload_path(key.parse().ok()?),
         false => {
@@ -120,7 +120,7 @@ pub async fn keep_going<'a>(
 
 /// Announces files to upload. Refuses those that cannot be taken, before the first byte is sent.
 async fn announce(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Announcement>,
 ) -> Result<StatusCode, Problem> {

@@ -18,10 +18,10 @@ use super::incoming::{Sink, disk, pour, thread_failed};
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::objects;
-use crate::rest::request::extract::{Key, Params, created};
+use crate::rest::request::extract::{KeyInPath, Params, created};
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, permit, write};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// How many uploads may run at the same time. More are refused, and can be tried again.
 const UPLOADS_MAX: usize = 16;
@@ -34,9 +34,9 @@ pub fn bind(handlers: &mut Handlers) {
 
 /// Takes a file. Answers once a quorum of nodes has the verified bytes and the record is committed.
 async fn upload(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(path): Key,
+    KeyInPath(path): KeyInPath,
     Params(expected): Params<UploadQuery>,
     conditions: Conditions,
     body: Body,
@@ -131,7 +131,7 @@ pub async fn publish(
         .await;
     let holders = spread.map_err(|error| match error {
         // Too few nodes can take it now.
-        muster_raft::Error::Refused(detail) => Problem::new(Code::Unavailable, detail),
+        muster_raft::ClusterError::Refused(detail) => Problem::new(Code::Unavailable, detail),
         other => muster_site::cluster_error::problem(other),
     })?;
     let caller = announced::continued(app, caller, path);

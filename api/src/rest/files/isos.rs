@@ -6,16 +6,16 @@ use std::path::{Path, PathBuf};
 
 use axum::Json;
 use axum::extract::State;
-use muster_content::Refusal;
+use muster_content::ContentRefusal;
 use muster_content::media::rules::Systems;
-use muster_content::media::source::{Image, Source};
+use muster_content::media::source::{Image, MediumSource};
 use muster_content::media::{artifact_path, recognise};
 use muster_raft::ArtifactWriter;
-use muster_storage::access::{Target, Verb};
+use muster_storage::access::{AccessTarget, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Content, Medium, ObjectKind, Sha256};
 use muster_types::uploads::{self as api, Recognised, UploadedIso};
-use muster_types::values::Fields;
+use muster_types::values::OpenFields;
 use muster_types::{Code, Problem};
 
 use super::artifacts::{check_upload, publish};
@@ -25,22 +25,25 @@ use crate::rest::lookup;
 use crate::rest::request::body::Document;
 use crate::rest::write::rejected::of_content;
 use crate::rest::write::{AuthenticatedCaller, Caller};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::RECOGNISE_ISO, post);
 }
 
 async fn post(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<UploadedIso>,
 ) -> Result<Json<Recognised>, Problem> {
     let UploadedIso { artifact, system } = body.read()?;
     let rights = caller.rights();
-    rights.require(Verb::Read, &Target::all(ObjectKind::Content))?;
+    rights.require(Verb::Read, &AccessTarget::all(ObjectKind::Content))?;
     let (sha256, installed) = app.cluster.read(|state| {
-        let may = rights.may(Verb::Read, &Target::named(ObjectKind::Artifact, &artifact));
+        let may = rights.may(
+            Verb::Read,
+            &AccessTarget::named(ObjectKind::Artifact, &artifact),
+        );
         let found = state.artifact(&artifact).filter(|_| may);
         let found = found
             .ok_or_else(|| lookup::not_found(rights, state, ObjectKind::Artifact, &artifact))?;
@@ -64,7 +67,7 @@ async fn post(
         medium.files.insert(inside.clone(), path);
     }
     Ok(Json(Recognised {
-        medium: Fields::of(&medium),
+        medium: OpenFields::of(&medium),
         warnings: source.warnings.clone(),
     }))
 }
@@ -74,8 +77,8 @@ fn describe(
     artifact: String,
     system: Option<String>,
     installed: Vec<Content>,
-) -> Result<(Medium, Source), Refusal> {
-    let mut source = Source::new(Some(Image::open(file, artifact.clone())?), BTreeMap::new());
+) -> Result<(Medium, MediumSource), ContentRefusal> {
+    let mut source = MediumSource::new(Some(Image::open(file, artifact.clone())?), BTreeMap::new());
     let systems = Systems::with_built_in(installed)?;
     let mut medium = match system {
         Some(system) => recognise::as_system(&mut source, &systems.rules(&system)?)?,

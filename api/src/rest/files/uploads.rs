@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use muster_raft::{UPLOAD_KEPT, Upload, UploadNote};
-use muster_storage::access::{Target, Verb};
+use muster_storage::access::{AccessTarget, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{ObjectKind, Sha256};
 use muster_types::uploads::{self as api, TUS_MEDIA_TYPE, TUS_VERSION};
@@ -22,9 +22,9 @@ use super::artifacts::{check_upload, publish};
 use super::incoming::{Sink, disk, pour, thread_failed};
 use crate::rest::DONE;
 use crate::rest::handlers::Handlers;
-use crate::rest::request::extract::{Key, text};
+use crate::rest::request::extract::{KeyInPath, text};
 use crate::rest::write::{AuthenticatedCaller, Caller};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 const RESUMABLE: HeaderName = HeaderName::from_static("tus-resumable");
 const UPLOAD_LENGTH: HeaderName = HeaderName::from_static("upload-length");
@@ -41,7 +41,7 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 /// The supported parts of the protocol.
-async fn capabilities(State(app): State<Shared>) -> Response {
+async fn capabilities(State(app): State<SharedApp>) -> Response {
     let most = app
         .cluster
         .read(|state| state.settings().artifacts.max_bytes);
@@ -99,7 +99,7 @@ pub fn metadata(headers: &HeaderMap, name: &str) -> Result<String, Problem> {
 
 /// Begins an upload. With `resume` in its metadata, an interrupted upload of the same file and user is continued.
 async fn begin(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
@@ -177,9 +177,9 @@ async fn take(
 
 /// How far an upload has got.
 async fn look(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(id): Key,
+    KeyInPath(id): KeyInPath,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let upload = take(&app, &caller, &id, &headers).await?;
@@ -192,9 +192,9 @@ async fn look(
 /// Adds bytes to the end of an upload. With the last one it becomes an artifact. If that fails because too few nodes
 /// are available, the client can try again with an empty body.
 async fn append(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(id): Key,
+    KeyInPath(id): KeyInPath,
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, Problem> {
@@ -206,7 +206,7 @@ async fn append(
     let upload = take(&app, &caller, &id, &headers).await?;
     caller.rights().require(
         Verb::Write,
-        &Target::named(ObjectKind::Artifact, &upload.note().path).any_field(),
+        &AccessTarget::named(ObjectKind::Artifact, &upload.note().path).any_field(),
     )?;
     if offset != upload.length() {
         let detail = format!(
@@ -287,9 +287,9 @@ async fn forget(app: &App, id: Uuid) {
 
 /// Aborts an upload.
 async fn give_up(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(id): Key,
+    KeyInPath(id): KeyInPath,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let upload = take(&app, &caller, &id, &headers).await?;

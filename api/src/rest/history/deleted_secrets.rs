@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_site::prepare::{open_secret, open_value};
 use muster_storage::Command;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::command::LifecycleCommand;
 use muster_storage::model::{BIOS_PARAM, DeletedMachine, HIDDEN, Machine, Object, bios_passwords};
 use muster_types::lifecycle::{self as api, DeletedSecrets, SecretPurge};
@@ -18,7 +18,7 @@ use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::write::{AuthenticatedCaller, write};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_DELETED_SECRETS, list);
@@ -26,7 +26,7 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn list(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
 ) -> Result<Json<Page<DeletedSecrets>>, Problem> {
     Ok(Json(app.cluster.read(|state| {
@@ -35,7 +35,7 @@ async fn list(
 }
 
 async fn purge(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<SecretPurge>,
 ) -> Result<Json<Page<DeletedSecrets>>, Problem> {
@@ -72,7 +72,9 @@ fn readable(rights: &Rights, state: &muster_storage::State) -> Vec<DeletedMachin
         .filter(|deleted| deleted.secrets().next().is_some());
     let mut found = Vec::from_iter(
         with_secrets
-            .filter(|deleted| rights.may_by_rule(Verb::Read, &Target::machine(&deleted.machine())))
+            .filter(|deleted| {
+                rights.may_by_rule(Verb::Read, &AccessTarget::machine(&deleted.machine()))
+            })
             .cloned(),
     );
     found.sort_by(|left, right| (right.revision, &left.name).cmp(&(left.revision, &right.name)));
@@ -114,7 +116,7 @@ pub(super) fn opened(app: &App, rights: &Rights, machine: &Machine) -> Result<Ma
     }
     let mut secrets = Machine::default();
     for deleted in deletions.into_iter().rev() {
-        rights.require(Verb::Secrets, &Target::machine(&deleted.machine()))?;
+        rights.require(Verb::Secrets, &AccessTarget::machine(&deleted.machine()))?;
         let object = Object::Machine(deleted.machine());
         // Otherwise the value would be stored unencrypted.
         for name in deleted.sealed.keys().filter(|name| {

@@ -3,27 +3,27 @@
 use std::net::Ipv4Addr;
 
 use axum::{Json, extract};
-use muster_journal::{self as journal, Reader};
+use muster_journal::{self as journal, JournalReader};
 use muster_raft::Cluster;
 use muster_site::visible;
-use muster_storage::access::{ADMIN, Scope, Target};
+use muster_storage::access::{ADMIN, AccessTarget, Scope};
 use muster_storage::journal::{Body, LeasePeriod, Stream};
 use muster_storage::model::{LeaseState, ObjectKind};
 use muster_storage::{State, Timestamp};
 use muster_types::leases::{PastAddress, When};
 use muster_types::{Code, Problem};
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
-use crate::rest::request::extract::{Key, Params};
+use crate::rest::request::extract::{KeyInPath, Params};
 
 /// How far the clock of a client may be ahead of the cluster's when it asks for the present.
 const AHEAD_SECS: u64 = 300;
 
 pub async fn at(
-    extract::State(app): extract::State<Shared>,
+    extract::State(app): extract::State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(When { time }): Params<When>,
 ) -> Result<Json<PastAddress>, Problem> {
     let (cluster, rights) = (&app.cluster, &access.rights);
@@ -47,7 +47,7 @@ pub async fn at(
         address: address.to_string(),
         at: time.into(),
         recorded_since: since.into(),
-        partial: !rights.sees(&Target::all(Scope::Leases)),
+        partial: !rights.sees(&AccessTarget::all(Scope::Leases)),
         lease: tenure.as_ref().map(journal::shown_tenure),
     }))
 }
@@ -73,7 +73,8 @@ async fn tenure_at(
         return Ok((Some(present).filter(|it| time < it.to), None));
     }
     // A tenure is written when it has ended. So the first one that ended after the time decides.
-    let reader = Reader::forward(cluster, Stream::Leases, 0).between(time, Timestamp(u64::MAX));
+    let reader =
+        JournalReader::forward(cluster, Stream::Leases, 0).between(time, Timestamp(u64::MAX));
     let mut reader = reader.mentioning(&stored_form(address));
     let next = loop {
         match reader.next().await?.map(|it| it.entry.body) {

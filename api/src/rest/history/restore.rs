@@ -8,7 +8,7 @@ use axum::response::IntoResponse as _;
 use muster_raft::Kept;
 use muster_site::cluster_error::OrProblem as _;
 use muster_storage::Revision;
-use muster_storage::access::{Target, Verb};
+use muster_storage::access::{AccessTarget, Verb};
 use muster_storage::command::{LifecycleCommand, PutMode};
 use muster_storage::model::{Machine, Object};
 use muster_types::audit::{Revert, Undelete};
@@ -24,18 +24,18 @@ use super::versions::{DELETED, Version, Versions};
 use crate::rest::handlers::Encoded;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
-use crate::rest::request::extract::Key;
-use crate::rest::request::extract::Kind;
+use crate::rest::request::extract::KeyInPath;
+use crate::rest::request::extract::KindInPath;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::in_use::with_warnings;
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, busy, write};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub async fn revert(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Kind(kind): Kind,
-    Key(key): Key,
+    KindInPath(kind): KindInPath,
+    KeyInPath(key): KeyInPath,
     Forced(force): Forced,
     conditions: Conditions,
     body: Document<Revert>,
@@ -93,10 +93,10 @@ pub async fn revert(
 }
 
 pub async fn undelete(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Kind(kind): Kind,
-    Key(key): Key,
+    KindInPath(kind): KindInPath,
+    KeyInPath(key): KeyInPath,
     Forced(force): Forced,
     body: Document<Undelete>,
 ) -> Result<Encoded<Item>, Problem> {
@@ -190,7 +190,7 @@ impl Restore<'_> {
             mut warnings,
         } = app.cluster.read(|state| {
             for object in present.into_iter().chain([&earlier.object]) {
-                let target = Target::object(state, object);
+                let target = AccessTarget::object(state, object);
                 caller
                     .access
                     .rights

@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
-use muster_journal::{IndexTerm, Reader};
+use muster_journal::{IndexTerm, JournalReader};
 use muster_raft::Cluster;
-use muster_storage::access::{Rights, Target};
+use muster_storage::access::{AccessTarget, Rights};
 use muster_storage::event::Subject;
 use muster_storage::journal::{Act, Body, JournalEntry, Stream};
 use muster_storage::model::{Object, ObjectKind};
@@ -86,7 +86,7 @@ impl Version {
     }
 
     pub fn is_visible(&self, cluster: &Cluster, rights: &Rights) -> bool {
-        cluster.read(|state| rights.sees(&Target::object(state, &self.object)))
+        cluster.read(|state| rights.sees(&AccessTarget::object(state, &self.object)))
     }
 }
 
@@ -96,7 +96,7 @@ pub struct Versions<'a> {
     kind: ObjectKind,
     /// The key of the next version. It changes where a machine was renamed.
     key: String,
-    reader: Reader,
+    reader: JournalReader,
     /// The next version, as far as it is known without its own entry.
     implied: Option<Version>,
     ready: VecDeque<Version>,
@@ -233,7 +233,9 @@ async fn key_of(
         return Ok(present.unwrap_or_else(|| asked.to_owned()));
     }
     let is_meant = |version: &Version| match &version.object {
-        Object::Machine(it) if version.action() == DELETED && rights.sees(&Target::machine(it)) => {
+        Object::Machine(it)
+            if version.action() == DELETED && rights.sees(&AccessTarget::machine(it)) =>
+        {
             it.name == asked
                 || uuid == Some(it.uuid)
                 || mac.is_some_and(|mac| it.macs.contains(&mac))
@@ -246,8 +248,8 @@ async fn key_of(
     Ok(deleted.map_or_else(|| asked.to_owned(), |it| it.object.key()))
 }
 
-fn reader(app: &App, from: u64, kind: ObjectKind, text: &str) -> Reader {
-    let reader = Reader::backward(&app.cluster, Stream::Audit, from);
+fn reader(app: &App, from: u64, kind: ObjectKind, text: &str) -> JournalReader {
+    let reader = JournalReader::backward(&app.cluster, Stream::Audit, from);
     reader
         .about(&app.audit_index, IndexTerm::Version(kind, text))
         .mentioning(text.as_bytes())
@@ -255,7 +257,7 @@ fn reader(app: &App, from: u64, kind: ObjectKind, text: &str) -> Reader {
 }
 
 async fn find(
-    reader: &mut Reader,
+    reader: &mut JournalReader,
     is_meant: impl Fn(&Version) -> bool,
 ) -> Result<Option<Version>, Problem> {
     while let Some(found) = reader.next().await? {

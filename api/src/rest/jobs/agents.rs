@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use muster_render::agent;
 use muster_render::template::nodes_for;
 use muster_site::liveness::AgentLiveness;
-use muster_storage::access::{Target, Verb};
+use muster_storage::access::{AccessTarget, Verb};
 use muster_storage::command::JobCommand;
 use muster_storage::model::{Agents, Sha256};
 use muster_types::agent::INVITATION;
@@ -14,11 +14,11 @@ use muster_types::cluster::Nothing;
 use muster_types::jobs::{self as api, Agent, Invitation};
 use muster_types::{Code, Problem};
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::Key;
+use crate::rest::request::extract::KeyInPath;
 use crate::rest::write::{AuthenticatedCaller, write};
 use crate::rest::{DONE, lookup};
 
@@ -29,15 +29,15 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn show(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<Agent>, Problem> {
     let machine = app.cluster.read(|state| {
         let machine = lookup::machine(&access.rights, state, &key)?;
         access.rights.require(
             Verb::Read,
-            &Target::machine(machine).field(muster_storage::access::JOBS),
+            &AccessTarget::machine(machine).field(muster_storage::access::JOBS),
         )?;
         Ok::<_, Problem>(machine.clone())
     })?;
@@ -48,9 +48,9 @@ async fn show(
 }
 
 async fn invite(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     body: Document<Nothing>,
 ) -> Result<Json<Invitation>, Problem> {
     body.read()?;
@@ -60,7 +60,7 @@ async fn invite(
         let machine = lookup::machine(caller.rights(), state, &key)?;
         caller
             .rights()
-            .require(Verb::Run, &Target::machine(machine))?;
+            .require(Verb::Run, &AccessTarget::machine(machine))?;
         let arch = state.arch_of(Some(machine));
         let nodes: Vec<_> = nodes.iter().map(|node| node.seen_by(state, machine)).collect();
         let command = agent::command(state, (machine, arch), &nodes, "$MUSTER_TOKEN", "install");
@@ -88,9 +88,9 @@ async fn invite(
 }
 
 async fn dismiss(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<StatusCode, Problem> {
     let machine = app
         .cluster

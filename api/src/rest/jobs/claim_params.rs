@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use muster_render::template::params_named_by;
 use muster_storage::State;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::listing::some_of;
 use muster_storage::model::{Machine, Workflow};
-use muster_storage::state::Plan;
+use muster_storage::state::JobPlan;
 use serde_json::json;
 
 /// How many machines a warning names.
 const NAMED_MAX: usize = 5;
 
 /// A warning for each param that the job reads, and that the claim of another user has set.
-pub fn warnings(rights: &Rights, state: &State, plan: &Plan) -> Vec<String> {
+pub fn warnings(rights: &Rights, state: &State, plan: &JobPlan) -> Vec<String> {
     let machines = plan
         .runs
         .iter()
@@ -34,7 +34,7 @@ pub fn warnings(rights: &Rights, state: &State, plan: &Plan) -> Vec<String> {
             let may_know = || {
                 rights.may(
                     Verb::Read,
-                    &Target::machine(machine).field(format!("params.{name}")),
+                    &AccessTarget::machine(machine).field(format!("params.{name}")),
                 )
             };
             if read.contains(name) && may_know() {
@@ -52,7 +52,7 @@ pub fn warnings(rights: &Rights, state: &State, plan: &Plan) -> Vec<String> {
 }
 
 /// The params that scripts and steps take from the machine, because the request does not give them.
-fn params_read(state: &State, plan: &Plan) -> BTreeSet<String> {
+fn params_read(state: &State, plan: &JobPlan) -> BTreeSet<String> {
     let job = &plan.job;
     let mut names = plan.step_params.clone();
     for task in job.tasks.values() {

@@ -17,8 +17,8 @@ use super::{find, run_in};
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::machines::secrets::NO_STORE;
-use crate::rest::request::extract::{Key, Params};
-use crate::{App, Shared, audit, auth};
+use crate::rest::request::extract::{KeyInPath, Params};
+use crate::{App, SharedApp, audit, auth};
 
 /// How many bytes are sent at a time.
 const PIECE: usize = 256 << 10;
@@ -28,9 +28,9 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn fetch(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(query): Params<JobFileQuery>,
 ) -> Result<Response, Problem> {
     auth::informed_for(&app, &access).await?;

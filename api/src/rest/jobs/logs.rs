@@ -6,9 +6,9 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use futures::TryStreamExt as _;
 use muster_site::node::Question;
 use muster_storage::Revision;
-use muster_storage::model::Log;
-use muster_types::agent::{PIECE_MAX, Progress};
-use muster_types::escapes::Reader;
+use muster_storage::model::ScriptLog;
+use muster_types::agent::{PIECE_MAX, ScriptProgress};
+use muster_types::escapes::EscapeAudience;
 use muster_types::jobs::{self as api, JobLog, JobLogQuery};
 use muster_types::{Code, Problem};
 use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _};
@@ -17,8 +17,8 @@ use tokio::time::{Duration, timeout};
 use super::{find, run_in};
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
-use crate::rest::request::extract::{Key, Params};
-use crate::{App, Shared};
+use crate::rest::request::extract::{KeyInPath, Params};
+use crate::{App, SharedApp};
 
 /// How long another node may take to send a piece.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -34,9 +34,9 @@ struct Piece {
 }
 
 async fn show(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(query): Params<JobLogQuery>,
 ) -> Result<Json<JobLog>, Problem> {
     let (start, is_running, log) = app.cluster.read(|state| {
@@ -107,19 +107,19 @@ async fn show(
     }))
 }
 
-async fn stored(app: &App, log: Log, offset: u64) -> Option<Piece> {
+async fn stored(app: &App, log: ScriptLog, offset: u64) -> Option<Piece> {
     let (from, end, offset) = match offset {
-        offset if offset < Log::HEAD => (
+        offset if offset < ScriptLog::HEAD => (
             offset,
             if log.left_out > 0 {
-                Log::HEAD
+                ScriptLog::HEAD
             } else {
                 log.size
             },
             offset,
         ),
         offset => {
-            let offset = offset.max(Log::HEAD.saturating_add(log.left_out));
+            let offset = offset.max(ScriptLog::HEAD.saturating_add(log.left_out));
             (offset - log.left_out, log.size, offset)
         }
     };
@@ -171,7 +171,7 @@ async fn live(app: &App, start: Revision, offset: u64) -> Piece {
             ),
         )
         .await;
-        let Progress { offset, log, .. } = serde_json::from_value(answer.ok()?.ok()?).ok()?;
+        let ScriptProgress { offset, log, .. } = serde_json::from_value(answer.ok()?.ok()?).ok()?;
         Some(Piece {
             offset,
             bytes: BASE64_STANDARD
@@ -223,5 +223,5 @@ pub fn whole_part(bytes: &[u8], can_wait: bool) -> usize {
 /// A text that does nothing to a terminal.
 pub fn plain(bytes: &[u8]) -> String {
     let text = String::from_utf8_lossy(bytes).replace("\r\n", "\n");
-    String::from_utf8_lossy(&Reader::Log.text(text.as_bytes())).replace('\r', "\n")
+    String::from_utf8_lossy(&EscapeAudience::Log.text(text.as_bytes())).replace('\r', "\n")
 }

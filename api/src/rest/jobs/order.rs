@@ -10,9 +10,9 @@ use muster_site::param_schemas::Declared;
 use muster_site::view;
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::model;
-use muster_storage::state::{Plan, too_costly};
+use muster_storage::state::{JobPlan, too_costly};
 use muster_storage::{Command, Effect};
-use muster_types::jobs::{self as api, Job, NewJob};
+use muster_types::jobs::{self as api, JobAnswer, NewJob};
 use muster_types::lifecycle::PlannedMachine;
 use muster_types::{Code, Problem, ProblemReason};
 
@@ -23,7 +23,7 @@ use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, permit, write};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// The most bytes in the params of an order.
 const PARAMS_MAX: usize = 256 << 10;
@@ -33,21 +33,21 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn order(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NewJob>,
-) -> Result<Json<Job>, Problem> {
+) -> Result<Json<JobAnswer>, Problem> {
     place(app, caller, body.read()?, None).await.map(Json)
 }
 
 /// Checks an order and writes it, or makes its dry run. With a `task`, the job runs that one, which is not stored.
 /// `new.run` is then its name.
 pub async fn place(
-    app: Shared,
+    app: SharedApp,
     caller: Caller,
     new: NewJob,
     task: Option<model::Task>,
-) -> Result<Job, Problem> {
+) -> Result<JobAnswer, Problem> {
     let keyring = app.cluster.keyring().or_problem()?;
     let (keys, unavailable) = (new.machines.clone(), new.skip_unavailable);
     let skip = BTreeSet::from_iter(new.skip.clone());
@@ -74,17 +74,17 @@ pub async fn place(
     let skipped = caller.read_written(&app, |state| {
         unavailable::skipped(state, job.id, requested.clone(), &reasons)
     });
-    Ok(Job { skipped, ..job })
+    Ok(JobAnswer { skipped, ..job })
 }
 
 /// Orders the job for the machines that can take it. Tries again if one of them has become unavailable meanwhile.
 async fn submit_available(
-    app: &Shared,
+    app: &SharedApp,
     caller: &Caller,
     keyring: &Keyring,
     order: &JobOrder,
     skipping: &Skipping,
-) -> Result<(Job, Reasons), Problem> {
+) -> Result<(JobAnswer, Reasons), Problem> {
     let mut reasons = find_unavailable(app, caller, order, skipping).await?;
     for _ in 0..ATTEMPTS {
         let mut available = order.clone();
@@ -113,7 +113,7 @@ async fn submit_available(
 
 /// The whole order is checked, so that skipping a machine does not hide a missing permission for it.
 async fn find_unavailable(
-    app: &Shared,
+    app: &SharedApp,
     caller: &Caller,
     order: &JobOrder,
     skipping: &Skipping,
@@ -126,7 +126,7 @@ async fn find_unavailable(
 }
 
 /// What the order would become now, if the caller may give it.
-fn permitted_plan(app: &App, caller: &Caller, order: &JobOrder) -> Result<Plan, Problem> {
+fn permitted_plan(app: &App, caller: &Caller, order: &JobOrder) -> Result<JobPlan, Problem> {
     let command = Command::from(JobCommand::Order(order.clone()));
     permit::command(app, caller.rights(), &command)?;
     app.cluster.read(|state| {
@@ -148,11 +148,11 @@ fn permitted_plan(app: &App, caller: &Caller, order: &JobOrder) -> Result<Plan, 
 
 /// Orders the job for all machines of the order, or for none.
 async fn submit(
-    app: &Shared,
+    app: &SharedApp,
     caller: &Caller,
     keyring: &Keyring,
     mut order: JobOrder,
-) -> Result<Job, Problem> {
+) -> Result<JobAnswer, Problem> {
     let (mut preview, mut warnings, mut overwritten) = (Vec::new(), Vec::new(), Vec::new());
     // The job of the first try would block a second one.
     if !caller.repeats(app) {
@@ -176,7 +176,7 @@ async fn submit(
             .job
             .steps
             .iter()
-            .any(|step| step.work == model::Work::BmcPassword)
+            .any(|step| step.work == model::StepWork::BmcPassword)
         {
             warnings.extend(muster_site::backups::warning_before_rotation(&app.cluster).await);
         }
@@ -200,7 +200,7 @@ async fn submit(
         )
     })?;
     preview.retain(|_| caller.dry_run.is_some());
-    Ok(Job {
+    Ok(JobAnswer {
         preview,
         warnings,
         plan: overwritten,
@@ -211,11 +211,11 @@ async fn submit(
 /// The machines whose OS disks a job installs or erases.
 fn overwritten_by(
     state: &muster_storage::State,
-    Plan { job, runs, .. }: &Plan,
+    JobPlan { job, runs, .. }: &JobPlan,
 ) -> Vec<PlannedMachine> {
     let overwrites = |run: &&model::Run| {
         job.steps_of(run).any(|(number, step)| {
-            matches!(step.work, model::Work::Install(_)) || state.erases_os(job, run, number)
+            matches!(step.work, model::StepWork::Install(_)) || state.erases_os(job, run, number)
         })
     };
     runs.iter()
@@ -232,7 +232,9 @@ fn unknown(caller: &Caller, state: &muster_storage::State, name: &str) -> Proble
     let seen = all.filter(|it| {
         caller
             .rights()
-            .sees(&muster_storage::access::Target::object(state, &it.object))
+            .sees(&muster_storage::access::AccessTarget::object(
+                state, &it.object,
+            ))
     });
     let advice = match muster_types::nearest::nearest(name, seen.map(|it| it.object.key())) {
         Some(near) => format!("did you mean `{near}`?"),

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use muster_render::template::{kinds_shown_to, reads_reservations};
 use muster_storage::State;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::model::{Job, ObjectKind};
 use muster_types::{Code, Problem};
 
@@ -64,7 +64,7 @@ fn reveals_reservations(rights: &Rights, state: &State, job: &Job) -> bool {
 fn hides_some(rights: &Rights, state: &State, kind: ObjectKind) -> bool {
     let of_user = Rights::of_user(state, rights.user());
     state.objects_after(kind, None).any(|record| {
-        let target = Target::object(state, &record.object);
+        let target = AccessTarget::object(state, &record.object);
         !rights.may(Verb::Read, &target) && of_user.as_ref().is_none_or(|user| user.sees(&target))
     })
 }

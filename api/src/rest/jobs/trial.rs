@@ -6,8 +6,8 @@ use muster_raft::Keyring;
 use muster_render::template::{self, Previewed, RenderContext, StepScript, nodes_for};
 use muster_storage::State;
 use muster_storage::access::Rights;
-use muster_storage::model::{self, Job, Machine, Run, Task, Work};
-use muster_storage::state::Plan;
+use muster_storage::model::{self, Job, Machine, Run, StepWork, Task};
+use muster_storage::state::JobPlan;
 use muster_types::Problem;
 use muster_types::jobs::{Preview, PreviewStep};
 
@@ -34,7 +34,7 @@ pub type Doubts = BTreeMap<String, String>;
 pub type ScriptErrors = BTreeMap<String, Vec<String>>;
 
 /// One script of one machine.
-struct Wanted<'a> {
+struct WantedScript<'a> {
     /// It stands at the step of the script.
     run: Run,
     machine: &'a Machine,
@@ -48,7 +48,7 @@ pub async fn try_scripts(
     app: &App,
     caller: &Caller,
     keyring: &Keyring,
-    plan: &Plan,
+    plan: &JobPlan,
     doubts: &mut Doubts,
 ) -> Result<(Vec<Preview>, ScriptErrors), Problem> {
     let (job, runs) = (&plan.job, plan.runs.as_slice());
@@ -62,7 +62,7 @@ pub async fn try_scripts(
                     step,
                     ..Run::clone(run)
                 };
-                wanted.push(Wanted { run, machine, task });
+                wanted.push(WantedScript { run, machine, task });
             }
         }
     }
@@ -70,7 +70,7 @@ pub async fn try_scripts(
     let (mut errors, mut reported) = (ScriptErrors::new(), BTreeSet::new());
     for piece in wanted.chunks(TRIED_AT_ONCE) {
         let results = render(app, caller, keyring, (job, runs), piece).await?;
-        for (Wanted { run, task, .. }, result) in piece.iter().zip(results) {
+        for (WantedScript { run, task, .. }, result) in piece.iter().zip(results) {
             match result {
                 Ok(Previewed { script, lacking }) => {
                     scripts.insert((run.machine, run.step), script);
@@ -117,7 +117,7 @@ pub async fn try_scripts(
 
 /// All that blocks an order, in one text. The errors of scripts come first, because a script can name the cause of the
 /// other obstacles, such as a wrong label.
-pub fn refusal(plan: &mut Plan, errors: ScriptErrors) -> Option<String> {
+pub fn refusal(plan: &mut JobPlan, errors: ScriptErrors) -> Option<String> {
     let others = plan.refusal();
     plan.obstacles = errors;
     let Some(first) = plan.refusal() else {
@@ -132,7 +132,7 @@ async fn render(
     caller: &Caller,
     keyring: &Keyring,
     (job, runs): (&Job, &[Run]),
-    piece: &[Wanted<'_>],
+    piece: &[WantedScript<'_>],
 ) -> Result<Vec<Result<Previewed, template::Problem>>, Problem> {
     let (node, nodes) = nodes_for(&app.cluster, None);
     // A script may describe thousands of machines, so writes get a turn after each.
@@ -217,7 +217,7 @@ fn chosen<'a>(
 pub async fn try_bootenvs(
     app: &App,
     caller: &Caller,
-    plan: &mut Plan,
+    plan: &mut JobPlan,
     doubts: &mut Doubts,
 ) -> Result<(), Problem> {
     let mut taken = BTreeSet::new();
@@ -276,8 +276,8 @@ fn bootenvs_of<'a>(
         let is_first = !job.is_one(number) || taken.insert(number);
         let is_certain = is_first && job.conditions(number).next().is_none();
         bootenvs.extend(match &step.work {
-            Work::Install(name) => Some((name, false, is_certain)),
-            Work::Boot(name) if name != model::LOCAL => Some((name, true, is_certain)),
+            StepWork::Install(name) => Some((name, false, is_certain)),
+            StepWork::Boot(name) if name != model::LOCAL => Some((name, true, is_certain)),
             _ => None,
         });
     }
@@ -285,7 +285,7 @@ fn bootenvs_of<'a>(
 }
 
 /// What may be a mistake in an order, and may be meant.
-pub fn warnings(rights: &Rights, state: &State, plan: &Plan, doubts: Doubts) -> Vec<String> {
+pub fn warnings(rights: &Rights, state: &State, plan: &JobPlan, doubts: Doubts) -> Vec<String> {
     let mut all = steps_left_out(plan);
     all.extend(unused_params(state, plan));
     all.extend(installs_with_claim(state, plan));
@@ -303,7 +303,7 @@ pub fn warnings(rights: &Rights, state: &State, plan: &Plan, doubts: Doubts) -> 
 }
 
 /// An install is for the holder, so it gets the claim's params also in the job of another user.
-fn installs_with_claim(state: &State, Plan { job, runs, .. }: &Plan) -> Option<String> {
+fn installs_with_claim(state: &State, JobPlan { job, runs, .. }: &JobPlan) -> Option<String> {
     let is_steered = |run: &&Run| {
         let claim = state
             .claim_of(run.machine)
@@ -311,7 +311,7 @@ fn installs_with_claim(state: &State, Plan { job, runs, .. }: &Plan) -> Option<S
         claim.is_some_and(|claim| !claim.params.is_empty() || !claim.sealed.is_empty())
             && job
                 .steps_of(run)
-                .any(|(_, step)| matches!(step.work, Work::Install(_)))
+                .any(|(_, step)| matches!(step.work, StepWork::Install(_)))
     };
     let name = &runs.iter().find(is_steered)?.name;
     Some(format!(
@@ -323,7 +323,7 @@ fn installs_with_claim(state: &State, Plan { job, runs, .. }: &Plan) -> Option<S
 fn ignored_disk_params(state: &State, job: &Job) -> Vec<String> {
     let is_ignored = |name: &&str| {
         job.steps.iter().any(|step| {
-            matches!(step.work, Work::Install(_))
+            matches!(step.work, StepWork::Install(_))
                 && (job.params.contains_key(*name) || step.params.contains_key(*name))
         })
     };
@@ -340,7 +340,7 @@ fn ignored_disk_params(state: &State, job: &Job) -> Vec<String> {
         .collect()
 }
 
-fn steps_left_out(Plan { job, runs, .. }: &Plan) -> Vec<String> {
+fn steps_left_out(JobPlan { job, runs, .. }: &JobPlan) -> Vec<String> {
     let mut left_out = BTreeMap::from_iter(job.steps.iter().enumerate());
     for run in runs {
         if left_out.is_empty() {
@@ -364,7 +364,7 @@ fn steps_left_out(Plan { job, runs, .. }: &Plan) -> Vec<String> {
     left_out.into_iter().map(warning).collect()
 }
 
-fn unused_params(state: &State, plan: &Plan) -> Vec<String> {
+fn unused_params(state: &State, plan: &JobPlan) -> Vec<String> {
     let mut texts = Vec::from_iter(plan.step_params.iter().cloned());
     texts.push(NO_PROXY.to_owned());
     for task in plan.job.tasks.values() {
@@ -404,7 +404,7 @@ fn unused_params(state: &State, plan: &Plan) -> Vec<String> {
 }
 
 /// Names the machines that a step would restart into a prompt for their passphrase.
-fn waits_for_passphrase(state: &State, plan: &Plan) -> Option<String> {
+fn waits_for_passphrase(state: &State, plan: &JobPlan) -> Option<String> {
     const NAMED: usize = 5;
     let runs = plan
         .runs

@@ -10,8 +10,8 @@ use muster_render::template::reads_job_machines;
 use muster_site::liveness::AgentLiveness;
 use muster_site::view;
 use muster_storage::State;
-use muster_storage::model::{Job, Run, SkippedTarget, Work, Workflow, WorkflowStep};
-use muster_storage::state::{Plan, Unavailable};
+use muster_storage::model::{Job, Run, SkippedTarget, StepWork, Workflow, WorkflowStep};
+use muster_storage::state::{JobPlan, Unavailable};
 use muster_types::jobs::{SKIP_UNAVAILABLE, SkipReason, SkippedMachine};
 use muster_types::lifecycle::IN_MAINTENANCE;
 use muster_types::liveness::AgentState;
@@ -38,7 +38,7 @@ pub struct Skipping {
 /// The machines of a plan that must be skipped. Refuses a plan that needs all of them, or has no others.
 pub async fn find(
     cluster: &Cluster,
-    mut plan: Plan,
+    mut plan: JobPlan,
     skipping: &Skipping,
 ) -> Result<Reasons, Problem> {
     let steps = cluster.read(|state| steps_for_whole_selection(state, &plan));
@@ -94,7 +94,7 @@ pub async fn find(
 }
 
 /// The machines that could take the job, and should not.
-fn out_of_service(state: &State, plan: &Plan) -> BTreeMap<Uuid, (SkipReason, &'static str)> {
+fn out_of_service(state: &State, plan: &JobPlan) -> BTreeMap<Uuid, (SkipReason, &'static str)> {
     let reason = |machine| match state.maintenance(machine) {
         Some(_) => Some((SkipReason::Maintenance, IN_MAINTENANCE)),
         None => state
@@ -117,7 +117,7 @@ fn reason_of(why: Unavailable) -> SkipReason {
 }
 
 /// The otherwise available machines that would wait in vain for their agents.
-fn silent(state: &State, plan: &Plan, liveness: &AgentLiveness) -> Vec<Uuid> {
+fn silent(state: &State, plan: &JobPlan, liveness: &AgentLiveness) -> Vec<Uuid> {
     let is_silent = |run: &Run| {
         let machine = state.machine_with_uuid(run.machine);
         machine.and_then(|machine| liveness.agent(state, machine).state) == Some(AgentState::Silent)
@@ -134,15 +134,15 @@ fn silent(state: &State, plan: &Plan, liveness: &AgentLiveness) -> Vec<Uuid> {
 fn needs_present_agent(job: &Job, run: &Run) -> bool {
     for (_, step) in job.steps_of(run) {
         match step.work {
-            Work::Task(_) if step.delegate.is_some() => {}
-            Work::Approve(_) | Work::BmcPassword => {}
-            Work::Task(_) | Work::Reboot => return true,
-            Work::Install(_)
-            | Work::Boot(_)
-            | Work::Power(_)
-            | Work::Bios
-            | Work::Firmware(_)
-            | Work::Raid => {
+            StepWork::Task(_) if step.delegate.is_some() => {}
+            StepWork::Approve(_) | StepWork::BmcPassword => {}
+            StepWork::Task(_) | StepWork::Reboot => return true,
+            StepWork::Install(_)
+            | StepWork::Boot(_)
+            | StepWork::Power(_)
+            | StepWork::Bios
+            | StepWork::Firmware(_)
+            | StepWork::Raid => {
                 return false;
             }
         }
@@ -151,7 +151,7 @@ fn needs_present_agent(job: &Job, run: &Run) -> bool {
 }
 
 /// Names each step whose effect depends on which other machines the job has.
-fn steps_for_whole_selection(state: &State, plan: &Plan) -> Vec<String> {
+fn steps_for_whole_selection(state: &State, plan: &JobPlan) -> Vec<String> {
     let mut found = Vec::new();
     for name in &plan.workflows {
         let Some(workflow) = state.get::<Workflow>(name) else {
@@ -191,7 +191,7 @@ fn choosing_field(step: &WorkflowStep) -> Option<&'static str> {
 }
 
 /// What to add to the refusal of a plan, if it could go without the machines that block it.
-pub fn advice(state: &State, plan: &Plan) -> &'static str {
+pub fn advice(state: &State, plan: &JobPlan) -> &'static str {
     let has_others = (1..plan.runs.len()).contains(&plan.unavailable.len());
     if has_others && steps_for_whole_selection(state, plan).is_empty() {
         "\nTo run on the available machines only, repeat the request with skip_unavailable."

@@ -9,7 +9,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 use muster_storage::Actor;
 use muster_storage::access::{ADMIN, Rights};
-use muster_storage::journal::{Act, Ending, Origin, Proof};
+use muster_storage::journal::{Act, ActEnding, Origin, Proof};
 use muster_storage::model::Sha256;
 use muster_types::routes::{DRY_RUN, ROOT};
 use muster_types::{Problem, bearer};
@@ -19,11 +19,11 @@ use crate::access::{Access, Credential, Sender};
 use crate::auth::{self, Claim, Peer, by_token};
 use crate::rest::files::announced::upload_token;
 use crate::server::{PeerProcess, client_address};
-use crate::{App, Shared, audit};
+use crate::{App, SharedApp, audit};
 
 /// Adds the [`Access`] to a request, or refuses it.
 pub async fn authenticate(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
@@ -195,7 +195,7 @@ fn note_failure(app: &App, user: Option<&str>, origin: &Origin, problem: &Proble
     audit::gather(
         app,
         Act {
-            outcome: Ending::Refused,
+            outcome: ActEnding::Refused,
             detail: match &origin.token {
                 Some(id) => {
                     format!("token {id} has expired or was revoked, or its user is disabled")

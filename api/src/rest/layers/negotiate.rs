@@ -15,12 +15,12 @@ const PACKED_MIN: u64 = 1024;
 
 /// How a client wants its answer.
 #[derive(Clone, Copy)]
-pub struct Wanted {
+pub struct WantedFormat {
     yaml: bool,
     gzip: bool,
 }
 
-impl Wanted {
+impl WantedFormat {
     pub fn by(headers: &HeaderMap) -> Self {
         let of_type = |end| weight(headers, header::ACCEPT, end);
         Self {

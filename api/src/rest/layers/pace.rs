@@ -32,7 +32,7 @@ pub async fn keep(request: Request, next: Next) -> Response {
     }
     let version = request.version();
     let waits_to_send = request.headers().contains_key(header::EXPECT);
-    let ending = Arc::new(Ending::default());
+    let ending = Arc::new(BodyEnding::default());
     let paced = |body| Body::new(Paced::new(body, Arc::clone(&ending)));
     let response = next.run(request.map(paced)).await;
     let closing = [(header::CONNECTION, "close")];
@@ -63,7 +63,7 @@ async fn discard(rest: Body) {
 
 /// What became of a body.
 #[derive(Default)]
-struct Ending {
+struct BodyEnding {
     read: AtomicBool,
     given_up: AtomicBool,
     /// What its reader has left of it.
@@ -73,7 +73,7 @@ struct Ending {
 /// A body that ends with an error when it is too slow. Time that its reader takes does not count.
 struct Paced {
     body: Body,
-    ending: Arc<Ending>,
+    ending: Arc<BodyEnding>,
     /// Bytes that must arrive in the remaining time.
     owed: u64,
     left: Duration,
@@ -82,7 +82,7 @@ struct Paced {
 }
 
 impl Paced {
-    fn new(body: Body, ending: Arc<Ending>) -> Self {
+    fn new(body: Body, ending: Arc<BodyEnding>) -> Self {
         let (owed, left) = PACE;
         Self {
             body,

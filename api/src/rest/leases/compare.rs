@@ -2,17 +2,17 @@
 
 use axum::Json;
 use axum::extract::State;
-use muster_storage::access::{Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Scope, Verb};
 use muster_storage::model::ObjectKind::{Machine, Reservation, Settings, Subnet};
 use muster_types::Problem;
 use muster_types::dhcp::{Comparison, Exchanges};
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::request::body::Document;
 
 pub(super) async fn with_old_server(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     body: Document<Exchanges>,
 ) -> Result<Json<Comparison>, Problem> {
@@ -24,7 +24,9 @@ pub(super) async fn with_old_server(
         Machine.into(),
         Settings.into(),
     ] {
-        access.rights.require(Verb::Read, &Target::all(scope))?;
+        access
+            .rights
+            .require(Verb::Read, &AccessTarget::all(scope))?;
     }
     let Exchanges { exchanges } = body.read()?;
     Problem::if_too_many("exchanges", exchanges.len(), Exchanges::MAX)?;

@@ -3,25 +3,25 @@
 use axum::Json;
 use axum::extract::State;
 use muster_storage::Command;
-use muster_storage::access::{Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Scope, Verb};
 use muster_storage::command::OldLease;
 use muster_storage::state::{Adoption, Move};
 use muster_types::Problem;
 use muster_types::leases::{ImportedLease, LeaseImport, OldLeases};
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::rest::request::body::Document;
 use crate::rest::write::{AuthenticatedCaller, write};
 
 pub(super) async fn take_over(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<OldLeases>,
 ) -> Result<Json<LeaseImport>, Problem> {
     // Even a dry run tells which addresses are taken.
     caller
         .rights()
-        .require(Verb::Write, &Target::all(Scope::Leases))?;
+        .require(Verb::Write, &AccessTarget::all(Scope::Leases))?;
     let OldLeases { leases } = body.read()?;
     Problem::if_too_many("leases", leases.len(), OldLease::AT_ONCE_MAX)?;
     let foresee = || {

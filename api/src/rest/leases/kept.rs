@@ -2,13 +2,13 @@
 
 use muster_raft::VouchedByAll;
 use muster_storage::State;
-use muster_storage::model::{Lease, LeaseState, Record};
+use muster_storage::model::{Lease, LeaseState, StoredRecord};
 use muster_types::leases::KeptAddress;
 
 /// None if the address belongs to somebody, or is free.
 pub(super) fn of(
     state: &State,
-    record: &Record<Lease>,
+    record: &StoredRecord<Lease>,
     vouched: &VouchedByAll,
 ) -> Option<KeptAddress> {
     let lease = &record.object;
@@ -26,7 +26,7 @@ pub(super) fn of(
     Some(KeptAddress { until, why })
 }
 
-fn returned(state: &State, record: &Record<Lease>, vouched: &VouchedByAll) -> Vec<String> {
+fn returned(state: &State, record: &StoredRecord<Lease>, vouched: &VouchedByAll) -> Vec<String> {
     let removed = state
         .no_reclaim_until()
         .map(|until| format!("until {until}: a removed node may still confirm this lease"));

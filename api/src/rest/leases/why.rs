@@ -7,21 +7,21 @@ use axum::Json;
 use axum::extract::State;
 use muster_site::node::About;
 use muster_site::{dhcp_notes, view, visible};
-use muster_storage::Change;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::StateChange;
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::command::{DhcpClient, Traits};
 use muster_storage::event::Subject;
 use muster_storage::model::{
-    ClientKey, Lease, Mac, Object, ObjectKind, Record, Subnet, SubnetMode,
+    ClientKey, Lease, Mac, Object, ObjectKind, StoredRecord, Subnet, SubnetMode,
 };
 use muster_types::leases::{LeaseChange, LeaseStory};
-use muster_types::values::Fields;
+use muster_types::values::OpenFields;
 use muster_types::{Code, Problem};
 
 use crate::access::Access;
 use crate::rest::lookup;
-use crate::rest::request::extract::Key;
-use crate::{App, Shared};
+use crate::rest::request::extract::KeyInPath;
+use crate::{App, SharedApp};
 
 /// How many changes are shown, starting with the latest.
 const HISTORY_MAX: usize = 100;
@@ -33,9 +33,9 @@ const LOOK_MAX: usize = 8192;
 const CLIENTS_MAX: usize = 32;
 
 pub(super) async fn get(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<LeaseStory>, Problem> {
     let rights = &access.rights;
     let about = match (key.parse::<IpAddr>(), key.parse::<Mac>()) {
@@ -77,7 +77,7 @@ pub(super) async fn get(
         )
     });
     answer.dhcp = app.node.explain(about, clients).await;
-    let mac = |refusal: &Fields| refusal["mac"].as_str()?.parse().ok();
+    let mac = |refusal: &OpenFields| refusal["mac"].as_str()?.parse().ok();
     let refusals = &mut answer.dhcp.refusals;
     app.cluster
         .read(|state| refusals.retain(|it| visible::leases_of(rights, state, mac(it))));
@@ -97,7 +97,7 @@ pub(super) async fn get(
 
 /// All leases of a MAC, current and past, including those that are known by a client id. The state is unlocked
 /// in between, because there may be a million leases.
-fn leases_of(app: &App, mac: Mac) -> Vec<Arc<Record<Lease>>> {
+fn leases_of(app: &App, mac: Mac) -> Vec<Arc<StoredRecord<Lease>>> {
     let mut found = Vec::new();
     let mut after = None;
     loop {
@@ -122,7 +122,7 @@ fn static_of(rights: &Rights, state: &muster_storage::State, about: About) -> Op
         return None;
     };
     let machine = state.machines_assigned(address.into()).next()?;
-    visible::field(rights, &Target::machine(machine), "address").then(|| machine.name.clone())
+    visible::field(rights, &AccessTarget::machine(machine), "address").then(|| machine.name.clone())
 }
 
 fn external_address(
@@ -149,7 +149,7 @@ fn story(
     rights: &Rights,
     state: &muster_storage::State,
     about: About,
-    leases: &[Arc<Record<Lease>>],
+    leases: &[Arc<StoredRecord<Lease>>],
 ) -> LeaseStory {
     let concerns = |lease: &Lease| match about {
         About::Address(address) => lease.address == address,
@@ -175,7 +175,7 @@ fn story(
             (Object::Reservation(it), About::Mac(mac)) => {
                 let machine = state
                     .machine_with_mac(mac)
-                    .filter(|it| visible::field(rights, &Target::machine(it), "macs"))
+                    .filter(|it| visible::field(rights, &AccessTarget::machine(it), "macs"))
                     .map(|it| it.uuid);
                 it.mac == Some(mac) || (machine.is_some() && it.machine == machine)
             }
@@ -183,7 +183,7 @@ fn story(
         })
         .map(|record| &record.object)
         // That it is listed here says whose it is.
-        .filter(|it| rights.may(Verb::Read, &Target::object(state, it)))
+        .filter(|it| rights.may(Verb::Read, &AccessTarget::object(state, it)))
         .filter_map(|it| visible::object(rights, state, it, view::public_fields(state, it).into()));
     LeaseStory {
         external_address: external_address(rights, state, about),
@@ -192,7 +192,7 @@ fn story(
             .iter()
             .filter_map(|it| visible::lease(rights, state, it))
             .collect(),
-        reservations: reserved.map(Fields).collect(),
+        reservations: reserved.map(OpenFields).collect(),
         dhcp6: match about {
             About::Mac(mac) if visible::leases_of(rights, state, Some(mac)) => {
                 view::dhcp6_answers(rights, state, mac)
@@ -209,7 +209,7 @@ fn story(
 fn step(
     rights: &Rights,
     state: &muster_storage::State,
-    change: &Change,
+    change: &StateChange,
     lease: &Lease,
 ) -> Option<LeaseChange> {
     let record = view::as_changed(lease, change.revision, change.at);
@@ -227,7 +227,7 @@ fn clients(
     rights: &Rights,
     state: &muster_storage::State,
     about: About,
-    leases: &[Arc<Record<Lease>>],
+    leases: &[Arc<StoredRecord<Lease>>],
 ) -> Vec<DhcpClient> {
     let known = leases.iter().filter_map(|record| {
         let lease = &record.object;
@@ -241,7 +241,7 @@ fn clients(
     {
         let subnets = state
             .all::<Subnet>()
-            .filter(|it| rights.sees(&Target::named(ObjectKind::Subnet, &it.name)));
+            .filter(|it| rights.sees(&AccessTarget::named(ObjectKind::Subnet, &it.name)));
         let served = subnets.filter(|subnet| subnet.mode != SubnetMode::Off);
         clients.extend(served.take(CLIENTS_MAX).map(|subnet| DhcpClient {
             mac: Some(mac),

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_bmc_service::readings::hardware::REQUEST_WAIT;
 use muster_input::secrets::names::is_password_setting;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{BIOS_PARAM, BiosSettings, BmcChange, BmcProblem, HIDDEN, Machine};
 use muster_types::cluster::Nothing;
@@ -17,10 +17,10 @@ use super::power::{machine, place};
 use crate::access::Access;
 use crate::rest::handlers::{Encoded, Handlers};
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::Key;
+use crate::rest::request::extract::KeyInPath;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::{AuthenticatedCaller, rejected};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_BIOS, show);
@@ -29,7 +29,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 /// The settings that a machine should have, for a user who may apply them.
 pub fn wanted_bios(app: &App, rights: &Rights, machine: &Machine) -> Result<BiosSettings, Problem> {
-    rights.require(Verb::Firmware, &Target::machine(machine))?;
+    rights.require(Verb::Firmware, &AccessTarget::machine(machine))?;
     app.cluster.read(|state| {
         let wanted = state.wanted_bios(machine);
         wanted.map_err(|wrong| rejected::problem(rights, state, wrong))
@@ -37,14 +37,14 @@ pub fn wanted_bios(app: &App, rights: &Rights, machine: &Machine) -> Result<Bios
 }
 
 async fn show(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<Bios>, Problem> {
     let machine = machine(&app, &access.rights, &key)?;
     access
         .rights
-        .require(Verb::Firmware, &Target::machine(&machine))?;
+        .require(Verb::Firmware, &AccessTarget::machine(&machine))?;
     // A wrong param must neither hide the present values, nor look as if nothing differed.
     let wanted = app.cluster.read(|state| state.wanted_bios(&machine));
     let wanted = wanted.unwrap_or_else(|wrong| {
@@ -80,9 +80,9 @@ async fn show(
 }
 
 async fn apply(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
     body: Document<Nothing>,
 ) -> Result<Encoded<Power>, Problem> {

@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
-use muster_bmc::check::{Finding, Report, Support};
+use muster_bmc::check::{BmcCheckReport, Finding, Support};
 use muster_bmc_service::drivers;
-use muster_storage::access::{Target, Verb};
+use muster_storage::access::{AccessTarget, Verb};
 use muster_storage::model::{BmcProblem, Machine};
 use muster_types::power::{self as api, BmcCheck, BmcFeature};
 use muster_types::{Code, Problem};
 
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
-use crate::rest::request::extract::Key;
-use crate::{App, Shared};
+use crate::rest::request::extract::KeyInPath;
+use crate::{App, SharedApp};
 
 /// For the login, and for a check that gives up after a minute.
 const CHECK_WAIT: Duration = Duration::from_secs(110);
@@ -24,15 +24,15 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn check(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<BmcCheck>, Problem> {
     let machine = super::power::machine(&app, &access.rights, &key)?;
     // The recording has BIOS settings.
     access
         .rights
-        .require(Verb::Firmware, &Target::machine(&machine))?;
+        .require(Verb::Firmware, &AccessTarget::machine(&machine))?;
     app.check_may_call_bmcs()?;
     let report = report(&app, &machine)
         .await
@@ -44,7 +44,7 @@ async fn check(
     }))
 }
 
-async fn report(app: &App, machine: &Machine) -> Result<Report, BmcProblem> {
+async fn report(app: &App, machine: &Machine) -> Result<BmcCheckReport, BmcProblem> {
     if let Some(report) = drivers::check(&app.cluster, machine).await {
         return Ok(report);
     }

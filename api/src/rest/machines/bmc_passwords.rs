@@ -3,7 +3,7 @@
 use axum::extract::State;
 use muster_site::backups::warning_before_rotation;
 use muster_site::prepare::open_secret;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{BmcChange, KeptPassword, Machine};
 use muster_types::cluster::Nothing;
@@ -16,10 +16,10 @@ use crate::access::Access;
 use crate::rest::handlers::{Encoded, Handlers};
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::Key;
+use crate::rest::request::extract::KeyInPath;
 use crate::rest::write::AuthenticatedCaller;
 use crate::rest::write::conditions::Conditions;
-use crate::{Shared, audit, auth};
+use crate::{SharedApp, audit, auth};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::ROTATE_BMC_PASSWORD, rotate);
@@ -27,9 +27,9 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn rotate(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
     body: Document<Nothing>,
 ) -> Result<Encoded<Power>, Problem> {
@@ -47,9 +47,9 @@ async fn rotate(
 }
 
 async fn show(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Encoded<BmcPasswords>, Problem> {
     auth::informed_for(&app, &access).await?;
     let (machine, kept) = app
@@ -72,11 +72,16 @@ async fn show(
     Ok(Encoded::with(NO_STORE, BmcPasswords { machine, passwords }))
 }
 
-type Found = (Machine, Vec<(KeptPassword, PasswordState)>);
+type FoundPasswords = (Machine, Vec<(KeptPassword, PasswordState)>);
 
 /// The passwords of a machine, and those from before its deletions.
-fn find(rights: &Rights, state: &muster_storage::State, key: &str) -> Result<Found, Problem> {
-    let may_read = |machine: &Machine| rights.may(Verb::ReadPassword, &Target::machine(machine));
+fn find(
+    rights: &Rights,
+    state: &muster_storage::State,
+    key: &str,
+) -> Result<FoundPasswords, Problem> {
+    let may_read =
+        |machine: &Machine| rights.may(Verb::ReadPassword, &AccessTarget::machine(machine));
     let present = lookup::machine(rights, state, key);
     let mut deletions = Vec::from_iter(state.deleted_machines().filter(|deleted| match &present {
         Ok(machine) => deleted.name == machine.name || deleted.is_hardware_of(machine),
@@ -86,7 +91,7 @@ fn find(rights: &Rights, state: &muster_storage::State, key: &str) -> Result<Fou
     deletions.sort_by_key(|deleted| std::cmp::Reverse(deleted.revision));
     let (machine, mut found) = match (present, deletions.first()) {
         (Ok(machine), _) => {
-            rights.require(Verb::ReadPassword, &Target::machine(machine))?;
+            rights.require(Verb::ReadPassword, &AccessTarget::machine(machine))?;
             (machine.clone(), of_present(state, machine))
         }
         (Err(_), Some(deleted)) => (deleted.machine(), Vec::new()),

@@ -13,11 +13,11 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use muster_render::machine_token;
 use muster_render::template::trial::Overlay;
-use muster_render::template::{self, Job, NodeView, RenderContext};
+use muster_render::template::{self, NodeView, RenderContext, RenderJob};
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::param_schemas::Declared;
 use muster_site::{prepare, visible};
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::model::{
     Bootenv, HIDDEN, Machine, Object, ObjectKind, Template, bios_passwords,
 };
@@ -31,8 +31,8 @@ use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::{Key, Params};
-use crate::{App, Shared, audit, auth};
+use crate::rest::request::extract::{KeyInPath, Params};
+use crate::{App, SharedApp, audit, auth};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::RENDER_TEMPLATE, render);
@@ -49,11 +49,11 @@ fn booting(
     bootenv: Option<String>,
 ) -> Result<Machine, Problem> {
     let mut machine = lookup::machine(rights, state, key)?.clone();
-    rights.require(Verb::Render, &Target::machine(&machine))?;
+    rights.require(Verb::Render, &AccessTarget::machine(&machine))?;
     if let Some(name) = bootenv {
         let bootenv = state
             .bootenv(&name)
-            .filter(|_| rights.sees(&Target::named(ObjectKind::Bootenv, &name)))
+            .filter(|_| rights.sees(&AccessTarget::named(ObjectKind::Bootenv, &name)))
             .ok_or_else(|| lookup::not_found(rights, state, ObjectKind::Bootenv, &name))?;
         if let Some(system) = &bootenv.system {
             state
@@ -86,9 +86,9 @@ fn nodes_of(
 
 /// The text that a machine would get from this node.
 async fn render(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(RenderQuery { template, bootenv }): Params<RenderQuery>,
 ) -> Result<Response, Problem> {
     auth::informed_for(&app, &access).await?;
@@ -98,8 +98,8 @@ async fn render(
         .read(|state| booting(rights, state, &key, bootenv))?;
     let (node, nodes) = nodes_of(&app, |state| state.machine_with_uuid(machine.uuid));
     let job = |state: &muster_storage::State| {
-        let target = Target::named(ObjectKind::Template, &template);
-        rights.require(Verb::Read, &Target::any(ObjectKind::Template))?;
+        let target = AccessTarget::named(ObjectKind::Template, &template);
+        rights.require(Verb::Read, &AccessTarget::any(ObjectKind::Template))?;
         if state.template(&template).is_none() || !rights.sees(&target) {
             return Err(lookup::not_found(
                 rights,
@@ -116,16 +116,16 @@ async fn render(
             token: Some(machine_token::HIDDEN.to_owned()),
             client: None,
         };
-        Ok(Job::named(state, &context, &template))
+        Ok(RenderJob::named(state, &context, &template))
     };
     rendered(&app, &access, machine, &template, job).await
 }
 
 /// The text that a machine would get if the template had other contents.
 async fn render_draft(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(RenderQuery { template, bootenv }): Params<RenderQuery>,
     body: Document<DraftContents>,
 ) -> Result<Response, Problem> {
@@ -136,7 +136,7 @@ async fn render_draft(
         .cluster
         .read(|state| booting(rights, state, &key, bootenv))?;
     // The draft is compiled with all templates, and its errors can quote them.
-    rights.require(Verb::Read, &Target::all(ObjectKind::Template))?;
+    rights.require(Verb::Read, &AccessTarget::all(ObjectKind::Template))?;
     let (node, nodes) = nodes_of(&app, |state| state.machine_with_uuid(machine.uuid));
     let name = template.clone();
     let draft = [Object::Template(Template {
@@ -160,7 +160,7 @@ async fn rendered(
     access: &Access,
     machine: &Machine,
     name: &str,
-    job: impl FnOnce(&muster_storage::State) -> Result<Job, Problem>,
+    job: impl FnOnce(&muster_storage::State) -> Result<RenderJob, Problem>,
 ) -> Result<Response, Problem> {
     let rights = &access.rights;
     let (names, mut job) = app.cluster.read(|state| {
@@ -222,9 +222,9 @@ fn lacks_medium(
 
 /// The params of a machine, each with the place where its value is set.
 async fn params(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<Page<EffectiveParam>>, Problem> {
     let schemas = app.cluster.read(Declared::of).schemas();
     app.cluster.read(|state| {
@@ -242,7 +242,7 @@ async fn params(
                 let problem = problem.map(|(place, message)| {
                     match access.rights.may(
                         Verb::Read,
-                        &Target::named(ObjectKind::Param, name).field("schema"),
+                        &AccessTarget::named(ObjectKind::Param, name).field("schema"),
                     ) {
                         true => format!("{place} {message}"),
                         false => "it does not fit the schema of the param".to_owned(),

@@ -3,14 +3,14 @@
 use axum::Json;
 use axum::extract::State;
 use muster_site::visible;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::model::{Listed as _, Machine, ObjectKind};
 use muster_storage::{State as Remembered, Timestamp};
 use muster_types::limits::PAGE_DEFAULT;
 use muster_types::machines::{self as api, Boot, BootsQuery};
 use muster_types::values::Page;
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::Params;
@@ -22,7 +22,7 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn list(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(asked): Params<BootsQuery>,
 ) -> Json<Page<Boot>> {
@@ -38,7 +38,7 @@ async fn list(
     Json(app.cluster.read(|state| {
         let records = state.objects_after(ObjectKind::Machine, asked.after.as_deref());
         let may = |machine: &&Machine| {
-            let target = Target::machine(machine).field("timeline");
+            let target = AccessTarget::machine(machine).field("timeline");
             access.rights.may(Verb::Read, &target)
         };
         let machines = records.filter_map(|it| Machine::of(&it.object));

@@ -7,7 +7,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use muster_bmc_service::consoles::{ConsoleId, ConsoleRequest, Vendor, host_keys};
 use muster_bmc_service::login;
-use muster_storage::access::{Target, Verb};
+use muster_storage::access::{AccessTarget, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::{Bmc, Machine};
 use muster_storage::state::PAUSED;
@@ -21,9 +21,9 @@ use super::secrets::NO_STORE;
 use crate::access::Access;
 use crate::rest::handlers::{Encoded, Handlers};
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::{Key, Params};
+use crate::rest::request::extract::{KeyInPath, Params};
 use crate::rest::{DONE, lookup};
-use crate::{App, Shared, audit, auth};
+use crate::{App, SharedApp, audit, auth};
 
 /// One audit entry stands for the same action of a user during this time.
 const AUDIT_EVERY: Duration = Duration::from_secs(600);
@@ -40,9 +40,9 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn read(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(query): Params<ConsoleQuery>,
 ) -> Result<Encoded<SerialConsole>, Problem> {
     let (machine, id) = permitted(&app, &access, &key, Verb::Console).await?;
@@ -60,9 +60,9 @@ async fn read(
 }
 
 async fn write(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     body: Document<ConsoleInput>,
 ) -> Result<StatusCode, Problem> {
     let (machine, id) = permitted(&app, &access, &key, Verb::Console).await?;
@@ -85,16 +85,16 @@ async fn write(
 }
 
 async fn host_key(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(query): Params<HostKeyQuery>,
 ) -> Result<Json<BmcHostKey>, Problem> {
     let (machine, _) = permitted(&app, &access, &key, Verb::Power).await?;
     // The holder of a claim has `power` too, and must not probe the ports of the BMC.
     access
         .rights
-        .require(Verb::Write, &Target::machine(&machine))?;
+        .require(Verb::Write, &AccessTarget::machine(&machine))?;
     let vendor = query.vendor.as_deref().map(Vendor::named).transpose();
     let vendor = vendor.map_err(|why| Problem::invalid("vendor", why))?;
     let port = match query.ssh_port {
@@ -133,7 +133,7 @@ async fn permitted(
     app.cluster.read(|state| {
         let rights = access.rights_now(state, now)?;
         let machine = lookup::machine(&rights, state, key)?;
-        rights.require(verb, &Target::machine(machine))?;
+        rights.require(verb, &AccessTarget::machine(machine))?;
         if machine.driver().is_some() {
             return Err(Problem::new(Code::Conflict, Bmc::ONLY_POWER));
         }

@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use muster_site::view;
 use muster_storage::Command;
-use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
 use muster_storage::command::{DiscoveryCommand, PutMode};
 use muster_storage::model::{self, DiscoveryReport, Mac, Machine, Object, ObjectKind};
 use muster_types::cluster::Nothing;
@@ -19,10 +19,10 @@ use uuid::Uuid;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::{Key, Params};
+use crate::rest::request::extract::{KeyInPath, Params};
 use crate::rest::write::{AuthenticatedCaller, Caller, write};
 use crate::rest::{DONE, lookup};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_DISCOVERED, list);
@@ -35,7 +35,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 /// A discovered machine could be any machine, so it takes the right to read all.
 pub(super) fn require_reader(rights: &Rights) -> Result<(), Problem> {
-    Ok(rights.require(Verb::Read, &Target::all(Scope::MACHINES))?)
+    Ok(rights.require(Verb::Read, &AccessTarget::all(Scope::MACHINES))?)
 }
 
 /// The discovered machine with this MAC, serial, address or suggested name.
@@ -84,7 +84,7 @@ fn find<'a>(
 }
 
 async fn list(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(Paging { limit, after }): Params<Paging>,
 ) -> Result<Json<Page<Discovered>>, Problem> {
@@ -112,9 +112,9 @@ async fn list(
 }
 
 async fn show(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<Discovered>, Problem> {
     let now = app.cluster.now();
     app.cluster.read(|state| {
@@ -127,9 +127,9 @@ async fn show(
 }
 
 async fn accept(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     body: Document<Acceptance>,
 ) -> Result<Json<Accepted>, Problem> {
     let (acceptance, rights) = (body.read()?, caller.rights());
@@ -234,9 +234,9 @@ async fn change(
 }
 
 async fn ignore(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     body: Document<Nothing>,
 ) -> Result<StatusCode, Problem> {
     body.read()?;
@@ -244,21 +244,21 @@ async fn ignore(
 }
 
 async fn forget(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<StatusCode, Problem> {
     change(&app, caller, &key, |mac| DiscoveryCommand::Forget { mac }).await
 }
 
 async fn hardware(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<Inventory>, Problem> {
     app.cluster.read(|state| {
         let machine = lookup::machine(&access.rights, state, &key)?;
-        access.rights.require(Verb::Read, &Target::machine(machine).field(fields::HARDWARE))?;
+        access.rights.require(Verb::Read, &AccessTarget::machine(machine).field(fields::HARDWARE))?;
         let missing = || {
             let why = format!("machine `{0}` has not reported its hardware; run `muster machines boot {0} --bootenv discovery`, and restart it", machine.name);
             Problem::new(Code::NotFound, why)

@@ -6,7 +6,7 @@ use muster_bmc::hardware::LogEntry;
 use muster_bmc_service::readings;
 use muster_bmc_service::readings::hardware::{REQUEST_WAIT, obstacle, store_health};
 use muster_site::view;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::{Bmc, BmcProblem, Machine};
 use muster_types::health::{
@@ -19,9 +19,9 @@ use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::{Key, Params};
+use crate::rest::request::extract::{KeyInPath, Params};
 use crate::rest::write::AuthenticatedCaller;
-use crate::{App, Shared, audit};
+use crate::{App, SharedApp, audit};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_MACHINE_HEALTH, health);
@@ -45,7 +45,7 @@ fn machine_with_bmc(
 ) -> Result<Machine, Problem> {
     app.cluster.read(|state| {
         let machine = lookup::machine(rights, state, key)?;
-        let target = Target::machine(machine);
+        let target = AccessTarget::machine(machine);
         match wanted {
             BmcUse::ReadField(field) => rights.require(Verb::Read, &target.field(field))?,
             BmcUse::Locate => rights.require(Verb::Power, &target)?,
@@ -61,9 +61,9 @@ fn machine_with_bmc(
 }
 
 async fn health(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(PowerQuery { fresh }): Params<PowerQuery>,
 ) -> Result<Json<MachineHealth>, Problem> {
     let machine = machine_with_bmc(
@@ -98,9 +98,9 @@ async fn health(
 }
 
 async fn events(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<BmcEventLog>, Problem> {
     let machine = machine_with_bmc(
         &app,
@@ -130,9 +130,9 @@ async fn events(
 }
 
 async fn firmware(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(PowerQuery { fresh }): Params<PowerQuery>,
 ) -> Result<Json<MachineFirmware>, Problem> {
     let machine = machine_with_bmc(
@@ -160,9 +160,9 @@ async fn firmware(
 }
 
 async fn locate(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     body: Document<LocatorChange>,
 ) -> Result<Json<Locator>, Problem> {
     let LocatorChange { lit } = body.read()?;

@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use muster_render::template::only_readable;
-use muster_site::query::{Condition, Field, Item, Order, Reader, Scan};
+use muster_site::query::{Condition, Field, Item, ItemReader, Order, Scan};
 use muster_storage::access::Rights;
 use muster_storage::model::{Machine, Object};
 use muster_storage::state::resolve;
@@ -15,7 +15,7 @@ use muster_types::resource::Resource;
 use muster_types::values::{Page, json_len};
 use serde_json::{Map, Value};
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::objects::search::PAGE_OCTETS;
@@ -84,7 +84,7 @@ fn with_params(
 }
 
 async fn list(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(asked): Params<HostsQuery>,
 ) -> Result<Json<Page<InventoryHost>>, Problem> {
@@ -92,7 +92,7 @@ async fn list(
     let condition = Condition::selector(machines, asked.r#where.as_deref(), None)?;
     let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let fields = Vec::from_iter(FIELDS.into_iter().flat_map(|it| Field::new(machines, it)));
-    let reader = Reader::new(rights, cluster, machines, &fields);
+    let reader = ItemReader::new(rights, cluster, machines, &fields);
     let host = |state: &muster_storage::State, item: &Item| {
         let (Item::Object(record), Value::Object(mut shown)) =
             (item, reader.pick(state, item, &fields))

@@ -11,7 +11,7 @@ use axum::extract::State;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use muster_input::Draft;
-use muster_sheet::{Fault, Sheet};
+use muster_sheet::{Sheet, SheetFault};
 use muster_site::prepare;
 use muster_storage::Command;
 use muster_storage::access::Rights;
@@ -33,8 +33,8 @@ use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::settle::{admitted, settle};
 use crate::rest::write::{AuthenticatedCaller, Caller, kept_disks, permit, rejected, trial, write};
-use crate::{App, Shared};
-use wanted::{Unanswered, Wanted, Wish};
+use crate::{App, SharedApp};
+use wanted::{Unanswered, WantedObject, Wish};
 
 /// How many faults and notes an answer lists.
 const TOLD_MAX: usize = 100;
@@ -44,14 +44,14 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 /// The writes for one object.
-struct Step {
+struct ImportWrites {
     item: ImportedRow,
     commands: Vec<Command>,
 }
 
-impl Step {
+impl ImportWrites {
     /// Whether it creates the machine for which an address is to be reserved.
-    fn is_new_machine_of(&self, wanted: &Wanted) -> bool {
+    fn is_new_machine_of(&self, wanted: &WantedObject) -> bool {
         let [Command::Put { object, mode }] = self.commands.as_slice() else {
             return false;
         };
@@ -65,7 +65,7 @@ impl Step {
 }
 
 async fn import(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     Forced(force): Forced,
     body: Document<Import>,
@@ -114,8 +114,8 @@ async fn import(
 
 /// Writes the steps in parts. Only the last part has an idempotency key, so the key stands for the whole import. The
 /// retry of an interrupted import writes what is still missing, and its parts are not those of the first try.
-async fn write_steps(app: &App, caller: &Caller, steps: &[Step]) -> Result<(), Problem> {
-    let commands_of = |part: &[Step]| {
+async fn write_steps(app: &App, caller: &Caller, steps: &[ImportWrites]) -> Result<(), Problem> {
+    let commands_of = |part: &[ImportWrites]| {
         let commands = Vec::from_iter(part.iter().flat_map(|step| step.commands.clone()));
         (!commands.is_empty()).then_some(Command::Many(commands))
     };
@@ -134,7 +134,7 @@ async fn write_steps(app: &App, caller: &Caller, steps: &[Step]) -> Result<(), P
 }
 
 /// The machines of the sheet that are as it wants them, perhaps since a first try whose answer was lost.
-fn unchanged_machines(steps: &[Step]) -> Vec<(ObjectKind, String)> {
+fn unchanged_machines(steps: &[ImportWrites]) -> Vec<(ObjectKind, String)> {
     let kind = ObjectKind::Machine;
     let items = steps.iter().map(|step| &step.item);
     items
@@ -146,9 +146,9 @@ fn unchanged_machines(steps: &[Step]) -> Vec<(ObjectKind, String)> {
 /// What a sheet would write.
 struct ImportPlan {
     sheet: Sheet,
-    steps: Vec<Step>,
+    steps: Vec<ImportWrites>,
     objects: Vec<Object>,
-    faults: Vec<Fault>,
+    faults: Vec<SheetFault>,
 }
 
 /// Leaves out guessed columns if the site refuses the sheet with them, or the caller may not write what they say.
@@ -163,14 +163,14 @@ async fn plan_that_fits(
     let (faults, problem) = match plan(app, rights, request, sheet, force, &mut unanswered).await {
         Ok(plan) if plan.faults.is_empty() => return Ok(plan),
         Ok(plan) => {
-            let cause = plan.sheet.left_out.map(Fault::of_file);
+            let cause = plan.sheet.left_out.map(SheetFault::of_file);
             (
                 plan.faults.clone(),
                 refusal(cause.into_iter().chain(plan.faults).collect()),
             )
         }
         Err(problem) if problem.code == Code::Forbidden => {
-            (vec![Fault::of_file(&problem.detail)], problem)
+            (vec![SheetFault::of_file(&problem.detail)], problem)
         }
         Err(problem) => return Err(problem),
     };
@@ -195,7 +195,7 @@ async fn plan(
     unanswered: &mut Unanswered,
 ) -> Result<ImportPlan, Problem> {
     let (wanted, mut faults) = wanted::of(app, rights, request, &mut sheet, unanswered).await;
-    let mut steps: Vec<Step> = Vec::new();
+    let mut steps: Vec<ImportWrites> = Vec::new();
     for one in wanted {
         let row = one.row;
         let before = steps.last_mut().filter(|it| it.is_new_machine_of(&one));
@@ -212,7 +212,7 @@ async fn plan(
             Err(problem) if problem.code == Code::Forbidden || problem.status.is_server_error() => {
                 return Err(problem.inside(&format!("row {row}")));
             }
-            Err(problem) => faults.push(Fault::at(row, problem.detail)),
+            Err(problem) => faults.push(SheetFault::at(row, problem.detail)),
         }
         tokio::task::coop::consume_budget().await;
     }
@@ -234,7 +234,7 @@ async fn read(request: &Import, columns: BTreeMap<String, String>) -> Result<She
         .map_err(refusal)
 }
 
-fn refusal(mut faults: Vec<Fault>) -> Problem {
+fn refusal(mut faults: Vec<SheetFault>) -> Problem {
     faults.sort_by_key(|it| it.row);
     faults.dedup();
     let lines = shortened(faults, TOLD_MAX, "");
@@ -245,8 +245,13 @@ fn refusal(mut faults: Vec<Fault>) -> Problem {
     .with("problems", json!(lines))
 }
 
-async fn step(app: &App, rights: &Rights, wanted: Wanted, force: Force) -> Result<Step, Problem> {
-    let Wanted {
+async fn step(
+    app: &App,
+    rights: &Rights,
+    wanted: WantedObject,
+    force: Force,
+) -> Result<ImportWrites, Problem> {
+    let WantedObject {
         row,
         kind,
         key,
@@ -297,7 +302,7 @@ async fn step(app: &App, rights: &Rights, wanted: Wanted, force: Force) -> Resul
                 .object;
             item.fields = known.object.changed_fields(&object);
             if item.fields.is_empty() {
-                return Ok(Step {
+                return Ok(ImportWrites {
                     item: ImportedRow {
                         result: RowResult::Unchanged,
                         ..item
@@ -317,7 +322,7 @@ async fn step(app: &App, rights: &Rights, wanted: Wanted, force: Force) -> Resul
             RowResult::Changed
         }
     };
-    Ok(Step { item, commands })
+    Ok(ImportWrites { item, commands })
 }
 
 /// Adds a reservation to the step that creates its machine. Its rights follow from the labels of that machine, so both
@@ -325,9 +330,9 @@ async fn step(app: &App, rights: &Rights, wanted: Wanted, force: Force) -> Resul
 fn reserve_with(
     app: &App,
     rights: &Rights,
-    machine: &mut Step,
-    wanted: Wanted,
-) -> Result<Step, Problem> {
+    machine: &mut ImportWrites,
+    wanted: WantedObject,
+) -> Result<ImportWrites, Problem> {
     let mut commands = machine.commands.clone();
     if let Wish::Have { fields, .. } = wanted.wish {
         commands.push(Command::Put {
@@ -345,7 +350,7 @@ fn reserve_with(
         result: RowResult::Created,
         ..ImportedRow::default()
     };
-    Ok(Step {
+    Ok(ImportWrites {
         item,
         commands: Vec::new(),
     })
@@ -356,15 +361,20 @@ fn draft(kind: ObjectKind, fields: Value) -> Result<Draft, Problem> {
 }
 
 /// Finds all that the cluster would refuse. Returns the objects that are written.
-fn rehearse(app: &App, rights: &Rights, steps: &[Step], faults: &mut Vec<Fault>) -> Vec<Object> {
+fn rehearse(
+    app: &App,
+    rights: &Rights,
+    steps: &[ImportWrites],
+    faults: &mut Vec<SheetFault>,
+) -> Vec<Object> {
     let mut copy = app.cluster.read(muster_storage::State::dry_run);
     let (mut objects, mut seen) = (Vec::new(), BTreeSet::new());
-    for Step { item, commands } in steps {
+    for ImportWrites { item, commands } in steps {
         if item.result != RowResult::Skipped
             && item.result != RowResult::Deleted
             && !seen.insert((&item.kind, &item.key))
         {
-            faults.push(Fault::at(
+            faults.push(SheetFault::at(
                 item.row,
                 format!("an earlier row is about {} `{}` too", item.kind, item.key),
             ));
@@ -375,7 +385,7 @@ fn rehearse(app: &App, rights: &Rights, steps: &[Step], faults: &mut Vec<Fault>)
                 Command::Put { object, .. } => {
                     let refused = copy.write(object.clone()).into_iter();
                     faults.extend(refused.map(|it| {
-                        Fault::at(item.row, rejected::problem(rights, copy.state(), it).detail)
+                        SheetFault::at(item.row, rejected::problem(rights, copy.state(), it).detail)
                     }));
                     objects.push(object.clone());
                 }

@@ -4,7 +4,7 @@
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare;
 use muster_storage::Command;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Machine, MachineClaim, Object, ObjectKind};
 use muster_types::query::Force;
@@ -45,7 +45,7 @@ impl InstallInputs {
         machine: &Machine,
         bootenv: &str,
     ) -> Result<Machine, Problem> {
-        rights.require(Verb::Write, &Target::machine(machine).field("params"))?;
+        rights.require(Verb::Write, &AccessTarget::machine(machine).field("params"))?;
         // They would outlast the claim, and the next holder would get them.
         if app
             .cluster

@@ -5,9 +5,9 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use muster_site::prepare::{self, Warning};
 use muster_site::{dhcp_notes, view, visible};
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::command::{PowerCommand, PutMode};
-use muster_storage::model::{self, Machine, Object, ObjectKind, Step};
+use muster_storage::model::{self, Machine, Object, ObjectKind, TimelineStep};
 use muster_storage::{Command, Effect};
 use muster_types::machines::{
     self as api, BootStep, CurrentLock, Install, InstallOrder, LabelChanges, LastReport, NewLock,
@@ -23,12 +23,12 @@ use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
-use crate::rest::request::extract::{Key, location};
+use crate::rest::request::extract::{KeyInPath, location};
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::trial::{self};
 use crate::rest::write::{AuthenticatedCaller, Caller, permit};
 use crate::rest::{DONE, lookup};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::INSTALL_MACHINE, order);
@@ -45,7 +45,7 @@ pub fn bind(handlers: &mut Handlers) {
 fn uuid(rights: &Rights, app: &App, key: &str, part: &str) -> Result<Uuid, Problem> {
     app.cluster.read(|state| {
         let machine = lookup::machine(rights, state, key)?;
-        rights.require(Verb::Read, &Target::machine(machine).field(part))?;
+        rights.require(Verb::Read, &AccessTarget::machine(machine).field(part))?;
         Ok(machine.uuid)
     })
 }
@@ -63,9 +63,9 @@ pub(super) fn object(
 }
 
 async fn order(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Forced(force): Forced,
     mut conditions: Conditions,
     body: Document<InstallOrder>,
@@ -224,9 +224,9 @@ fn dhcp_warnings(
 }
 
 async fn show(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<Install>, Problem> {
     let uuid = uuid(&access.rights, &app, &key, fields::INSTALL)?;
     let found = app
@@ -242,9 +242,9 @@ async fn show(
 }
 
 async fn cancel(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
     let (machine, object) = object(caller.rights(), &app, &key)?;
@@ -254,9 +254,9 @@ async fn cancel(
 }
 
 async fn lock(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
     body: Document<NewLock>,
 ) -> Result<Json<CurrentLock>, Problem> {
@@ -272,9 +272,9 @@ async fn lock(
 }
 
 async fn unlock(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
     let (machine, object) = object(caller.rights(), &app, &key)?;
@@ -285,9 +285,9 @@ async fn unlock(
 
 /// As a JSON merge patch (RFC 7396): null removes a label.
 async fn label(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
     body: Document<LabelChanges>,
 ) -> Result<StatusCode, Problem> {
@@ -312,9 +312,9 @@ pub fn labelling(machine: Uuid, LabelChanges(changes): &LabelChanges) -> Command
 }
 
 async fn report(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<LastReport>, Problem> {
     let uuid = uuid(&access.rights, &app, &key, "report")?;
     let report = app.cluster.read(|state| state.report(uuid).cloned());
@@ -332,9 +332,9 @@ async fn report(
 
 /// The facts, ordered by time. Each time comes from the node that saw the fact.
 async fn timeline(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<Page<BootStep>>, Problem> {
     let uuid = uuid(&access.rights, &app, &key, "timeline")?;
     Ok(Json(app.cluster.read(|state| {
@@ -360,13 +360,17 @@ async fn timeline(
 }
 
 /// A machine whose architecture has no media may have no loader either. It then gets no script that could tell why.
-fn why_nothing_follows(state: &muster_storage::State, uuid: Uuid, last: &Step) -> Option<String> {
+fn why_nothing_follows(
+    state: &muster_storage::State,
+    uuid: Uuid,
+    last: &TimelineStep,
+) -> Option<String> {
     let is_dhcp = matches!(
         last,
-        Step::Offered { .. }
-            | Step::Bound { .. }
-            | Step::ProxyOffered
-            | Step::ExternallyBound { .. }
+        TimelineStep::Offered { .. }
+            | TimelineStep::Bound { .. }
+            | TimelineStep::ProxyOffered
+            | TimelineStep::ExternallyBound { .. }
     );
     let machine = state.machine_with_uuid(uuid).filter(|_| is_dhcp)?;
     state.unfit_media(machine).into_iter().next()

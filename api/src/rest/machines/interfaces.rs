@@ -4,31 +4,31 @@ use axum::Json;
 use axum::extract::State;
 use muster_render::template;
 use muster_site::visible;
-use muster_storage::access::Target;
+use muster_storage::access::AccessTarget;
 use muster_types::interfaces::{self as api, MachineInterfaces};
 use muster_types::{Code, Problem, fields};
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
-use crate::rest::request::extract::Key;
+use crate::rest::request::extract::KeyInPath;
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_MACHINE_INTERFACES, interfaces);
 }
 
 async fn interfaces(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<MachineInterfaces>, Problem> {
     let rights = &access.rights;
     app.cluster.read(|state| {
         let machine = lookup::machine(rights, state, &key)?;
         let reads_fields = ["address", "macs", fields::HARDWARE]
             .into_iter()
-            .all(|field| visible::field(rights, &Target::machine(machine), field));
+            .all(|field| visible::field(rights, &AccessTarget::machine(machine), field));
         let network = [state.install_param("network")];
         if !reads_fields || !template::reads_params(rights, state, machine, &network) {
             return Err(Problem::new(

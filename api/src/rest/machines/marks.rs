@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use axum::extract::State;
-use muster_storage::access::{Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Scope, Verb};
 use muster_storage::command::DiscoveryCommand;
 use muster_storage::model::{Mac, MarkSelection};
 use muster_types::Problem;
 use muster_types::discovery::{self as api, ForgottenMarks, MarkCount, MarkCounts, MarksToForget};
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
@@ -25,10 +25,10 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::FORGET_MARKS, forget);
 }
 
-async fn count(State(app): State<Shared>, access: Access) -> Result<Json<MarkCounts>, Problem> {
+async fn count(State(app): State<SharedApp>, access: Access) -> Result<Json<MarkCounts>, Problem> {
     access
         .rights
-        .require(Verb::Admin, &Target::all(Scope::Cluster))?;
+        .require(Verb::Admin, &AccessTarget::all(Scope::Cluster))?;
     Ok(Json(app.cluster.read(|state| MarkCounts {
         total: state.former_marks().count() as u64,
         machines: most_frequent(state.former_marks().map(|former| &former.machine)),
@@ -53,7 +53,7 @@ fn most_frequent<'a>(names: impl Iterator<Item = &'a String>) -> Vec<MarkCount> 
 }
 
 async fn forget(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<MarksToForget>,
 ) -> Result<Json<ForgottenMarks>, Problem> {

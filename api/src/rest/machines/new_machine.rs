@@ -1,7 +1,7 @@
 //! The machine that an install with `macs` creates. It is checked as any other new machine.
 
 use muster_input::Draft;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Mac, Machine, Object, ObjectKind};
 use muster_types::query::Force;
@@ -46,7 +46,7 @@ pub fn is_needed(app: &App, rights: &Rights, key: &str, macs: &[Mac]) -> Result<
         let Ok(machine) = lookup::machine(rights, state, key) else {
             return Ok(true);
         };
-        rights.require(Verb::Read, &Target::machine(machine).field("macs"))?;
+        rights.require(Verb::Read, &AccessTarget::machine(machine).field("macs"))?;
         let Some(other) = macs.iter().find(|mac| !machine.macs.contains(mac)) else {
             return Ok(false);
         };

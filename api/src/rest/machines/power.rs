@@ -7,7 +7,7 @@ use muster_bmc_service::{login, readings};
 use muster_input::Draft;
 use muster_site::view;
 use muster_storage::Command;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::command::{PowerCommand, PutMode};
 use muster_storage::model::{Bmc, BmcChange, FirmwareUpdate, Machine, ObjectKind, PowerAction};
 use muster_storage::state::PAUSED;
@@ -22,11 +22,11 @@ use crate::access::Access;
 use crate::rest::handlers::{Encoded, Handlers};
 use crate::rest::objects::patch::Patch;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::{Forced, Key, Params, location};
+use crate::rest::request::extract::{Forced, KeyInPath, Params, location};
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, write};
 use crate::rest::{DONE, lookup};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_POWER, show);
@@ -49,22 +49,28 @@ fn stored(app: &App, machine: Uuid) -> Power {
 }
 
 async fn show(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(PowerQuery { fresh }): Params<PowerQuery>,
 ) -> Result<Json<Power>, Problem> {
     let machine = machine(&app, &access.rights, &key)?;
-    access
-        .rights
-        .require(Verb::Read, &Target::machine(&machine).field(fields::POWER))?;
+    access.rights.require(
+        Verb::Read,
+        &AccessTarget::machine(&machine).field(fields::POWER),
+    )?;
     if machine.bmc.is_none() {
         return Err(Problem::new(Code::NotFound, machine.lacks_bmc()));
     }
     // Controllers lock a user out after some wrong passwords, so a reader must not be able to cause them.
     let power = app.cluster.read(|state| state.power_or_blank(machine.uuid));
     let is_refused = power.has_login_problem();
-    match fresh && (!is_refused || access.rights.may(Verb::Power, &Target::machine(&machine))) {
+    match fresh
+        && (!is_refused
+            || access
+                .rights
+                .may(Verb::Power, &AccessTarget::machine(&machine)))
+    {
         true => {
             app.check_may_call_bmcs()?;
             Ok(Json(read_now(&app, &machine).await))
@@ -92,9 +98,9 @@ async fn read_now(app: &App, machine: &Machine) -> Power {
 }
 
 async fn order(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
     body: Document<NewPowerOrder>,
 ) -> Result<Encoded<Power>, Problem> {
@@ -126,9 +132,9 @@ pub(super) async fn place(
 }
 
 async fn update_firmware(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
     body: Document<FirmwareUpdate>,
 ) -> Result<Encoded<Power>, Problem> {
@@ -143,9 +149,9 @@ async fn update_firmware(
 }
 
 async fn confirm_flash_ended(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
     let (machine, object) = object(caller.rights(), &app, &key)?;
@@ -164,9 +170,9 @@ async fn confirm_flash_ended(
 }
 
 async fn cancel(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
     let (machine, object) = object(caller.rights(), &app, &key)?;
@@ -179,9 +185,9 @@ async fn cancel(
 
 /// Stores the controller even if it does not answer: it may not be cabled yet.
 async fn set_bmc(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Forced(force): Forced,
     body: Document<NewBmc>,
 ) -> Result<Json<TriedBmc>, Problem> {
@@ -287,7 +293,7 @@ async fn set_bmc(
 }
 
 async fn resume(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Nothing>,
 ) -> Result<StatusCode, Problem> {

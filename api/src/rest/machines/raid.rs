@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_bmc::raid::{self, RaidController, VolumeAction, VolumeKind, VolumeStep};
 use muster_bmc_service::readings::hardware::REQUEST_WAIT;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{BmcChange, BmcProblem, Machine};
 use muster_types::power::{
@@ -16,10 +16,10 @@ use super::power::{machine, place};
 use crate::access::Access;
 use crate::rest::handlers::{Encoded, Handlers};
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::Key;
+use crate::rest::request::extract::KeyInPath;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::{AuthenticatedCaller, rejected};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_RAID, show);
@@ -33,7 +33,7 @@ pub fn raid_change(
     machine: &Machine,
     may_erase: bool,
 ) -> Result<BmcChange, Problem> {
-    rights.require(Verb::Raid, &Target::machine(machine))?;
+    rights.require(Verb::Raid, &AccessTarget::machine(machine))?;
     app.cluster.read(|state| {
         let change = state.raid_change(machine, may_erase).map(BmcChange::Raid);
         change.map_err(|wrong| rejected::problem(rights, state, wrong))
@@ -41,14 +41,14 @@ pub fn raid_change(
 }
 
 async fn show(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<Raid>, Problem> {
     let machine = machine(&app, &access.rights, &key)?;
     access
         .rights
-        .require(Verb::Raid, &Target::machine(&machine))?;
+        .require(Verb::Raid, &AccessTarget::machine(&machine))?;
     let conflict = |problem: BmcProblem| Problem::new(Code::Conflict, problem.detail);
     app.check_may_call_bmcs()?;
     let session = app
@@ -118,9 +118,9 @@ fn drives(controller: &RaidController) -> impl Iterator<Item = RaidDrive> {
 }
 
 async fn apply(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
     body: Document<RaidRequest>,
 ) -> Result<Encoded<Power>, Problem> {

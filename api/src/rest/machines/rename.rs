@@ -5,7 +5,7 @@ use axum::extract::State;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::machine_references::{self, MachineReference};
 use muster_site::prepare;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::command::MachineRename;
 use muster_storage::model::{Machine, Object, ObjectKind, SetName};
 use muster_storage::{Command, Revision};
@@ -15,19 +15,19 @@ use muster_types::{Code, Problem};
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::Key;
+use crate::rest::request::extract::KeyInPath;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, write};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&RENAME_MACHINE, rename);
 }
 
 async fn rename(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     conditions: Conditions,
     body: Document<NewName>,
 ) -> Result<Json<RenamedMachine>, Problem> {
@@ -147,7 +147,7 @@ fn stale_references(
         MachineReference::SiteFile(_, Some(file)) => Some(format!("site file `{file}`")),
         MachineReference::SiteFile(set, None) => Some(format!("a site file of set `{set}`")),
         MachineReference::NamedBy(kind, key) => {
-            let target = Target::object(state, &state.object(kind, &key)?.object);
+            let target = AccessTarget::object(state, &state.object(kind, &key)?.object);
             rights
                 .may(Verb::Read, &target)
                 .then(|| format!("{kind} `{key}`"))

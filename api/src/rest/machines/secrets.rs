@@ -6,7 +6,7 @@ use muster_raft::{Keyring, Purpose};
 use muster_render::template::{may_open, readable_params};
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::visible::OF_PROFILE;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::{HIDDEN, Machine, ObjectKind};
 use muster_storage::state::{Kept, Owner, ParamValue};
@@ -19,8 +19,8 @@ use crate::access::{Access, Sender};
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
-use crate::rest::request::extract::{Key, Params};
-use crate::{Shared, audit, auth};
+use crate::rest::request::extract::{KeyInPath, Params};
+use crate::{SharedApp, audit, auth};
 
 /// Keeps an answer with secrets out of caches.
 pub const NO_STORE: [(header::HeaderName, &str); 1] = [(header::CACHE_CONTROL, "no-store")];
@@ -34,9 +34,9 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn of_machine(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(SecretQuery { param }): Params<SecretQuery>,
 ) -> Result<Encoded<Page<Secret>>, Problem> {
     let rights = &access.rights;
@@ -50,9 +50,9 @@ async fn of_machine(
 }
 
 async fn of_profile(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
     Params(SecretQuery { param }): Params<SecretQuery>,
 ) -> Result<Encoded<Page<Secret>>, Problem> {
     recorded(&app, &access, |state, keyring| {
@@ -66,7 +66,7 @@ async fn of_profile(
 
 /// Answers with what `read` finds, once its act is in the record.
 async fn recorded(
-    app: &Shared,
+    app: &SharedApp,
     access: &Access,
     read: impl FnOnce(&muster_storage::State, &Keyring) -> Result<Read, Problem>,
 ) -> Result<Encoded<Page<Secret>>, Problem> {
@@ -89,7 +89,7 @@ fn wanted<'a>(
     machine: &'a Machine,
     param: Option<&str>,
 ) -> Result<Vec<(&'a str, ParamValue<'a>)>, Problem> {
-    rights.require(Verb::Secrets, &Target::machine(machine))?;
+    rights.require(Verb::Secrets, &AccessTarget::machine(machine))?;
     let mut all = readable_params(rights, state, machine);
     all.retain(|_, found| found.value.plain().is_none());
     let Some(param) = param else {
@@ -105,7 +105,7 @@ fn wanted<'a>(
     if !may_open(rights, machine, found.from) {
         rights.require(
             Verb::Secrets,
-            &Target::named(found.from.kind, found.from.key),
+            &AccessTarget::named(found.from.kind, found.from.key),
         )?;
     }
     Ok(vec![(name, found)])
@@ -120,7 +120,7 @@ fn wanted_of_profile<'a>(
 ) -> Result<Vec<(&'a str, ParamValue<'a>)>, Problem> {
     let kind = ObjectKind::Profile;
     lookup::there(rights, state, kind, key)?;
-    rights.require(Verb::Secrets, &Target::named(kind, key))?;
+    rights.require(Verb::Secrets, &AccessTarget::named(kind, key))?;
     let from = Owner { kind, key };
     let mut wanted = Vec::new();
     for (name, sealed) in state.profile(key).into_iter().flat_map(|it| &it.sealed) {

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_site::query::Condition;
 use muster_site::{view, visible};
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::model::Machine;
 use muster_types::Problem;
 use muster_types::fields::{MAINTENANCE, STATUS};
@@ -12,7 +12,7 @@ use muster_types::lifecycle::{self as api, IN_MAINTENANCE, PlannedMachine, Skipp
 use muster_types::resource::Resource;
 use muster_types::values::Page;
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::Params;
@@ -22,7 +22,7 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn skipped(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(asked): Params<SkippedQuery>,
 ) -> Result<Json<Page<PlannedMachine>>, Problem> {
@@ -43,7 +43,7 @@ async fn skipped(
 
 /// Whoever may boot a machine or run jobs on it must skip it, even without the permission to read its status.
 fn may_know(rights: &Rights, machine: &Machine) -> bool {
-    let target = Target::machine(machine);
+    let target = AccessTarget::machine(machine);
     let may_act =
         rights.may(Verb::Write, &target.field("bootenv")) || rights.may(Verb::Run, &target);
     rights.sees(&target) && (may_act || visible::field(rights, &target, STATUS))

@@ -6,30 +6,30 @@ use muster_raft::Keyring;
 use muster_render::template;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::view;
-use muster_storage::access::{Target, Verb};
+use muster_storage::access::{AccessTarget, Verb};
 use muster_storage::state::{Kept, ParamValue};
 use muster_types::storage::{self as api, MachineStorage};
 use muster_types::{Code, Problem, fields};
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
-use crate::rest::request::extract::Key;
+use crate::rest::request::extract::KeyInPath;
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_MACHINE_STORAGE, storage);
 }
 
 async fn storage(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
-    Key(key): Key,
+    KeyInPath(key): KeyInPath,
 ) -> Result<Json<MachineStorage>, Problem> {
     let (rights, keyring) = (&access.rights, app.cluster.keyring().or_problem()?);
     app.cluster.read(|state| {
         let machine = lookup::machine(rights, state, &key)?;
-        rights.require(Verb::Read, &Target::machine(machine).field(fields::HARDWARE))?;
+        rights.require(Verb::Read, &AccessTarget::machine(machine).field(fields::HARDWARE))?;
         // The install may have params that the machine lacks now, and these need the permission too.
         let install = view::planned_install(state, machine);
         let (machine, params) = match &install {

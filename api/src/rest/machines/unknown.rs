@@ -7,7 +7,7 @@ use muster_types::Problem;
 use muster_types::machines::{self as api, UnknownMachine};
 use muster_types::values::Page;
 
-use crate::Shared;
+use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
 
@@ -16,7 +16,7 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn list(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
 ) -> Result<Json<Page<UnknownMachine>>, Problem> {
     super::discovered::require_reader(&access.rights)?;

@@ -6,7 +6,7 @@ use json_patch::{PatchErrorKind, PatchOperation};
 use muster_input::Draft;
 use muster_input::read::{Content, DEPTH_MAX};
 use muster_site::{prepare, visible};
-use muster_storage::access::{Rights, Target};
+use muster_storage::access::{AccessTarget, Rights};
 use muster_storage::command::PutMode;
 use muster_storage::model::ObjectKind;
 use muster_types::headers::JSON_PATCH;
@@ -21,12 +21,12 @@ use crate::rest::handlers::Encoded;
 use crate::rest::lookup::{name, there};
 use crate::rest::request::body::{Document, word};
 use crate::rest::request::extract::Forced;
-use crate::rest::request::extract::Key;
-use crate::rest::request::extract::Kind;
+use crate::rest::request::extract::KeyInPath;
+use crate::rest::request::extract::KindInPath;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::settle::{Settled, admitted, check_file, settle};
 use crate::rest::write::{AuthenticatedCaller, unreadable};
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// The most operations in one patch.
 const OPERATIONS_MAX: usize = 1000;
@@ -40,10 +40,10 @@ pub enum Patch {
 /// Answers PATCH of one object.
 #[allow(clippy::too_many_arguments)] // They are the parts of the request.
 pub async fn patch(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
-    Kind(kind): Kind,
-    Key(key): Key,
+    KindInPath(kind): KindInPath,
+    KeyInPath(key): KeyInPath,
     Forced(force): Forced,
     conditions: Conditions,
     headers: HeaderMap,
@@ -85,7 +85,7 @@ impl Patch {
             let record = there(rights, state, kind, key)?;
             let mut fields = Value::Object(unreadable::left_out(rights, state, &record.object));
             if matches!(self, Self::Operations(_)) {
-                let target = Target::object(state, &record.object);
+                let target = AccessTarget::object(state, &record.object);
                 add_empty(kind, &mut fields, |name| {
                     visible::field(rights, &target, name)
                 });

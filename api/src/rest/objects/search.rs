@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use axum::http::header;
-use muster_site::query::{Condition, Field, Item, Order, Rank, Reader, Scan};
+use muster_site::query::{Condition, Field, Item, ItemReader, Order, Rank, Scan};
 use muster_storage::access::Rights;
 use muster_types::Problem;
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
@@ -19,7 +19,7 @@ use crate::rest::handlers::Handlers;
 use crate::rest::handlers::Takes;
 use crate::rest::request::extract::Params;
 use crate::rest::request::extract::ResourcePath;
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// Approximate limit for the size of a page, in bytes.
 pub const PAGE_OCTETS: usize = 8 << 20;
@@ -34,7 +34,7 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_OBJECTS, search::<Page<api::Item>>);
     handlers.on(&api::SEARCH, search::<api::Matches>);
     handlers.on(&leases::LIST_LEASES, search::<Page<leases::Lease>>);
-    handlers.on(&cluster::LIST_NODES, search::<Page<cluster::Node>>);
+    handlers.on(&cluster::LIST_NODES, search::<Page<cluster::NodeAnswer>>);
 }
 
 // A list is a search that is admitted with fewer parameters.
@@ -43,7 +43,7 @@ impl Takes<(), Paging> for Params<SearchQuery> {}
 
 /// Answers with a page of a resource.
 async fn search<A>(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     ResourcePath(resource): ResourcePath,
     Params(asked): Params<SearchQuery>,
@@ -57,7 +57,7 @@ async fn search<A>(
 
 /// The JSON of a page. It is written item by item, because it ends at a size.
 async fn page(
-    app: Shared,
+    app: SharedApp,
     access: Access,
     resource: Resource,
     asked: SearchQuery,
@@ -77,7 +77,7 @@ async fn page(
         check_meant(&access.rights, &app, resource, &asked).await?;
     }
 
-    let mut reader = Reader::new(
+    let mut reader = ItemReader::new(
         &access.rights,
         &app.cluster,
         resource,

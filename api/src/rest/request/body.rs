@@ -9,7 +9,7 @@ use axum::http::request::Parts;
 use axum::http::{Extensions, HeaderMap, HeaderName, Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use flate2::read::MultiGzDecoder;
-use muster_input::read::{self, Content, Node};
+use muster_input::read::{self, Content, InputNode};
 use muster_types::limits::BODY_MAX;
 use muster_types::routes::Route;
 use muster_types::{Code, Problem};
@@ -38,7 +38,7 @@ const ACCEPTED_PATCHES: &str =
 
 /// A body of JSON or YAML that is meant to be a `B`. Several YAML documents become a list.
 pub struct Document<B> {
-    pub node: Node,
+    pub node: InputNode,
     meant: PhantomData<fn() -> B>,
 }
 
@@ -89,7 +89,7 @@ fn is_quick(headers: &HeaderMap, body: &[u8]) -> bool {
         && !word(headers, header::CONTENT_TYPE).ends_with("yaml")
 }
 
-async fn slow_document(parts: Parts, body: Bytes) -> Result<Node, Problem> {
+async fn slow_document(parts: Parts, body: Bytes) -> Result<InputNode, Problem> {
     let turn = SLOW_TURNS.acquire().await;
     // The thread holds the turn, because it goes on when the client has left.
     let read = tokio::task::spawn_blocking(move || {
@@ -100,7 +100,7 @@ async fn slow_document(parts: Parts, body: Bytes) -> Result<Node, Problem> {
         .unwrap_or_else(|error| Err(Problem::new(Code::Internal, error.to_string())))
 }
 
-fn document(parts: &Parts, body: Bytes) -> Result<Node, Problem> {
+fn document(parts: &Parts, body: Bytes) -> Result<InputNode, Problem> {
     let room = ROOM_PER_BYTE * limit(&parts.extensions);
     let encoding = word(&parts.headers, header::CONTENT_ENCODING);
     let body = if encoding == "gzip" {
@@ -134,10 +134,10 @@ fn document(parts: &Parts, body: Bytes) -> Result<Node, Problem> {
                 unreadable(faults.join("; "))
             })?;
             documents.retain(|document| !document.is_nothing());
-            Ok(match <[Node; 1]>::try_from(documents) {
+            Ok(match <[InputNode; 1]>::try_from(documents) {
                 Ok([one]) => one,
                 Err(none) if none.is_empty() => return Err(unreadable("it is empty".to_owned())),
-                Err(all) => Node {
+                Err(all) => InputNode {
                     line: 1,
                     content: Content::List(all.into_iter().flat_map(items).collect()),
                 },
@@ -151,7 +151,7 @@ fn document(parts: &Parts, body: Bytes) -> Result<Node, Problem> {
     }
 }
 
-fn items(document: Node) -> Vec<Node> {
+fn items(document: InputNode) -> Vec<InputNode> {
     match document.content {
         Content::List(items) => items,
         _ => vec![document],

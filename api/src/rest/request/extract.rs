@@ -49,9 +49,9 @@ impl<S: Send + Sync> FromRequestParts<S> for ResourcePath {
 }
 
 /// The kind of object in the path.
-pub struct Kind(pub ObjectKind);
+pub struct KindInPath(pub ObjectKind);
 
-impl<S: Send + Sync> FromRequestParts<S> for Kind {
+impl<S: Send + Sync> FromRequestParts<S> for KindInPath {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
@@ -66,9 +66,9 @@ impl<S: Send + Sync> FromRequestParts<S> for Kind {
 }
 
 /// The rest of the path: a key.
-pub struct Key(pub String);
+pub struct KeyInPath(pub String);
 
-impl<S: Send + Sync> FromRequestParts<S> for Key {
+impl<S: Send + Sync> FromRequestParts<S> for KeyInPath {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {

@@ -3,7 +3,7 @@
 use muster_input::params::ssh_keys;
 use muster_input::yaml::yaml;
 use muster_storage::State;
-use muster_storage::model::{Kind as _, LOCAL, Settings, Subnet};
+use muster_storage::model::{KindOfObject as _, LOCAL, Settings, Subnet};
 use muster_types::Problem;
 use muster_types::setup::{DhcpMode, SiteAnswers};
 use serde_json::{Value, json};

@@ -16,10 +16,10 @@ use axum::response::{IntoResponse as _, Response};
 use muster_site::prepare::Digests;
 use muster_site::view::Checks;
 use muster_site::{view, visible};
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Machine, Object, ObjectKind};
-use muster_storage::{Command, Effect, Outcome, Revision, State};
+use muster_storage::{Command, Effect, ProposalOutcome, Revision, State};
 use muster_types::resource::Resource;
 use muster_types::routes::Route;
 use muster_types::{Code, Problem};
@@ -29,7 +29,7 @@ use sha2::Digest as _;
 use super::{Caller, write};
 use crate::access::Access;
 use crate::rest::lookup::find;
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// Length of a digest in a tag, in bytes.
 const DIGEST: usize = 6;
@@ -118,7 +118,7 @@ impl Now {
                 Ok(address) => app.cluster.read(|state| {
                     let lease = state.lease(address)?;
                     rights
-                        .sees(&Target::lease(state, &lease.object))
+                        .sees(&AccessTarget::lease(state, &lease.object))
                         .then(|| record(lease.revision))
                 }),
                 Err(_) => {
@@ -196,7 +196,7 @@ impl Conditions {
         caller: Caller,
         (kind, key): (ObjectKind, String),
         command: Command,
-    ) -> Result<Outcome, Problem> {
+    ) -> Result<ProposalOutcome, Problem> {
         self.check_there()?;
         let Some(revision) = self.revision else {
             return write(app, caller, None, command).await;
@@ -223,10 +223,10 @@ impl Conditions {
     }
 }
 
-impl FromRequestParts<Shared> for Conditions {
+impl FromRequestParts<SharedApp> for Conditions {
     type Rejection = Problem;
 
-    async fn from_request_parts(parts: &mut Parts, app: &Shared) -> Result<Self, Problem> {
+    async fn from_request_parts(parts: &mut Parts, app: &SharedApp) -> Result<Self, Problem> {
         let wanted = tags(&parts.headers, header::IF_MATCH)?;
         let unwanted = tags(&parts.headers, header::IF_NONE_MATCH)?;
         let mut conditions = Self::default();
@@ -377,7 +377,7 @@ pub fn is_same(
     let (sent, reads_secrets) = app.cluster.read(|state| {
         (
             state.completed(sent, rights.user()),
-            rights.may(Verb::Secrets, &Target::object(state, stored)),
+            rights.may(Verb::Secrets, &AccessTarget::object(state, stored)),
         )
     });
     *stored == sent || reads_secrets && digests.are_same(stored, &sent)

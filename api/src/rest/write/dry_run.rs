@@ -13,30 +13,30 @@ use muster_input::{PASSWORD, PASSWORD_HASH};
 use muster_site::prepare::{Digests, Warning};
 use muster_site::{prepare, view, visible};
 use muster_storage::access::Rights;
-use muster_storage::event::{Action, Subject};
+use muster_storage::event::{ChangeAction, Subject};
 use muster_storage::model::{Install, Object, Token};
 use muster_storage::state::DryRunState;
-use muster_storage::{Change, Command, Outcome, Proposal, Revision, State};
-use muster_types::values::{Fields, to_json};
+use muster_storage::{Command, Proposal, ProposalOutcome, Revision, State, StateChange};
+use muster_types::values::{OpenFields, to_json};
 use muster_types::writes::{self, Difference, Sides, Told, Trial};
 use muster_types::{Code, Problem};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::in_use::UseWarnings;
-use super::trial::Report;
+use super::trial::WriteTrialReport;
 use crate::access::Access;
-use crate::{App, Shared};
+use crate::{App, SharedApp};
 
 /// The writes of one request, and what they would change.
 #[derive(Clone, Debug, Default)]
-pub struct DryRun(Arc<Mutex<Progress>>);
+pub struct DryRun(Arc<Mutex<DryRunProgress>>);
 
 #[derive(Debug, Default)]
-struct Progress {
+struct DryRunProgress {
     /// Made at the first write.
     copy: Option<DryRunState>,
-    changes: BTreeMap<Revision, Vec<Arc<Change>>>,
+    changes: BTreeMap<Revision, Vec<Arc<StateChange>>>,
     /// What changes without an event.
     unrecorded: Option<Difference>,
     trial: Option<Trial>,
@@ -54,7 +54,7 @@ pub async fn begin(mut request: Request) -> Request {
 
 /// Makes a request a dry run, and answers with what it would change. A refusal stays as it is.
 pub async fn report(
-    extract::State(app): extract::State<Shared>,
+    extract::State(app): extract::State<SharedApp>,
     access: Access,
     mut request: Request,
     next: Next,
@@ -82,7 +82,9 @@ pub async fn report(
     let mut items = progress.differences(&app, &access.rights, changes());
     items.extend(progress.unrecorded.clone());
     let installed = changes().filter_map(|change| match &change.subject {
-        Subject::Install(install) if change.action == Action::Created => Some(install.machine),
+        Subject::Install(install) if change.action == ChangeAction::Created => {
+            Some(install.machine)
+        }
         _ => None,
     });
     let answer = writes::DryRun {
@@ -104,7 +106,7 @@ pub async fn report(
 
 impl DryRun {
     /// Applies a proposal to the copy.
-    pub fn apply(&self, app: &App, proposal: Proposal) -> Result<Outcome, Problem> {
+    pub fn apply(&self, app: &App, proposal: Proposal) -> Result<ProposalOutcome, Problem> {
         let mut progress = self.0.lock();
         progress.unrecorded = unrecorded(&proposal.command);
         let copy = progress
@@ -157,12 +159,17 @@ impl DryRun {
         self.0.lock().hurts = prepare::told_of_hurts(hurts);
     }
 
-    pub fn tried(&self, report: &Report) {
+    pub fn tried(&self, report: &WriteTrialReport) {
         self.0.lock().trial = Some(report.trial());
     }
 
     /// What one of the writes would change.
-    pub fn differences(&self, app: &App, rights: &Rights, outcome: &Outcome) -> Vec<Difference> {
+    pub fn differences(
+        &self,
+        app: &App,
+        rights: &Rights,
+        outcome: &ProposalOutcome,
+    ) -> Vec<Difference> {
         let progress = self.0.lock();
         progress.differences(
             app,
@@ -194,7 +201,7 @@ impl DryRun {
     }
 }
 
-impl Progress {
+impl DryRunProgress {
     /// The real state, or the copy if the request creates this machine.
     fn state_with<'a>(&'a self, real: &'a State, machine: uuid::Uuid) -> &'a State {
         match (real.machine_with_uuid(machine), &self.copy) {
@@ -207,10 +214,10 @@ impl Progress {
         &self,
         app: &App,
         rights: &Rights,
-        changes: impl Iterator<Item = &'a Arc<Change>>,
+        changes: impl Iterator<Item = &'a Arc<StateChange>>,
     ) -> Vec<Difference> {
         let digests = Digests::new(&app.cluster);
-        let of = |change: &Arc<Change>| {
+        let of = |change: &Arc<StateChange>| {
             let copy = self.copy.as_ref()?.state();
             app.cluster
                 .read(|state| difference(rights, state, copy, &digests, change))
@@ -222,11 +229,11 @@ impl Progress {
             Subject::Power(power) => listed.insert(power.machine),
             // An install changes the bootenv of the machine that it has just created, or has given its user data.
             Subject::Object(Object::Machine(machine)) => match change.action {
-                Action::Created => created.insert(machine.uuid),
-                Action::Updated => {
+                ChangeAction::Created => created.insert(machine.uuid),
+                ChangeAction::Updated => {
                     !created.contains(&machine.uuid) && updated.insert(machine.name.clone())
                 }
-                Action::Deleted => !created.contains(&machine.uuid),
+                ChangeAction::Deleted => !created.contains(&machine.uuid),
             },
             _ => true,
         });
@@ -236,9 +243,9 @@ impl Progress {
 
 fn unrecorded(command: &Command) -> Option<Difference> {
     let (kind, key, result) = match command {
-        Command::ForgetSet { set } => ("set", set.to_string(), writes::Change::Deleted),
-        Command::AddToken(token) => ("token", token.user.clone(), writes::Change::Created),
-        Command::RevokeTokens { user } => ("token", user.clone(), writes::Change::Deleted),
+        Command::ForgetSet { set } => ("set", set.to_string(), writes::WriteChange::Deleted),
+        Command::AddToken(token) => ("token", token.user.clone(), writes::WriteChange::Created),
+        Command::RevokeTokens { user } => ("token", user.clone(), writes::WriteChange::Deleted),
         Command::RevokeToken { hash } => (
             "token",
             Token {
@@ -246,7 +253,7 @@ fn unrecorded(command: &Command) -> Option<Difference> {
                 ..Token::default()
             }
             .id(),
-            writes::Change::Deleted,
+            writes::WriteChange::Deleted,
         ),
         _ => return None,
     };
@@ -264,7 +271,7 @@ fn difference(
     real: &State,
     copy: &State,
     digests: &Digests,
-    change: &Change,
+    change: &StateChange,
 ) -> Option<Difference> {
     let subject = &change.subject;
     let renamed = before_rename(real, change);
@@ -291,9 +298,9 @@ fn difference(
         }
     });
     let result = match change.action {
-        Action::Created => writes::Change::Created,
-        Action::Updated => writes::Change::Changed,
-        Action::Deleted => writes::Change::Deleted,
+        ChangeAction::Created => writes::WriteChange::Created,
+        ChangeAction::Updated => writes::WriteChange::Changed,
+        ChangeAction::Deleted => writes::WriteChange::Deleted,
     };
     let key = match subject {
         Subject::Install(_)
@@ -315,15 +322,16 @@ fn difference(
         result,
         fields: fields.collect(),
         sides: Some(Sides {
-            before: before.map(Fields),
-            after: after.map(Fields),
+            before: before.map(OpenFields),
+            after: after.map(OpenFields),
         }),
     })
 }
 
 /// The machine under its old name, if the change is a rename.
-fn before_rename(real: &State, change: &Change) -> Option<Subject> {
-    let (Subject::Object(Object::Machine(new)), Action::Updated) = (&change.subject, change.action)
+fn before_rename(real: &State, change: &StateChange) -> Option<Subject> {
+    let (Subject::Object(Object::Machine(new)), ChangeAction::Updated) =
+        (&change.subject, change.action)
     else {
         return None;
     };

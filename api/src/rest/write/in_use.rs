@@ -9,7 +9,7 @@ use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
 use muster_site::visible;
-use muster_storage::access::{Rights, Target};
+use muster_storage::access::{AccessTarget, Rights};
 use muster_storage::command::{ClaimCommand, PowerCommand};
 use muster_storage::model::{BmcChange, ObjectKind, PoolPhase, Pooled, PowerAction};
 use muster_storage::state::Risk;
@@ -98,8 +98,13 @@ impl Assessment {
 
 fn taken_macs(rights: &Rights, state: &State, command: &Command) -> Vec<String> {
     let mut takeovers = state.mac_takeovers(command);
-    takeovers
-        .retain(|takeover| visible::field(rights, &Target::machine(takeover.former), fields::DISK));
+    takeovers.retain(|takeover| {
+        visible::field(
+            rights,
+            &AccessTarget::machine(takeover.former),
+            fields::DISK,
+        )
+    });
     takeovers.iter().map(ToString::to_string).collect()
 }
 
@@ -111,9 +116,9 @@ fn unerasable_offers(rights: &Rights, state: &State, command: &Command) -> Vec<S
         return Vec::new();
     };
     let warning = |uuid: &Uuid| {
-        let machine = state
-            .machine_with_uuid(*uuid)
-            .filter(|machine| visible::field(rights, &Target::machine(machine), fields::DISKS))?;
+        let machine = state.machine_with_uuid(*uuid).filter(|machine| {
+            visible::field(rights, &AccessTarget::machine(machine), fields::DISKS)
+        })?;
         let why = state.spared_by_pool(state.get(pool)?, machine, &state.lifecycle(*uuid))?;
         Some(format!("claims may be refused, because {why}"))
     };
@@ -231,9 +236,9 @@ fn orphaned_claims(rights: &Rights, state: &State, command: &Command) -> Vec<Str
 
 fn describe(rights: &Rights, state: &State, risk: &Risk) -> String {
     let machine = state.machine_with_uuid(risk.machine);
-    match machine
-        .is_some_and(|machine| visible::field(rights, &Target::machine(machine), fields::IN_USE))
-    {
+    match machine.is_some_and(|machine| {
+        visible::field(rights, &AccessTarget::machine(machine), fields::IN_USE)
+    }) {
         true => risk.to_string(),
         false => format!(
             "machine `{}` is in use; this request {}",

@@ -9,7 +9,7 @@ mod scope;
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_site::visible;
-use muster_storage::access::{Rights, Target};
+use muster_storage::access::{AccessTarget, Rights};
 use muster_storage::model::{Machine, ObjectKind};
 use muster_storage::{Command, State, listing};
 use muster_types::fields;
@@ -80,7 +80,8 @@ impl KeptDiskCheck {
         let texts = read_machines(app, caller, &machines, |state, machine| {
             let before = self.plans.get(&machine.uuid).unwrap_or(&unplanned);
             let warning = before.new_loss(state, machine)?;
-            let is_readable = visible::field(rights, &Target::machine(machine), fields::DISKS);
+            let is_readable =
+                visible::field(rights, &AccessTarget::machine(machine), fields::DISKS);
             Some(is_readable.then(|| format!("machine `{}`: {warning}", machine.name)))
         });
         let texts = texts.await;

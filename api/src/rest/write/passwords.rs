@@ -1,7 +1,7 @@
 //! Turns the password of a user that is written into its hash.
 
 use muster_input::{Draft, PASSWORD, PASSWORD_HASH};
-use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
 use muster_storage::model::{ObjectKind, Settings};
 use muster_storage::{Command, State};
 use muster_types::Problem;
@@ -42,7 +42,7 @@ pub async fn hashed(
 /// The answer "unchanged" tells that a guess is right. So it is only for somebody who can act as that user anyway.
 fn comparable_hash(state: &State, rights: &Rights, name: &str) -> Option<String> {
     let user = state.user(name).filter(|it| it.has_password())?;
-    let administers = rights.may(Verb::Admin, &Target::named(Scope::USERS, name))
+    let administers = rights.may(Verb::Admin, &AccessTarget::named(Scope::USERS, name))
         && rights
             .check(
                 state,

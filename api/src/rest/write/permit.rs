@@ -1,7 +1,7 @@
 //! Asks for rights before a request costs or tells anything. [`super::write`] asks again, and has the last word.
 
 use muster_input::{Draft, PASSWORD};
-use muster_storage::access::{Denied, Labels, Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Denied, Labels, Rights, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, Settings};
 use muster_storage::{Command, State};
@@ -74,11 +74,11 @@ pub fn draft(
     } else {
         key.to_owned()
     };
-    rights.require(Verb::Write, &Target::any(kind))?;
+    rights.require(Verb::Write, &AccessTarget::any(kind))?;
     app.cluster.read(|state| {
         let known = stored(rights, state, kind, key);
         if let Some(record) = known.filter(|_| mode != PutMode::Create) {
-            let target = Target::object(state, &record.object);
+            let target = AccessTarget::object(state, &record.object);
             rights.require(Verb::Write, &target.any_field())?;
             return unreadable::refuse(rights, &target, draft);
         }
@@ -99,7 +99,7 @@ pub fn draft(
         let labels = labels(rights, state, draft).filter(|_| !is_hidden);
         Ok(rights.require(
             Verb::Write,
-            &Target::named(kind, key).labelled(labels.as_ref()),
+            &AccessTarget::named(kind, key).labelled(labels.as_ref()),
         )?)
     })
 }
@@ -110,7 +110,7 @@ fn labels(rights: &Rights, state: &State, draft: &Draft) -> Option<Labels> {
     if draft.kind == ObjectKind::Reservation {
         let machine = state
             .machine(text("machine")?)
-            .filter(|it| rights.sees(&Target::machine(it)));
+            .filter(|it| rights.sees(&AccessTarget::machine(it)));
         return machine.map(|it| it.labels.clone());
     }
     let labels = draft.fields.get("labels")?.as_object()?.iter();

@@ -2,7 +2,7 @@
 //!
 //! The cluster gives everybody the same reason, as text. In it, a name stands in backticks after the word for its kind.
 
-use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
 use muster_storage::{Rejection, State};
 use muster_types::fields::LOCKED;
 use muster_types::{Code, Problem};
@@ -58,25 +58,25 @@ pub fn without_hidden(rights: &Rights, state: &State, text: &str) -> String {
     told + rest
 }
 
-fn target<'a>(state: &'a State, scope: Scope, key: &'a str) -> Target<'a> {
+fn target<'a>(state: &'a State, scope: Scope, key: &'a str) -> AccessTarget<'a> {
     let record = match scope {
         Scope::Objects(kind) => state.object(kind, key),
         _ => None,
     };
     record.map_or_else(
-        || Target::named(scope, key),
-        |it| Target::object(state, &it.object),
+        || AccessTarget::named(scope, key),
+        |it| AccessTarget::object(state, &it.object),
     )
 }
 
 /// The problem for a refusal of content or of a medium.
-pub fn of_content(refusal: muster_content::Refusal) -> Problem {
-    use muster_content::Refusal;
+pub fn of_content(refusal: muster_content::ContentRefusal) -> Problem {
+    use muster_content::ContentRefusal;
     let code = match refusal {
-        Refusal::Usage(_) => Code::Invalid,
-        Refusal::NotFound(_) => Code::NotFound,
-        Refusal::Conflict(_) => Code::Conflict,
-        Refusal::Failed(_) | Refusal::Unreadable { .. } => Code::Internal,
+        ContentRefusal::Usage(_) => Code::Invalid,
+        ContentRefusal::NotFound(_) => Code::NotFound,
+        ContentRefusal::Conflict(_) => Code::Conflict,
+        ContentRefusal::Failed(_) | ContentRefusal::Unreadable { .. } => Code::Internal,
     };
     Problem::new(code, refusal.to_string())
 }

@@ -6,7 +6,7 @@ use muster_journal::webhooks;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare::{self, Digests};
 use muster_site::{certificates, param_schemas};
-use muster_storage::access::{Denied, Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Denied, Rights, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind};
 use muster_storage::{Command, Revision, State};
@@ -81,7 +81,7 @@ pub fn settle(
 pub fn machine_uuid(rights: &Rights, state: &State, key: &str) -> Option<Uuid> {
     state
         .machine(key)
-        .filter(|it| rights.sees(&Target::machine(it)))
+        .filter(|it| rights.sees(&AccessTarget::machine(it)))
         .map(|it| it.uuid)
 }
 
@@ -113,7 +113,7 @@ pub fn settle_together(
     // The usual refusal could name a hidden object.
     permit::command(app, rights, &Command::Many(before.clone())).map_err(|_| {
         let why = "to make a param secure you need the permission `write` on all that has a value of it; ask an administrator";
-        Denied::because(Verb::Write, &Target::any(ObjectKind::Param), why)
+        Denied::because(Verb::Write, &AccessTarget::any(ObjectKind::Param), why)
     })?;
     Ok(before)
 }

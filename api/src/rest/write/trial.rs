@@ -6,10 +6,10 @@ mod own_input;
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_render::kernel::Loaders;
-use muster_render::template::trial::{Case, Failure, Overlay, Tried, run};
+use muster_render::template::trial::{Overlay, TrialCase, TrialFailure, Tried, run};
 use muster_render::template::{self, NodeView};
 use muster_site::{prepare, visible};
-use muster_storage::access::{Rights, Target};
+use muster_storage::access::{AccessTarget, Rights};
 use muster_storage::model::{Bootenv, DiskChoice, Machine, Medium, Object, ObjectKind};
 use muster_storage::{Rejection, State};
 use muster_types::query::Force;
@@ -29,13 +29,13 @@ const HIDDEN_FILE: &str = "a file that it needs is missing or outdated, and some
 
 /// The result of trying out a write.
 #[derive(Clone, Debug)]
-pub struct Report {
+pub struct WriteTrialReport {
     tried: Tried,
     /// Machines that the write concerns.
     concerned: usize,
 }
 
-impl Report {
+impl WriteTrialReport {
     /// The result as answers show it.
     pub fn trial(&self) -> Trial {
         Trial {
@@ -59,14 +59,14 @@ impl Report {
     pub fn problems_of(&self, machine: &str) -> Vec<String> {
         let own = self.tried.failures.iter();
         own.filter(|failure| failure.machine == machine)
-            .map(Failure::for_machine)
+            .map(TrialFailure::for_machine)
             .collect()
     }
 }
 
-fn told<'a>(failures: impl IntoIterator<Item = &'a Failure>) -> Vec<RenderFailure> {
+fn told<'a>(failures: impl IntoIterator<Item = &'a TrialFailure>) -> Vec<RenderFailure> {
     let told = failures.into_iter().take(TOLD_MAX);
-    told.map(Failure::shown).collect()
+    told.map(TrialFailure::shown).collect()
 }
 
 /// Tries out what will be written and deleted. `None` when that affects no machine.
@@ -79,7 +79,7 @@ pub async fn before_write(
     written: &[Object],
     deleted: &[(ObjectKind, String)],
     Force { force }: Force,
-) -> Result<Option<Report>, Problem> {
+) -> Result<Option<WriteTrialReport>, Problem> {
     let rendered = |kind: ObjectKind| {
         matches!(
             kind,
@@ -108,7 +108,7 @@ pub async fn before_write(
         let can_probe = !rights.is_administrator() && insight::brings_code(state, &all);
         maker.masks = can_probe && !insight::reads_secrets(rights);
         let overlay = Overlay::new(state, &all, &prepare::all_deleted(state, written, deleted));
-        let (mut machines, count) = overlay.concerned(|it| rights.sees(&Target::machine(it)));
+        let (mut machines, count) = overlay.concerned(|it| rights.sees(&AccessTarget::machine(it)));
         machines.retain(|it| !can_probe || insight::reads_values(rights, state, it));
         let explained = machines
             .iter()
@@ -129,7 +129,7 @@ pub async fn before_write(
     if !failing.is_empty() && !force {
         let broken = broken(app, &maker, &failing).await;
         let failures = tried.failures.iter();
-        let failures: Vec<&Failure> = failures
+        let failures: Vec<&TrialFailure> = failures
             .filter(|failure| broken.contains(&failure.machine))
             .collect();
         if let Some(first) = failures.first() {
@@ -147,7 +147,7 @@ pub async fn before_write(
             );
         }
     }
-    Ok(Some(Report { tried, concerned }))
+    Ok(Some(WriteTrialReport { tried, concerned }))
 }
 
 /// Whether the rules for content refuse to delete an object. Their reason helps more than that of a trial.
@@ -166,7 +166,7 @@ pub async fn before_install(
     machine: &Machine,
     bootenv: &str,
     force: Force,
-) -> Result<Option<Report>, Problem> {
+) -> Result<Option<WriteTrialReport>, Problem> {
     let (given, params) = (TriedMachine::Given(machine), BTreeMap::new());
     let tried = before_install_with(
         app,
@@ -212,7 +212,7 @@ pub async fn before_install_with(
     params: &BTreeMap<String, Value>,
     claim_params: ClaimParams,
     Force { force }: Force,
-) -> Result<Option<Report>, Problem> {
+) -> Result<Option<WriteTrialReport>, Problem> {
     // The order itself is refused if the bootenv does not exist or gives the machine no OS.
     if force
         || !app
@@ -230,7 +230,7 @@ pub async fn before_install_with(
     let reasons = match told {
         [] => {
             let concerned = tried.machines;
-            return Ok(Some(Report { tried, concerned }));
+            return Ok(Some(WriteTrialReport { tried, concerned }));
         }
         [only] => format!(" {only}; fix this"),
         several => format!("\n  - {}\nfix these", several.join("\n  - ")),
@@ -327,7 +327,7 @@ pub async fn try_bootenv(
         let detail = "this node is too busy to check the request; try again";
         return Err(Problem::new(Code::Unavailable, detail));
     }
-    let failures = tried.failures.iter().map(Failure::for_machine);
+    let failures = tried.failures.iter().map(TrialFailure::for_machine);
     let problems: Vec<String> = missing.into_iter().chain(failures).collect();
     Ok(Some((machine, problems, tried)))
 }
@@ -372,7 +372,11 @@ pub async fn problems_of(app: &App, machine: &str) -> Vec<String> {
         return Vec::new();
     }
     let tried = try_out(cases).await;
-    tried.failures.iter().map(Failure::for_machine).collect()
+    tried
+        .failures
+        .iter()
+        .map(TrialFailure::for_machine)
+        .collect()
 }
 
 /// Why a machine would be held because of a file that it fetches. `None` if that cannot be tried now.
@@ -384,7 +388,7 @@ pub async fn problem_of_files(app: &App, machine: &str) -> Option<String> {
         Overlay::none(state).files(machine, &cases.node, &cases.nodes, keyring)
     })?;
     let tried = try_out(vec![case]).await;
-    tried.failures.first().map(Failure::for_machine)
+    tried.failures.first().map(TrialFailure::for_machine)
 }
 
 /// The data for all cases of a trial.
@@ -407,19 +411,19 @@ impl Cases {
         }
     }
 
-    pub fn of(&self, overlay: &Overlay<'_>, machines: Vec<&Machine>) -> Vec<Case> {
+    pub fn of(&self, overlay: &Overlay<'_>, machines: Vec<&Machine>) -> Vec<TrialCase> {
         let keyring = self.keyring.as_ref();
         let case = |machine| overlay.case(machine, &self.node, &self.nodes, keyring);
-        let mut cases: Vec<Case> = machines.into_iter().filter_map(case).collect();
+        let mut cases: Vec<TrialCase> = machines.into_iter().filter_map(case).collect();
         if self.masks {
-            cases.iter_mut().for_each(Case::mask);
+            cases.iter_mut().for_each(TrialCase::mask);
         }
         cases
     }
 }
 
 /// Renders all cases. If the node has no time for them, nothing counts as tried.
-pub async fn try_out(cases: Vec<Case>) -> Tried {
+pub async fn try_out(cases: Vec<TrialCase>) -> Tried {
     if cases.is_empty() {
         return Tried::done();
     }

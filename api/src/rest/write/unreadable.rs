@@ -3,7 +3,7 @@
 use muster_input::Draft;
 use muster_site::prepare::editable;
 use muster_site::visible;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::model::{Object, ObjectKind};
 use muster_storage::{Revision, State};
 use muster_types::{Code, Problem};
@@ -11,13 +11,13 @@ use serde_json::{Map, Value};
 
 use crate::rest::lookup::stored;
 
-type Fields = Map<String, Value>;
+type UnreadableFields = Map<String, Value>;
 
 /// The fields of a stored object that a patch works on.
-pub fn left_out(rights: &Rights, state: &State, object: &Object) -> Fields {
+pub fn left_out(rights: &Rights, state: &State, object: &Object) -> UnreadableFields {
     split(
         rights,
-        &Target::object(state, object),
+        &AccessTarget::object(state, object),
         object.kind(),
         editable(rights, state, object),
     )
@@ -25,7 +25,7 @@ pub fn left_out(rights: &Rights, state: &State, object: &Object) -> Fields {
 }
 
 /// Refuses a draft that names such a field.
-pub fn refuse(rights: &Rights, target: &Target<'_>, draft: &Draft) -> Result<(), Problem> {
+pub fn refuse(rights: &Rights, target: &AccessTarget<'_>, draft: &Draft) -> Result<(), Problem> {
     let (_, hidden) = split(rights, target, draft.kind, draft.fields.clone());
     for (name, value) in hidden {
         let inner = value
@@ -41,7 +41,7 @@ pub fn refuse(rights: &Rights, target: &Target<'_>, draft: &Draft) -> Result<(),
 /// Adds their stored values to a draft. Returns the revision that they come from, if the writer is limited to fields.
 pub fn put_back(rights: &Rights, state: &State, draft: &mut Draft) -> Option<Revision> {
     let record = stored(rights, state, draft.kind, draft.key()?)?;
-    let target = Target::object(state, &record.object);
+    let target = AccessTarget::object(state, &record.object);
     if rights.may(Verb::Read, &target) {
         return None;
     }
@@ -66,7 +66,9 @@ pub fn conceal(rights: &Rights, state: &State, object: &Object, problem: Problem
     let field = problem
         .field()
         .and_then(|path| path.split(['/', '[']).next());
-    match field.is_none_or(|field| visible::field(rights, &Target::object(state, object), field)) {
+    match field
+        .is_none_or(|field| visible::field(rights, &AccessTarget::object(state, object), field))
+    {
         true => problem,
         false => Problem::new(
             Code::Invalid,
@@ -83,17 +85,17 @@ fn has_maps(kind: ObjectKind) -> bool {
 /// The fields that may be read, and the others.
 fn split(
     rights: &Rights,
-    target: &Target<'_>,
+    target: &AccessTarget<'_>,
     kind: ObjectKind,
-    fields: Fields,
-) -> (Fields, Fields) {
-    let (mut readable, mut hidden) = (Fields::new(), Fields::new());
+    fields: UnreadableFields,
+) -> (UnreadableFields, UnreadableFields) {
+    let (mut readable, mut hidden) = (UnreadableFields::new(), UnreadableFields::new());
     let reads = |name: &str| visible::field(rights, target, name);
     for (name, value) in fields {
         match value {
             value if reads(&name) => drop(readable.insert(name, value)),
             Value::Object(map) if has_maps(kind) => {
-                let (some, others): (Fields, Fields) = map
+                let (some, others): (UnreadableFields, UnreadableFields) = map
                     .into_iter()
                     .partition(|(key, _)| reads(&format!("{name}.{key}")));
                 readable.extend((!some.is_empty()).then(|| (name.clone(), some.into())));

@@ -19,13 +19,13 @@ use tower::ServiceExt as _;
 use uuid::Uuid;
 
 pub struct Api {
-    pub app: muster_api::Shared,
+    pub app: muster_api::SharedApp,
     pub router: Router,
     pub cluster: Cluster,
     pub stop: CancellationToken,
 }
 
-pub struct Answer {
+pub struct RouterAnswer {
     pub status: StatusCode,
     pub headers: HeaderMap,
     pub text: String,
@@ -53,7 +53,7 @@ pub fn certificate() -> Value {
     json!({"chain": made.cert.pem(), "private_key": made.signing_key.serialize_pem()})
 }
 
-impl Answer {
+impl RouterAnswer {
     pub fn json(&self) -> Value {
         serde_json::from_str(&self.text).unwrap_or_else(|_| panic!("no JSON: {}", self.text))
     }
@@ -130,7 +130,7 @@ impl Api {
     }
 
     /// Sends `METHOD /path`, below the root of the API, with the header of a user. Null is no body.
-    pub async fn by(&self, header: &str, request: &str, body: Value) -> Answer {
+    pub async fn by(&self, header: &str, request: &str, body: Value) -> RouterAnswer {
         let (method, path) = request.split_once(' ').unwrap();
         let body = if body.is_null() {
             String::new()
@@ -158,11 +158,11 @@ impl Api {
         self.cluster.applied(outcome.revision).await;
     }
 
-    pub async fn send(&self, request: Request<Body>) -> Answer {
+    pub async fn send(&self, request: Request<Body>) -> RouterAnswer {
         let response = self.router.clone().oneshot(request).await.unwrap();
         let (parts, body) = response.into_parts();
         let bytes = body.collect().await.unwrap().to_bytes();
-        Answer {
+        RouterAnswer {
             status: parts.status,
             headers: parts.headers,
             text: String::from_utf8_lossy(&bytes).into_owned(),
@@ -177,7 +177,7 @@ impl Api {
         path: &str,
         headers: &[&str],
         body: impl Into<Body>,
-    ) -> Answer {
+    ) -> RouterAnswer {
         let mut request = Request::builder()
             .method(Method::from_bytes(method.as_bytes()).unwrap())
             .uri(path);
@@ -190,27 +190,27 @@ impl Api {
         self.send(request).await
     }
 
-    pub async fn get(&self, path: &str) -> Answer {
+    pub async fn get(&self, path: &str) -> RouterAnswer {
         self.call("GET", path, &[], Body::empty()).await
     }
 
-    pub async fn post(&self, path: &str, body: &Value) -> Answer {
+    pub async fn post(&self, path: &str, body: &Value) -> RouterAnswer {
         self.call("POST", path, &[], body.to_string()).await
     }
 
-    pub async fn put(&self, path: &str, body: &Value) -> Answer {
+    pub async fn put(&self, path: &str, body: &Value) -> RouterAnswer {
         self.call("PUT", path, &[], body.to_string()).await
     }
 
-    pub async fn patch(&self, path: &str, body: &Value) -> Answer {
+    pub async fn patch(&self, path: &str, body: &Value) -> RouterAnswer {
         self.call("PATCH", path, &[], body.to_string()).await
     }
 
-    pub async fn delete(&self, path: &str) -> Answer {
+    pub async fn delete(&self, path: &str) -> RouterAnswer {
         self.call("DELETE", path, &[], Body::empty()).await
     }
 
-    pub async fn apply(&self, objects: &Value) -> Answer {
+    pub async fn apply(&self, objects: &Value) -> RouterAnswer {
         self.post("/api/v1/apply", objects).await
     }
 }

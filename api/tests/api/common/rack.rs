@@ -1,7 +1,7 @@
 //! A site with numbered machines, and ways to look at it.
 
 use muster_storage::command::{Bind, DiscoveryCommand};
-use muster_storage::model::{Attempt, Status, Verdict};
+use muster_storage::model::{Attempt, InstallStatus, InstallVerdict};
 use muster_storage::{Command, State};
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -120,9 +120,9 @@ impl Api {
     }
 
     /// The machine boots its installer, which reports.
-    pub async fn finish_install(&self, name: &str, status: Status, report: &str) {
+    pub async fn finish_install(&self, name: &str, status: InstallStatus, report: &str) {
         let (machine, attempt) = self.start_install(name).await;
-        let verdict = Some(Verdict { attempt, status });
+        let verdict = Some(InstallVerdict { attempt, status });
         self.propose(Command::Report {
             machine,
             body: report.to_owned(),

@@ -4,7 +4,7 @@ use std::fs;
 
 use muster_raft::Backup;
 use muster_storage::Timestamp;
-use muster_storage::journal::{Ending, JournalEntry, Stream};
+use muster_storage::journal::{ActEnding, JournalEntry, Stream};
 
 use super::{column, note, page, seal, verified};
 use crate::common::Api;
@@ -41,7 +41,7 @@ async fn a_forged_entry_is_found_although_its_file_has_the_right_checksum() {
     ];
     for (forge, expected) in cases {
         let api = Api::new().await;
-        note(&api, 5, Ending::Refused).await;
+        note(&api, 5, ActEnding::Refused).await;
         seal(&api, Stream::Refusals, forge).await;
         let found = problems(&api, "").await;
         assert!(found.contains(expected), "{expected}: {found}");
@@ -51,7 +51,7 @@ async fn a_forged_entry_is_found_although_its_file_has_the_right_checksum() {
 #[tokio::test]
 async fn a_noted_head_tells_another_record_and_a_shorter_one() {
     let (api, other) = (Api::new().await, Api::new().await);
-    note(&api, 5, Ending::Done).await;
+    note(&api, 5, ActEnding::Done).await;
     let query = format!("?head={}", verified(&api).await["head"].as_str().unwrap());
     seal(&api, Stream::Audit, |_| ()).await;
     assert_eq!(
@@ -61,7 +61,7 @@ async fn a_noted_head_tells_another_record_and_a_shorter_one() {
         true
     );
     assert!(problems(&other, &query).await.contains("was cut off"));
-    note(&other, 5, Ending::Done).await;
+    note(&other, 5, ActEnding::Done).await;
     assert!(problems(&other, &query).await.contains("another digest"));
     api.get("/api/v1/audit/verify?head=17").await.problem(400);
 }
@@ -72,7 +72,7 @@ async fn a_lost_file_is_reported_and_stops_neither_reading_nor_backups() {
     let api = Api::new().await;
     let mut files = Vec::new();
     for _ in 0..3 {
-        note(&api, 1, Ending::Refused).await;
+        note(&api, 1, ActEnding::Refused).await;
         files.push(seal(&api, Stream::Refusals, |_| ()).await);
     }
     let path = api.cluster.blobs().path(&files[1].sha256);

@@ -1,6 +1,6 @@
 //! A search by key opens only the files that have the key.
 
-use muster_storage::journal::{Ending, Stream};
+use muster_storage::journal::{ActEnding, Stream};
 use serde_json::{Value, json};
 
 use super::{column, note, page, seal};
@@ -21,13 +21,13 @@ async fn the_index_finds_the_same_without_the_other_files() {
     let api = Api::with_machines(3).await;
     let mut others = Vec::new();
     for round in 0..4 {
-        note(&api, round * 5 + 1, Ending::Done).await;
+        note(&api, round * 5 + 1, ActEnding::Done).await;
         api.change("m1", json!({"description": round.to_string()}))
             .await;
         api.change("m2", json!({"description": round.to_string()}))
             .await;
         seal(&api, Stream::Audit, |_| ()).await;
-        note(&api, 10, Ending::Done).await;
+        note(&api, 10, ActEnding::Done).await;
         others.push(seal(&api, Stream::Audit, |_| ()).await);
     }
     api.delete("/api/v1/machines/m2").await;

@@ -1,7 +1,7 @@
 //! `GET /audit`: filters, pages, and who sees what.
 
 use muster_storage::Command;
-use muster_storage::journal::{Act, Ending, Origin, Stream};
+use muster_storage::journal::{Act, ActEnding, Origin, Stream};
 use serde_json::{Value, json};
 
 use super::{act, column, note, page, pass, seal};
@@ -14,9 +14,9 @@ async fn pages_merge_both_streams_and_end_although_writes_go_on() {
         let mut keys: Vec<String> = (0..20).map(|n| format!("n{n}")).collect();
         for (n, key) in keys.iter().enumerate() {
             let outcome = if n % 3 == 0 {
-                Ending::Refused
+                ActEnding::Refused
             } else {
-                Ending::Done
+                ActEnding::Done
             };
             api.propose(Command::Note(vec![act("ann", key, outcome)]))
                 .await;
@@ -37,7 +37,7 @@ async fn pages_merge_both_streams_and_end_although_writes_go_on() {
             .await;
             assert_eq!(column(&page, "key"), expected, "{order}");
             after = page["next"].as_str().map(|next| format!("&after={next}"));
-            note(&api, 1, Ending::Done).await;
+            note(&api, 1, ActEnding::Done).await;
         }
         assert_eq!(after, None);
     }
@@ -52,11 +52,11 @@ async fn filters_choose_entries_and_typing_errors_are_refused() {
     };
     let first = Act {
         origin: Some(sudo),
-        ..act("admin", "a", Ending::Done)
+        ..act("admin", "a", ActEnding::Done)
     };
     api.propose(Command::Note(vec![
         first,
-        act("ann", "zoë", Ending::Failed),
+        act("ann", "zoë", ActEnding::Failed),
     ]))
     .await;
     seal(&api, Stream::Audit, |_| ()).await;
@@ -64,11 +64,11 @@ async fn filters_choose_entries_and_typing_errors_are_refused() {
     pass(&api, 60).await;
     let install = Act {
         kind: "install".into(),
-        ..act("anna", "a", Ending::Done)
+        ..act("anna", "a", ActEnding::Done)
     };
     api.propose(Command::Note(vec![
         install,
-        act("bob", "ab", Ending::Refused),
+        act("bob", "ab", ActEnding::Refused),
     ]))
     .await;
     for (query, actors) in [

@@ -1,6 +1,6 @@
 //! Installs that are requested now and begin later: in a job, or after the claim workflow of a pool.
 
-use muster_storage::model::Status;
+use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 
 use super::{LOSS, assert_only, erasing, installed, param, warnings, warnings_in};
@@ -60,7 +60,7 @@ async fn a_job_that_was_cancelled_or_has_installed_gets_no_warning() {
         api.post("/api/v1/jobs", &order(1)).await.expect(200);
         match is_cancelled {
             true => steer(&api, "cancel").await,
-            false => api.finish_install("m1", Status::Done, "").await,
+            false => api.finish_install("m1", InstallStatus::Done, "").await,
         }
         let told = erase_by_default(&api).await;
         assert!(told.concat().is_empty(), "{told:?}");

@@ -1,7 +1,7 @@
 //! The flag beside the status of a machine.
 
 use muster_storage::command::{JobCommand, JobOrder};
-use muster_storage::model::{Seen, Step};
+use muster_storage::model::{Seen, TimelineStep};
 use muster_storage::{Command, Revision};
 use serde_json::{Value, json};
 
@@ -15,15 +15,15 @@ async fn flag(api: &Api) -> Value {
     found.expect(200).json()["items"][0]["status_flag"].take()
 }
 
-async fn see(api: &Api, step: Step) {
+async fn see(api: &Api, step: TimelineStep) {
     let machine = api.cluster.read(|state| state.machine("m1").unwrap().uuid);
     let (node, at) = (api.cluster.node_id(), api.cluster.now());
     let seen = vec![Seen { machine, at, step }];
     api.propose(Command::Saw { node, seen }).await;
 }
 
-fn script(boots: &str, why: &str) -> Step {
-    Step::Script {
+fn script(boots: &str, why: &str) -> TimelineStep {
+    TimelineStep::Script {
         boots: boots.into(),
         revision: Revision(0),
         attempt: None,
@@ -40,9 +40,9 @@ async fn the_flag_follows_the_last_step_of_a_boot() {
         (script("hold", ""), Some("waiting")),
         (script("deb", ""), None),
         (script("deb", "a template fails"), Some("waiting")),
-        (Step::ExternallyBound { address }, Some("waiting")),
-        (Step::Stalled, Some("late")),
-        (Step::Offered { address }, None),
+        (TimelineStep::ExternallyBound { address }, Some("waiting")),
+        (TimelineStep::Stalled, Some("late")),
+        (TimelineStep::Offered { address }, None),
     ] {
         see(&api, step.clone()).await;
         assert_eq!(flag(&api).await.as_str(), expected, "{step:?}");
@@ -56,7 +56,7 @@ async fn a_stall_before_an_install_request_does_not_make_the_machine_late() {
     api.apply(&live).await.expect(200);
     api.change("m1", json!({"bootenv": "live"})).await;
     see(&api, script("live", "")).await;
-    see(&api, Step::Stalled).await;
+    see(&api, TimelineStep::Stalled).await;
     assert_eq!(api.names("status_flag=late").await, "m1");
     let to = api.cluster.now().plus_secs(600);
     api.propose(Command::CorrectTime { to }).await;

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{User, rack, rule};
 use crate::common::rack::column;
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 
 const RENDER: &str = "/machines/m1/render?template=";
 
@@ -30,7 +30,7 @@ async fn site() -> Api {
     api
 }
 
-async fn draft(user: &User<'_>, contents: &str) -> Answer {
+async fn draft(user: &User<'_>, contents: &str) -> RouterAnswer {
     user.api
         .by(
             &user.header,

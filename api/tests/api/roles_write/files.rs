@@ -10,7 +10,7 @@ use serde_json::json;
 use tokio::sync::oneshot;
 
 use super::{NONE, rule};
-use crate::common::{Answer, Api};
+use crate::common::{Api, RouterAnswer};
 
 #[tokio::test]
 async fn a_file_is_refused_before_its_bytes_are_read() {
@@ -45,7 +45,7 @@ async fn a_file_is_refused_before_its_bytes_are_read() {
 }
 
 /// Uploads a file, and does something after the node has begun to read it.
-async fn upload(api: &Api, user: &str, meanwhile: impl Future<Output = ()>) -> Answer {
+async fn upload(api: &Api, user: &str, meanwhile: impl Future<Output = ()>) -> RouterAnswer {
     let ((begun, has_begun), (go_on, goes_on)) = (oneshot::channel(), oneshot::channel());
     let body = Body::from_stream(stream::once(async move {
         begun.send(()).unwrap();

@@ -53,7 +53,7 @@ pub fn merged(mut value: Value, changes: Value) -> Value {
 impl Issuer {
     /// Starts one, and makes it a provider whose group `ops` are operators.
     pub async fn of(api: &Api, name: &str) -> Self {
-        type Shared = State<Arc<Mutex<Published>>>;
+        type IssuerState = State<Arc<Mutex<Published>>>;
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let metadata = json!({"issuer": url, "jwks_uri": format!("{url}/keys"), "userinfo_endpoint": format!("{url}/me")});
@@ -61,8 +61,8 @@ impl Issuer {
             metadata,
             ..Published::default()
         }));
-        let describe = |it: Shared| async move { Json(it.lock().metadata.clone()) };
-        let keys = |it: Shared| async move {
+        let describe = |it: IssuerState| async move { Json(it.lock().metadata.clone()) };
+        let keys = |it: IssuerState| async move {
             it.lock().fetches += 1;
             Json(it.lock().keys.clone())
         };

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use super::{Site, handshake};
+use super::{NamedSite, handshake};
 
 const VERSION_1: &[u8] = b"PROXY TCP4 192.0.2.7 127.0.0.1 40000 8092\r\n";
 
@@ -22,7 +22,12 @@ fn version_2(command: u8, family: u8, rest: &[u8]) -> Vec<u8> {
 }
 
 /// Whom the node takes a client for that sends `before` ahead of TLS, and these lines of `X-Forwarded-For`.
-async fn taken_for(site: &Site, token: &str, before: &[u8], forwarded: &[&str]) -> Option<String> {
+async fn taken_for(
+    site: &NamedSite,
+    token: &str,
+    before: &[u8],
+    forwarded: &[&str],
+) -> Option<String> {
     let mut stream = TcpStream::connect(site.address).await.unwrap();
     stream.set_nodelay(true).unwrap();
     for piece in before.chunks(5) {
@@ -43,8 +48,8 @@ async fn taken_for(site: &Site, token: &str, before: &[u8], forwarded: &[&str]) 
     Some(body["address"].as_str().unwrap().to_owned())
 }
 
-async fn behind_balancers() -> (Site, String) {
-    let site = Site::new(json!({"balancers": ["127.0.0.1", "198.51.100.0/28"]})).await;
+async fn behind_balancers() -> (NamedSite, String) {
+    let site = NamedSite::new(json!({"balancers": ["127.0.0.1", "198.51.100.0/28"]})).await;
     site.api
         .post("/api/v1/users", &json!({"name": "ci", "roles": ["viewer"]}))
         .await

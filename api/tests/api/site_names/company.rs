@@ -11,7 +11,7 @@ use rcgen::{
 use rustls::pki_types::CertificateDer;
 use serde_json::{Value, json};
 
-use super::{NAME, Site};
+use super::{NAME, NamedSite};
 
 const DAY: i64 = 86_400;
 const PATH: &str = "/api/v1/certificates/site";
@@ -76,7 +76,7 @@ impl Company {
     }
 }
 
-impl Site {
+impl NamedSite {
     async fn store(&self, name: &str, issued: &Issued) -> Value {
         let object = json!({"kind": "certificate", "name": name, "chain": issued.chain, "private_key": issued.key});
         self.api.apply(&json!([object])).await.expect(200);
@@ -90,7 +90,7 @@ impl Site {
 
 #[tokio::test]
 async fn only_names_of_the_site_get_the_certificate() {
-    let (site, company) = (Site::new(json!({})).await, Company::new());
+    let (site, company) = (NamedSite::new(json!({})).await, Company::new());
     let node = site.api.cluster.node_name();
     let stored = site
         .store(
@@ -124,7 +124,7 @@ async fn only_names_of_the_site_get_the_certificate() {
 #[tokio::test]
 async fn the_valid_certificate_that_ends_last_is_shown() {
     let (site, company) = (
-        Site::new(json!({"site_names": [NAME]})).await,
+        NamedSite::new(json!({"site_names": [NAME]})).await,
         Company::new(),
     );
     let cluster = &site.api.cluster;
@@ -152,7 +152,7 @@ async fn the_valid_certificate_that_ends_last_is_shown() {
 #[tokio::test]
 async fn an_expired_certificate_gives_way_and_does_not_block_its_file() {
     let (site, company) = (
-        Site::new(json!({"site_names": [NAME]})).await,
+        NamedSite::new(json!({"site_names": [NAME]})).await,
         Company::new(),
     );
     let issued = company.sign(&params(&[NAME], -DAY..8), &KeyPair::generate().unwrap());
@@ -174,7 +174,7 @@ async fn an_expired_certificate_gives_way_and_does_not_block_its_file() {
 #[tokio::test]
 async fn the_key_is_never_shown_and_stays_for_a_renewed_certificate() {
     let (site, company) = (
-        Site::new(json!({"site_names": [NAME]})).await,
+        NamedSite::new(json!({"site_names": [NAME]})).await,
         Company::new(),
     );
     let (api, first) = (&site.api, company.issue(&[NAME], -1..10));
@@ -222,7 +222,7 @@ async fn the_key_is_never_shown_and_stays_for_a_renewed_certificate() {
 
 #[tokio::test]
 async fn what_clients_could_not_use_is_refused_with_its_cause() {
-    let (site, company) = (Site::new(json!({})).await, Company::new());
+    let (site, company) = (NamedSite::new(json!({})).await, Company::new());
     let Issued { chain, key, .. } = company.issue(&[NAME], -1..90);
     let mut for_clients = params(&[NAME], -DAY..DAY);
     for_clients.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
@@ -279,7 +279,7 @@ async fn what_clients_could_not_use_is_refused_with_its_cause() {
 
 #[tokio::test]
 async fn the_issuers_in_a_chain_must_have_signed_it_and_be_valid() {
-    let site = Site::new(json!({"site_names": [NAME]})).await;
+    let site = NamedSite::new(json!({"site_names": [NAME]})).await;
     let issued_under = |days: Range<i64>| {
         let mut params = params(&[], days.start * DAY..days.end * DAY);
         params

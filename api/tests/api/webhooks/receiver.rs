@@ -72,14 +72,14 @@ pub fn self_signed(name: &str, last_year: i32) -> (TlsAcceptor, String) {
 }
 
 /// A request that waits for its answer.
-pub struct Call {
+pub struct WebhookCall {
     pub path: String,
     pub headers: HeaderMap,
     pub body: String,
     status: oneshot::Sender<u16>,
 }
 
-impl Call {
+impl WebhookCall {
     /// Returns the event.
     pub fn answer(self, status: u16) -> Value {
         let _ = self.status.send(status);
@@ -90,7 +90,7 @@ impl Call {
 /// The receiver of a webhook. It listens on loopback too.
 pub struct Receiver {
     pub url: String,
-    calls: mpsc::UnboundedReceiver<Call>,
+    calls: mpsc::UnboundedReceiver<WebhookCall>,
 }
 
 impl Receiver {
@@ -120,7 +120,7 @@ impl Receiver {
         Self { url, calls }
     }
 
-    pub async fn call(&mut self) -> Call {
+    pub async fn call(&mut self) -> WebhookCall {
         soon("a request", self.calls.recv()).await.unwrap()
     }
 
@@ -139,13 +139,13 @@ impl Receiver {
 }
 
 async fn hand_over(
-    calls: mpsc::UnboundedSender<Call>,
+    calls: mpsc::UnboundedSender<WebhookCall>,
     request: Request<Incoming>,
 ) -> axum::http::Result<Response<Body>> {
     let (head, body) = request.into_parts();
     let body = String::from_utf8(body.collect().await.unwrap().to_bytes().into()).unwrap();
     let (status, answer) = oneshot::channel();
-    let _ = calls.send(Call {
+    let _ = calls.send(WebhookCall {
         path: head.uri.to_string(),
         headers: head.headers,
         body,

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::{self, Host, Lab, wait_until};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::{self, Lab, LabHost, wait_until};
 
 use crate::table::{median, progress, ratios, table};
 
@@ -27,7 +27,7 @@ const BUNDLE: usize = 1000;
 const PATIENCE: Duration = Duration::from_secs(60);
 
 #[derive(Args)]
-pub struct Flags {
+pub struct DnsBenchFlags {
     /// How many names the servers have.
     #[arg(long, default_value_t = 10_000)]
     names: u16,
@@ -39,9 +39,9 @@ pub struct Flags {
     seconds: f64,
 }
 
-pub fn run(flags: Flags) -> Result<()> {
+pub fn run(flags: DnsBenchFlags) -> Result<()> {
     let lab = Lab::new()?;
-    let cluster = Cluster::found_in(lab.clone(), 3)?;
+    let cluster = LabCluster::found_in(lab.clone(), 3)?;
     reserve(&cluster, flags.names)?;
     let follower = cluster.node((cluster.leader()? + 1) % 3).address();
     let _dnsmasq = Dnsmasq::start(&lab, flags.names)?;
@@ -80,7 +80,7 @@ fn address(number: u16) -> Ipv4Addr {
 }
 
 /// Gives the cluster its names, each by a reservation.
-fn reserve(cluster: &Cluster, names: u16) -> Result<()> {
+fn reserve(cluster: &LabCluster, names: u16) -> Result<()> {
     cluster.apply(&format!(
         "- {{kind: subnet, name: bench, cidr: 10.64.0.0/10}}\n- {{kind: zone, name: {ZONE}}}\n"
     ))?;
@@ -135,7 +135,7 @@ impl Drop for Dnsmasq {
 
 /// The client, which asks for all names in turn.
 struct Dnsperf {
-    host: Host,
+    host: LabHost,
     queries: PathBuf,
 }
 

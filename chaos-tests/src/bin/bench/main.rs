@@ -26,15 +26,15 @@ const HEADLINE: [&str; 3] = [
 #[command(name = "muster-bench")]
 enum Benchmark {
     /// Writes, reads and failover, beside etcd
-    Cluster(cluster::Flags),
+    Cluster(cluster::ClusterBenchFlags),
     /// DHCP beside Kea, with many leases, and during searches
-    Dhcp(dhcp::Flags),
+    Dhcp(dhcp::DhcpBenchFlags),
     /// DNS beside dnsmasq
-    Dns(dns::Flags),
+    Dns(dns::DnsBenchFlags),
     /// HTTP beside nginx, TFTP beside tftpd-hpa and dnsmasq, and rendered files
-    Boot(boot::Flags),
+    Boot(boot::BootBenchFlags),
     /// Many agents that wait and work, and a job beside Ansible
-    Jobs(jobs::Flags),
+    Jobs(jobs::JobBenchFlags),
     /// The main figures in one run: DHCP beside Kea's pair with its counts, one writer beside etcd, and DNS
     Headline {
         /// How often everything is measured.

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::{Args, Subcommand, ValueEnum};
-use muster_chaos::clients::fleet::{self, Plan};
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::matrix::{self, Case, Failure, Mode, Moment, Outcome};
+use muster_chaos::clients::fleet::{self, FleetPlan};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::matrix::{self, MatrixCase, MatrixFailure, MatrixOutcome, Mode, Moment};
 
 use crate::Output;
 
@@ -56,8 +56,8 @@ pub struct Matrix {
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = Moment::value_variants().to_vec())]
     moments: Vec<Moment>,
     /// How it dies
-    #[arg(long, value_delimiter = ',', value_enum, default_values_t = [Failure::Kill, Failure::Cut])]
-    blows: Vec<Failure>,
+    #[arg(long, value_delimiter = ',', value_enum, default_values_t = [MatrixFailure::Kill, MatrixFailure::Cut])]
+    blows: Vec<MatrixFailure>,
     /// How many machines boot at a time, each from a cluster of its own
     #[arg(long, value_name = "N", default_value_t = 1)]
     at_once: usize,
@@ -78,13 +78,13 @@ pub fn run(tool: &Tool) -> Result<bool> {
 }
 
 fn fleet(flags: &Fleet) -> Result<bool> {
-    let plan = Plan {
+    let plan = FleetPlan {
         machines: flags.machines,
         spread: Duration::from_secs_f64(flags.spread),
         kill_at: (!flags.spare).then_some(flags.kill_at),
         timeout: Duration::from_secs_f64(flags.patience),
     };
-    let report = fleet::boot(&Cluster::found(3)?, &plan)?;
+    let report = fleet::boot(&LabCluster::found(3)?, &plan)?;
     match flags.output {
         Output::Text => println!("{report}"),
         Output::Json => println!("{}", serde_json::to_string_pretty(&report)?),
@@ -101,7 +101,7 @@ fn matrix(flags: &Matrix) -> Result<bool> {
     };
     for mode in modes {
         for moment in &flags.moments {
-            cases.extend(flags.blows.iter().map(|blow| Case {
+            cases.extend(flags.blows.iter().map(|blow| MatrixCase {
                 mode: *mode,
                 moment: *moment,
                 blow: *blow,
@@ -111,7 +111,7 @@ fn matrix(flags: &Matrix) -> Result<bool> {
     }
     cases.retain(|case| case.exists());
     let patience = Duration::from_secs_f64(flags.patience);
-    let show = |ended: &Outcome| eprintln!("{ended}");
+    let show = |ended: &MatrixOutcome| eprintln!("{ended}");
     let ended = matrix::run(&cases, flags.at_once, patience, &show)?;
     match flags.output {
         Output::Text => println!("{}", matrix::table(&ended)),

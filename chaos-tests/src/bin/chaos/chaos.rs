@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use clap::{Args, ValueEnum as _};
-use muster_chaos::chaos::plan::{self, Kind, Wanted};
-use muster_chaos::chaos::report::Report;
-use muster_chaos::chaos::{self, Options};
+use muster_chaos::chaos::plan::{self, FaultKind, PlanInputs};
+use muster_chaos::chaos::report::ChaosReport;
+use muster_chaos::chaos::{self, ChaosOptions};
 
 /// The flags.
 #[derive(Args)]
-pub struct Flags {
+pub struct ChaosFlags {
     /// Minutes of faults, not counting the time to recover
     #[arg(long, value_name = "N", default_value_t = 10.0)]
     minutes: f64,
@@ -29,7 +29,7 @@ pub struct Flags {
     report: PathBuf,
     /// Kinds of faults; all by default
     #[arg(long, value_name = "KIND", value_delimiter = ',', num_args = 1..)]
-    nemesis: Vec<Kind>,
+    nemesis: Vec<FaultKind>,
     /// Another muster, which nodes are upgraded to and back from; without it there are no upgrades
     #[arg(long, value_name = "PATH")]
     other_binary: Option<PathBuf>,
@@ -42,26 +42,26 @@ pub struct Flags {
 }
 
 /// Returns whether nothing was violated.
-pub fn run(flags: &Flags) -> Result<bool> {
+pub fn run(flags: &ChaosFlags) -> Result<bool> {
     if let Some(history) = &flags.check {
         return show(&chaos::check_again(history)?);
     }
     ensure!(flags.nodes != 4, "three or five nodes make a cluster here");
     let all = match flags.nemesis.is_empty() {
-        true => Kind::value_variants(),
+        true => FaultKind::value_variants(),
         false => &flags.nemesis,
     };
-    let mut kinds: std::collections::BTreeSet<Kind> = all.iter().copied().collect();
+    let mut kinds: std::collections::BTreeSet<FaultKind> = all.iter().copied().collect();
     if flags.other_binary.is_none() {
-        kinds.remove(&Kind::Upgrade);
+        kinds.remove(&FaultKind::Upgrade);
     }
-    let steps = plan::plan(&Wanted {
+    let steps = plan::plan(&PlanInputs {
         seed: flags.seed,
         time: Duration::from_secs_f64(flags.minutes * 60.0),
         nodes: flags.nodes,
         kinds,
     });
-    let report = chaos::run(&Options {
+    let report = chaos::run(&ChaosOptions {
         seed: flags.seed,
         nodes: flags.nodes,
         is_slow: flags.slow_site.unwrap_or(flags.seed.is_multiple_of(3)),
@@ -73,7 +73,7 @@ pub fn run(flags: &Flags) -> Result<bool> {
     show(&report)
 }
 
-fn show(report: &Report) -> Result<bool> {
+fn show(report: &ChaosReport) -> Result<bool> {
     println!("{report}");
     Ok(report.good())
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use clap::Args;
 use muster_chaos::clients::dhcp::load::Timeouts;
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 
 /// The clients' network, time-outs and MACs.
 #[derive(Args)]
@@ -58,8 +58,8 @@ impl Clients {
     }
 
     /// A client of the family.
-    pub fn client(&self, number: u32, pxe: bool) -> Client {
-        let client = Client::numbered(self.family, number);
+    pub fn client(&self, number: u32, pxe: bool) -> LabDhcpClient {
+        let client = LabDhcpClient::numbered(self.family, number);
         if pxe { client.pxe() } else { client }
     }
 }

@@ -4,11 +4,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use clap::Args;
-use muster_chaos::clients::dhcp::load::Outcome;
-use muster_chaos::clients::dhcp::stream::{Phase, Report, Stream};
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::load::DhcpLoadOutcome;
+use muster_chaos::clients::dhcp::stream::{DhcpStreamReport, Phase, Stream};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::faults::outage::{self, Outage};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 
 use crate::Output;
 use crate::clients::Clients;
@@ -23,7 +23,7 @@ routers: [10.77.0.1]
 
 /// The flags.
 #[derive(Args)]
-pub struct Flags {
+pub struct FailoverFlags {
     #[command(flatten)]
     network: Clients,
     /// New clients a second
@@ -48,7 +48,7 @@ pub struct Flags {
 }
 
 /// Runs clients. Returns whether all were served in time, each with its own address.
-pub fn run(flags: &Flags) -> Result<bool> {
+pub fn run(flags: &FailoverFlags) -> Result<bool> {
     ensure!(flags.rate > 0.0, "nobody would ever set out");
     let report = match flags.lab.is_empty() {
         true => flags.watch()?,
@@ -61,7 +61,7 @@ pub fn run(flags: &Flags) -> Result<bool> {
     Ok(report.good())
 }
 
-impl Flags {
+impl FailoverFlags {
     fn stream(&self) -> Stream {
         Stream {
             per_second: self.rate,
@@ -71,11 +71,11 @@ impl Flags {
     }
 
     /// Runs clients on the user's network, while the user causes outages.
-    fn watch(&self) -> Result<Report> {
+    fn watch(&self) -> Result<DhcpStreamReport> {
         let port = self.network.open()?;
         let begin = Instant::now();
         let end = begin + Duration::from_secs_f64(self.seconds);
-        let mut progress = Progress::new();
+        let mut progress = OutageTicker::new();
         let outcome = self.stream().run(&port, self.clients(), |outcome| {
             progress.show(outcome);
             Instant::now() >= end
@@ -87,18 +87,18 @@ impl Flags {
         self.stream().report(&outcome, &[phase])
     }
 
-    fn clients(&self) -> impl Iterator<Item = Client> + Send {
+    fn clients(&self) -> impl Iterator<Item = LabDhcpClient> + Send {
         (0..).map(|number| self.network.client(number, true))
     }
 
     /// Causes outages in a lab cluster, one after the other.
-    fn in_lab(&self) -> Result<Report> {
-        let cluster = Cluster::found(3)?;
+    fn in_lab(&self) -> Result<DhcpStreamReport> {
+        let cluster = LabCluster::found(3)?;
         cluster.apply(SUBNET)?;
         let port = Port::direct(&cluster.lab().host("clients", None)?)?;
         let each = Duration::from_secs_f64(self.each);
-        let mut progress = Progress::new();
-        let mut told = |outcome: &Outcome| progress.show(outcome);
+        let mut progress = OutageTicker::new();
+        let mut told = |outcome: &DhcpLoadOutcome| progress.show(outcome);
         outage::run_all(
             &cluster,
             &port,
@@ -112,13 +112,13 @@ impl Flags {
 }
 
 /// One line a second, to show the effect of an outage.
-struct Progress {
+struct OutageTicker {
     begin: Instant,
     told: u64,
     served: usize,
 }
 
-impl Progress {
+impl OutageTicker {
     fn new() -> Self {
         Self {
             begin: Instant::now(),
@@ -127,7 +127,7 @@ impl Progress {
         }
     }
 
-    fn show(&mut self, outcome: &Outcome) {
+    fn show(&mut self, outcome: &DhcpLoadOutcome) {
         let second = self.begin.elapsed().as_secs();
         if second == self.told {
             return;

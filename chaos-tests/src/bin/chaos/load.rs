@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use muster_chaos::clients::dhcp::load::{self, Arrivals, Binding, Outcome, Task};
+use muster_chaos::clients::dhcp::load::{self, Arrivals, Binding, DhcpLoadOutcome, Task};
 use muster_chaos::clients::dhcp::summary::{Duplicate, Summary, given_twice};
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::clients::ethernet::mac_text;
 use muster_chaos::lab::node;
 use serde::{Deserialize, Serialize};
@@ -31,7 +31,7 @@ const RELEASE_WAIT: Duration = Duration::from_secs(3);
 
 /// The flags.
 #[derive(Args)]
-pub struct Flags {
+pub struct LoadFlags {
     #[command(flatten)]
     network: Clients,
     /// Closed loop: N clients are in flight at any time
@@ -71,7 +71,7 @@ pub struct Flags {
 
 /// The results.
 #[derive(Serialize)]
-struct Report {
+struct LoadReport {
     /// DISCOVER to ACK.
     seek: Summary,
     /// REQUEST to ACK of renewals.
@@ -83,7 +83,7 @@ struct Report {
 }
 
 /// Returns whether no address had two owners and none was lost.
-pub fn run(flags: &Flags) -> Result<bool> {
+pub fn run(flags: &LoadFlags) -> Result<bool> {
     ensure!(
         flags.rate.is_none_or(|rate| rate > 0.0) && flags.in_flight > 0,
         "nobody would ever set out"
@@ -112,7 +112,7 @@ pub fn run(flags: &Flags) -> Result<bool> {
         }
         _ => None,
     };
-    let report = Report {
+    let report = LoadReport {
         seek,
         renew,
         given_twice: given_twice(&given),
@@ -129,7 +129,7 @@ pub fn run(flags: &Flags) -> Result<bool> {
     Ok(report.given_twice.is_empty() && !lost)
 }
 
-impl Flags {
+impl LoadFlags {
     /// One run of clients, and its measured time.
     fn phase<I: Iterator<Item = Task>>(
         &self,
@@ -137,7 +137,7 @@ impl Flags {
         seconds: f64,
         in_flight: usize,
         tasks: impl FnOnce(Instant) -> I,
-    ) -> Result<(Outcome, Range<Instant>)> {
+    ) -> Result<(DhcpLoadOutcome, Range<Instant>)> {
         let arrivals = match self.rate {
             Some(rate) => Arrivals::PerSecond(rate),
             None => Arrivals::InFlight(in_flight),
@@ -158,13 +158,13 @@ impl Flags {
         port: &Port,
         seconds: f64,
         given: &[Binding],
-    ) -> Result<(Outcome, Range<Instant>)> {
+    ) -> Result<(DhcpLoadOutcome, Range<Instant>)> {
         // A client has one request in flight.
         let in_flight = self.in_flight.min(given.len());
         self.phase(port, seconds, in_flight, |until| {
             let again = given.iter().cycle();
             again
-                .map(|given| Task::renew(Client::new(given.mac), given.address))
+                .map(|given| Task::renew(LabDhcpClient::new(given.mac), given.address))
                 .take_while(move |_| Instant::now() < until)
         })
     }
@@ -177,7 +177,7 @@ fn release(port: &Port, given: &[Binding], audit: bool) -> Result<()> {
     for _ in 0..RELEASE_ROUNDS {
         for given in held.values() {
             if let Some(server) = given.server {
-                port.send(&Client::new(given.mac).release(given.address, server))?;
+                port.send(&LabDhcpClient::new(given.mac).release(given.address, server))?;
                 std::thread::sleep(Duration::from_secs_f64(1.0 / RELEASES_PER_SECOND));
             }
         }
@@ -238,7 +238,7 @@ fn unrecorded(given: &[Binding]) -> Result<Vec<String>> {
         .collect())
 }
 
-impl Display for Report {
+impl Display for LoadReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "DISCOVER to ACK\n{}", self.seek)?;
         if let Some(renew) = &self.renew {

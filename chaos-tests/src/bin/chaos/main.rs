@@ -19,7 +19,7 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 /// Loads and breaks a staging network. Never point it at machines in service: it takes addresses.
 #[derive(Parser)]
 #[command(name = "muster-chaos", version)]
-struct Flags {
+struct StagingFlags {
     #[command(subcommand)]
     tool: Tool,
 }
@@ -33,7 +33,7 @@ enum Tool {
     #[command(subcommand)]
     Boot(boot::Tool),
     /// Real nodes in a lab on this machine, under mixed load and random faults; then what clients saw is checked
-    Chaos(chaos::Flags),
+    Chaos(chaos::ChaosFlags),
     /// Installs an OS on a virtual machine in a lab on this host, logs in by SSH, and checks the result
     TryOs(try_os::TryOsFlags),
 }
@@ -41,9 +41,9 @@ enum Tool {
 #[derive(Subcommand)]
 enum Dhcp {
     /// How many clients a second get an address, how long each takes, and whether any two get the same
-    Load(load::Flags),
+    Load(load::LoadFlags),
     /// Clients with the time-outs of PXE ROMs start while servers are killed: which of them notice
-    Failover(failover::Flags),
+    Failover(failover::FailoverFlags),
 }
 
 /// How results are written.
@@ -54,7 +54,7 @@ enum Output {
 }
 
 fn main() -> Result<ExitCode> {
-    let good = match Flags::parse().tool {
+    let good = match StagingFlags::parse().tool {
         Tool::Dhcp(Dhcp::Load(flags)) => load::run(&flags)?,
         Tool::Dhcp(Dhcp::Failover(flags)) => failover::run(&flags)?,
         Tool::Boot(tool) => boot::run(&tool)?,

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-use super::{Last, Parts, Rule, Violation};
-use crate::chaos::history::{Exchange, Intent, Record, Response};
+use super::{ChaosRule, Last, Parts, Violation};
+use crate::chaos::history::{Exchange, HistoryRecord, Intent, Response};
 use crate::chaos::leases::LEASE;
 
 const SECOND: u64 = 1_000_000;
@@ -73,7 +73,7 @@ pub fn one_owner(exchanges: &[Exchange]) -> Vec<Violation> {
             .find(|other| other.exchange.mac != hold.exchange.mac);
         if let Some(other) = twice {
             found.push(Violation {
-                rule: Rule::OneOwner,
+                rule: ChaosRule::OneOwner,
                 what: format!(
                     "{} is given to {} while {} has it for {:.3} s more",
                     hold.address,
@@ -130,7 +130,7 @@ pub fn kept(exchanges: &[Exchange], last: Option<&Last>) -> Vec<Violation> {
                     before.filter(|(ack, until)| *until > exchange.end && !returned.doubts(ack));
                 if let Some((ack, _)) = valid {
                     found.push(Violation {
-                        rule: Rule::LeaseKept,
+                        rule: ChaosRule::LeaseKept,
                         what: format!("{} is refused the address that it has", exchange.mac),
                         part: record([ack, exchange].into_iter()),
                     });
@@ -143,7 +143,7 @@ pub fn kept(exchanges: &[Exchange], last: Option<&Last>) -> Vec<Violation> {
                 });
                 if let Some((ack, _)) = other.filter(|_| want != Intent::Bind) {
                     found.push(Violation {
-                        rule: Rule::LeaseKept,
+                        rule: ChaosRule::LeaseKept,
                         what: format!("{} asks for more time and is moved", exchange.mac),
                         part: record([ack, exchange].into_iter()),
                     });
@@ -169,7 +169,7 @@ pub fn kept(exchanges: &[Exchange], last: Option<&Last>) -> Vec<Violation> {
         let owner = last.bound.get(&hold.address);
         if owner != Some(&hold.exchange.mac) {
             found.push(Violation {
-                rule: Rule::LeaseKept,
+                rule: ChaosRule::LeaseKept,
                 what: format!(
                     "{} belongs to {} for {:.1} s more, and by the cluster to {owner:?}",
                     hold.address,
@@ -208,14 +208,14 @@ pub fn minority(parts: &Parts) -> Vec<Violation> {
             });
             if exchange.said == Response::Nak || !had {
                 found.push(Violation {
-                    rule: Rule::Minority,
+                    rule: ChaosRule::Minority,
                     what: format!(
                         "{:?} for {} by a node that can reach no majority",
                         exchange.said, exchange.mac
                     ),
                     part: vec![
-                        Record::Fault(fault.clone()),
-                        Record::Exchange(exchange.clone()),
+                        HistoryRecord::Fault(fault.clone()),
+                        HistoryRecord::Exchange(exchange.clone()),
                     ],
                 });
             }
@@ -224,7 +224,7 @@ pub fn minority(parts: &Parts) -> Vec<Violation> {
     found
 }
 
-fn record<'a>(exchanges: impl Iterator<Item = &'a Exchange>) -> Vec<Record> {
-    let records = exchanges.map(|exchange| Record::Exchange(exchange.clone()));
+fn record<'a>(exchanges: impl Iterator<Item = &'a Exchange>) -> Vec<HistoryRecord> {
+    let records = exchanges.map(|exchange| HistoryRecord::Exchange(exchange.clone()));
     records.collect()
 }

@@ -9,24 +9,26 @@ use std::net::Ipv4Addr;
 
 use serde::Serialize;
 
-use super::history::{Boot, Call, Exchange, Fault, Intent, Readiness, Record, Response, Switch};
+use super::history::{
+    Boot, Exchange, HistoryRecord, InjectedFault, Intent, ObjectCall, Readiness, Response, Switch,
+};
 use crate::clients::one_address::Gaps;
 
 /// A broken rule.
 #[derive(Clone, Debug, Serialize)]
 pub struct Violation {
     /// Which rule is broken.
-    pub rule: Rule,
+    pub rule: ChaosRule,
     /// The details.
     pub what: String,
     /// The records that show it.
-    pub part: Vec<Record>,
+    pub part: Vec<HistoryRecord>,
 }
 
 /// What must hold, as clients and operators see it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Rule {
+pub enum ChaosRule {
     /// No address is promised to two clients at a time.
     OneOwner,
     /// An acknowledged lease stays until it ends or is released.
@@ -66,7 +68,7 @@ pub struct Last {
 #[derive(Clone, Debug, Default)]
 pub struct Parts {
     /// In the order of their starts.
-    pub calls: Vec<Call>,
+    pub calls: Vec<ObjectCall>,
     /// In the order of their ends.
     pub exchanges: Vec<Exchange>,
     /// In the order of their ends.
@@ -74,7 +76,7 @@ pub struct Parts {
     /// In the order of their starts.
     pub switches: Vec<Switch>,
     /// In the order of their starts.
-    pub faults: Vec<Fault>,
+    pub faults: Vec<InjectedFault>,
     /// One for each fault, if the site has a service address.
     pub gaps: Vec<Gaps>,
     /// In the order in which they were seen.
@@ -85,18 +87,18 @@ pub struct Parts {
 
 impl Parts {
     /// Splits a history by kind of record.
-    pub fn of(records: Vec<Record>) -> Self {
+    pub fn of(records: Vec<HistoryRecord>) -> Self {
         let mut parts = Self::default();
         for record in records {
             match record {
-                Record::Call(call) => parts.calls.push(call),
-                Record::Exchange(exchange) => parts.exchanges.push(exchange),
-                Record::Boot(boot) => parts.boots.push(boot),
-                Record::Switch(switch) => parts.switches.push(switch),
-                Record::Fault(fault) => parts.faults.push(fault),
-                Record::Gaps(gaps) => parts.gaps.push(gaps),
-                Record::Readiness(readiness) => parts.readiness.push(readiness),
-                Record::Written { at, .. } => parts.written.push(at),
+                HistoryRecord::Call(call) => parts.calls.push(call),
+                HistoryRecord::Exchange(exchange) => parts.exchanges.push(exchange),
+                HistoryRecord::Boot(boot) => parts.boots.push(boot),
+                HistoryRecord::Switch(switch) => parts.switches.push(switch),
+                HistoryRecord::Fault(fault) => parts.faults.push(fault),
+                HistoryRecord::Gaps(gaps) => parts.gaps.push(gaps),
+                HistoryRecord::Readiness(readiness) => parts.readiness.push(readiness),
+                HistoryRecord::Written { at, .. } => parts.written.push(at),
             }
         }
         parts.calls.sort_by_key(|call| call.start);
@@ -126,21 +128,21 @@ pub fn violations(parts: &Parts, last: Option<&Last>) -> Vec<Violation> {
 fn nobody_gives_up(parts: &Parts) -> Vec<Violation> {
     let boots = parts.boots.iter().filter(|boot| !boot.up);
     let boots = boots.map(|boot| Violation {
-        rule: Rule::NobodyGivesUp,
+        rule: ChaosRule::NobodyGivesUp,
         what: format!("{} ({}) did not come up", boot.mac, boot.model),
-        part: vec![Record::Boot(boot.clone())],
+        part: vec![HistoryRecord::Boot(boot.clone())],
     });
     let clients = parts
         .exchanges
         .iter()
         .filter(|exchange| exchange.want == Intent::Bind && exchange.said == Response::Nothing);
     let clients = clients.map(|exchange| Violation {
-        rule: Rule::NobodyGivesUp,
+        rule: ChaosRule::NobodyGivesUp,
         what: format!(
             "{} got no address for as long as it could wait",
             exchange.mac
         ),
-        part: vec![Record::Exchange(exchange.clone())],
+        part: vec![HistoryRecord::Exchange(exchange.clone())],
     });
     boots.chain(clients).collect()
 }
@@ -161,22 +163,22 @@ fn switched_once(switches: &[Switch]) -> Vec<Violation> {
     };
     let wrong = switches.iter().filter(|it| !holds(it));
     let wrong = wrong.map(|switch| Violation {
-        rule: Rule::SwitchedOnce,
+        rule: ChaosRule::SwitchedOnce,
         what: format!(
             "for one {} of {}, its controller did {:?}",
             switch.action, switch.machine, switch.done
         ),
-        part: vec![Record::Switch(switch.clone())],
+        part: vec![HistoryRecord::Switch(switch.clone())],
     });
     wrong.collect()
 }
 
-fn heals(faults: &[Fault]) -> Vec<Violation> {
+fn heals(faults: &[InjectedFault]) -> Vec<Violation> {
     let troubled = faults.iter().filter_map(|fault| {
         fault.trouble.as_ref().map(|trouble| Violation {
-            rule: Rule::Heals,
+            rule: ChaosRule::Heals,
             what: format!("after {}: {trouble}", fault.what),
-            part: vec![Record::Fault(fault.clone())],
+            part: vec![HistoryRecord::Fault(fault.clone())],
         })
     });
     troubled.collect()

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use muster_linear::{Action, Told};
+use muster_linear::{ClientAction, Told};
 
-use super::{Parts, Rule, Violation};
-use crate::chaos::history::{Call, Readiness, Record};
+use super::{ChaosRule, Parts, Violation};
+use crate::chaos::history::{HistoryRecord, ObjectCall, Readiness};
 
 const SECOND: u64 = 1_000_000;
 
@@ -18,8 +18,9 @@ const STUCK: u64 = 8 * SECOND;
 
 /// While a majority can reach each other, writes are acknowledged.
 pub fn writes_resume(parts: &Parts) -> Vec<Violation> {
-    let is_acknowledged_write =
-        |call: &&Call| call.told == Told::Done && !matches!(call.action, Action::Read(_));
+    let is_acknowledged_write = |call: &&ObjectCall| {
+        call.told == Told::Done && !matches!(call.action, ClientAction::Read(_))
+    };
     let writes = parts.calls.iter().filter(is_acknowledged_write);
     let mut acknowledged: Vec<u64> = writes.map(|call| call.end).collect();
     acknowledged.extend(&parts.written);
@@ -29,9 +30,9 @@ pub fn writes_resume(parts: &Parts) -> Vec<Violation> {
         let pause = longest_pause(&acknowledged, fault.struck, fault.healing);
         if pause > RESUME {
             violations.push(Violation {
-                rule: Rule::WritesResume,
+                rule: ChaosRule::WritesResume,
                 what: format!("no write for {} s during {}", pause / SECOND, fault.what),
-                part: vec![Record::Fault(fault.clone())],
+                part: vec![HistoryRecord::Fault(fault.clone())],
             });
         }
     }
@@ -67,14 +68,14 @@ fn stuck_while_ready(unchanged: &[&Readiness]) -> Option<Violation> {
     let revision = first.ready_at_revision?;
     let lasted = last.at.saturating_sub(first.at);
     (lasted > STUCK).then(|| Violation {
-        rule: Rule::ReadyMeansWorking,
+        rule: ChaosRule::ReadyMeansWorking,
         what: format!(
             "{} was ready for {} s while it stayed at revision {revision}",
             first.node,
             lasted / SECOND
         ),
         part: [first, last]
-            .map(|sample| Record::Readiness(sample.clone()))
+            .map(|sample| HistoryRecord::Readiness(sample.clone()))
             .into(),
     })
 }

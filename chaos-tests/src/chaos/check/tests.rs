@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use muster_linear::{Action, Condition, Told};
+use muster_linear::{ClientAction, Condition, Told};
 
 use super::*;
 
@@ -13,8 +13,8 @@ const NODE: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 11);
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 8, 1);
 const OTHER: Ipv4Addr = Ipv4Addr::new(10, 77, 8, 2);
 
-fn exchange(mac: &str, at: u64, want: Intent, said: Response, address: Ipv4Addr) -> Record {
-    Record::Exchange(Exchange {
+fn exchange(mac: &str, at: u64, want: Intent, said: Response, address: Ipv4Addr) -> HistoryRecord {
+    HistoryRecord::Exchange(Exchange {
         start: at * SECOND,
         requested: at * SECOND,
         end: at * SECOND + 1000,
@@ -28,12 +28,12 @@ fn exchange(mac: &str, at: u64, want: Intent, said: Response, address: Ipv4Addr)
     })
 }
 
-fn bind(mac: &str, at: u64, address: Ipv4Addr) -> Record {
+fn bind(mac: &str, at: u64, address: Ipv4Addr) -> HistoryRecord {
     exchange(mac, at, Intent::Bind, Response::Ack, address)
 }
 
-fn call(at: u64, action: Action, told: Told, revision: u64) -> Record {
-    Record::Call(Call {
+fn call(at: u64, action: ClientAction, told: Told, revision: u64) -> HistoryRecord {
+    HistoryRecord::Call(ObjectCall {
         start: at * SECOND,
         end: at * SECOND + 1000,
         client: "api-0".to_owned(),
@@ -46,26 +46,26 @@ fn call(at: u64, action: Action, told: Told, revision: u64) -> Record {
     })
 }
 
-fn write(at: u64, value: u64, revision: u64) -> Record {
+fn write(at: u64, value: u64, revision: u64) -> HistoryRecord {
     call(
         at,
-        Action::Write(Condition::Always, value),
+        ClientAction::Write(Condition::Always, value),
         Told::Done,
         revision,
     )
 }
 
-fn read(at: u64, value: Option<u64>, revision: u64) -> Record {
-    call(at, Action::Read(value), Told::Done, revision)
+fn read(at: u64, value: Option<u64>, revision: u64) -> HistoryRecord {
+    call(at, ClientAction::Read(value), Told::Done, revision)
 }
 
 /// The first node is alone from the tenth second to the twentieth.
-fn alone() -> Record {
+fn alone() -> HistoryRecord {
     fault(None)
 }
 
-fn fault(trouble: Option<&str>) -> Record {
-    Record::Fault(Fault {
+fn fault(trouble: Option<&str>) -> HistoryRecord {
+    HistoryRecord::Fault(InjectedFault {
         start: 9 * SECOND,
         struck: 10 * SECOND,
         healing: 20 * SECOND,
@@ -80,8 +80,8 @@ fn fault(trouble: Option<&str>) -> Record {
 }
 
 /// A fault from the tenth second to the thirtieth.
-fn long_fault(majority_works: bool) -> Record {
-    Record::Fault(Fault {
+fn long_fault(majority_works: bool) -> HistoryRecord {
+    HistoryRecord::Fault(InjectedFault {
         start: 9 * SECOND,
         struck: 10 * SECOND,
         healing: 30 * SECOND,
@@ -95,16 +95,16 @@ fn long_fault(majority_works: bool) -> Record {
     })
 }
 
-fn readiness(at: u64, ready_at_revision: Option<u64>) -> Record {
-    Record::Readiness(Readiness {
+fn readiness(at: u64, ready_at_revision: Option<u64>) -> HistoryRecord {
+    HistoryRecord::Readiness(Readiness {
         at: at * SECOND,
         node: "n1".to_owned(),
         ready_at_revision,
     })
 }
 
-fn boot(up: bool) -> Record {
-    Record::Boot(Boot {
+fn boot(up: bool) -> HistoryRecord {
+    HistoryRecord::Boot(Boot {
         start: SECOND,
         end: 30 * SECOND,
         mac: ONE.to_owned(),
@@ -117,7 +117,7 @@ fn boot(up: bool) -> Record {
 }
 
 /// The rules that a history breaks, without a final state.
-fn broken(records: Vec<Record>) -> BTreeSet<Rule> {
+fn broken(records: Vec<HistoryRecord>) -> BTreeSet<ChaosRule> {
     let last = Last {
         at: 1000 * SECOND,
         ..Last::default()
@@ -125,7 +125,7 @@ fn broken(records: Vec<Record>) -> BTreeSet<Rule> {
     rules(records, &last)
 }
 
-fn rules(records: Vec<Record>, last: &Last) -> BTreeSet<Rule> {
+fn rules(records: Vec<HistoryRecord>, last: &Last) -> BTreeSet<ChaosRule> {
     let found = violations(&Parts::of(records), Some(last));
     assert!(found.iter().all(|one| !one.part.is_empty()), "{found:?}");
     found.into_iter().map(|one| one.rule).collect()
@@ -133,7 +133,12 @@ fn rules(records: Vec<Record>, last: &Last) -> BTreeSet<Rule> {
 
 #[test]
 fn what_may_be_is_accepted() {
-    let unknown = call(11, Action::Write(Condition::Always, 3), Told::Unknown, 0);
+    let unknown = call(
+        11,
+        ClientAction::Write(Condition::Always, 3),
+        Told::Unknown,
+        0,
+    );
     let table = [
         vec![],
         vec![write(1, 1, 100), read(2, Some(1), 100), boot(true)],
@@ -201,11 +206,11 @@ fn each_rule_is_broken_by_what_breaks_it() {
     let table = [
         // Two clients hold an address: by a plain bind, after releasing another address, and after a renewal.
         (
-            Rule::OneOwner,
+            ChaosRule::OneOwner,
             vec![bind(ONE, 1, ADDRESS), bind(TWO, 40, ADDRESS)],
         ),
         (
-            Rule::OneOwner,
+            ChaosRule::OneOwner,
             vec![
                 bind(ONE, 1, ADDRESS),
                 bind(TWO, 2, OTHER),
@@ -214,7 +219,7 @@ fn each_rule_is_broken_by_what_breaks_it() {
             ],
         ),
         (
-            Rule::OneOwner,
+            ChaosRule::OneOwner,
             vec![
                 bind(ONE, 1, ADDRESS),
                 exchange(ONE, 30, Intent::Renew, Response::Ack, ADDRESS),
@@ -223,11 +228,11 @@ fn each_rule_is_broken_by_what_breaks_it() {
         ),
         // A client is refused its own address; a renewal gives it another address.
         (
-            Rule::LeaseKept,
+            ChaosRule::LeaseKept,
             vec![bind(ONE, 1, ADDRESS), refused.clone()],
         ),
         (
-            Rule::LeaseKept,
+            ChaosRule::LeaseKept,
             vec![
                 bind(ONE, 1, ADDRESS),
                 exchange(ONE, 5, Intent::Release, Response::Nothing, ADDRESS),
@@ -236,7 +241,7 @@ fn each_rule_is_broken_by_what_breaks_it() {
             ],
         ),
         (
-            Rule::LeaseKept,
+            ChaosRule::LeaseKept,
             vec![
                 bind(ONE, 1, ADDRESS),
                 exchange(ONE, 5, Intent::Renew, Response::Ack, OTHER),
@@ -244,41 +249,44 @@ fn each_rule_is_broken_by_what_breaks_it() {
         ),
         // A stale read; an acknowledged write that is gone; one that nobody made.
         (
-            Rule::Linearizable,
+            ChaosRule::Linearizable,
             vec![write(1, 1, 100), write(2, 2, 101), read(3, Some(1), 101)],
         ),
         (
-            Rule::Linearizable,
+            ChaosRule::Linearizable,
             vec![write(1, 1, 100), read(3, None, 101)],
         ),
-        (Rule::Linearizable, vec![read(3, Some(9), 101)]),
+        (ChaosRule::Linearizable, vec![read(3, Some(9), 101)]),
         // A read of a state that is older than one that was shown.
-        (Rule::Fresh, vec![write(1, 1, 100), read(2, Some(1), 99)]),
-        // A node that is alone gives a new lease, refuses one, or answers a write or a read.
-        (Rule::Minority, vec![alone(), bind(ONE, 12, ADDRESS)]),
         (
-            Rule::Minority,
+            ChaosRule::Fresh,
+            vec![write(1, 1, 100), read(2, Some(1), 99)],
+        ),
+        // A node that is alone gives a new lease, refuses one, or answers a write or a read.
+        (ChaosRule::Minority, vec![alone(), bind(ONE, 12, ADDRESS)]),
+        (
+            ChaosRule::Minority,
             vec![
                 alone(),
                 exchange(ONE, 12, Intent::Reboot, Response::Nak, ADDRESS),
             ],
         ),
-        (Rule::Minority, vec![alone(), write(12, 1, 100)]),
-        (Rule::Minority, vec![alone(), read(12, None, 100)]),
-        (Rule::NobodyGivesUp, vec![boot(false)]),
+        (ChaosRule::Minority, vec![alone(), write(12, 1, 100)]),
+        (ChaosRule::Minority, vec![alone(), read(12, None, 100)]),
+        (ChaosRule::NobodyGivesUp, vec![boot(false)]),
         (
-            Rule::NobodyGivesUp,
+            ChaosRule::NobodyGivesUp,
             vec![exchange(ONE, 1, Intent::Bind, Response::Nothing, ADDRESS)],
         ),
         (
-            Rule::WritesResume,
+            ChaosRule::WritesResume,
             vec![long_fault(true), write(11, 1, 100), read(20, Some(1), 100)],
         ),
         (
-            Rule::ReadyMeansWorking,
+            ChaosRule::ReadyMeansWorking,
             vec![readiness(1, Some(100)), readiness(10, Some(100))],
         ),
-        (Rule::Heals, vec![fault(Some("n1 ended"))]),
+        (ChaosRule::Heals, vec![fault(Some("n1 ended"))]),
     ];
     for (rule, history) in table {
         assert_eq!(
@@ -297,7 +305,7 @@ fn a_lease_that_is_not_there_at_the_end_is_lost() {
         bound: BTreeMap::from([(ADDRESS, one.to_owned()), (OTHER, other.to_owned())]),
     };
     assert_eq!(rules(history(), &owners(ONE, TWO)), BTreeSet::new());
-    let lost = BTreeSet::from([Rule::LeaseKept]);
+    let lost = BTreeSet::from([ChaosRule::LeaseKept]);
     assert_eq!(rules(history(), &owners(TWO, TWO)), lost);
     assert_eq!(rules(history(), &owners(ONE, ONE)), lost);
     // A lease that has ended may be missing from the final state.
@@ -319,7 +327,7 @@ fn a_power_order_is_done_once_or_not_claimed() {
         ("reset", 201, Some("unknown"), "reset reset", false),
         ("cycle", 201, Some("done"), "off on off", false),
     ] {
-        let switch = Record::Switch(Switch {
+        let switch = HistoryRecord::Switch(Switch {
             start: SECOND,
             machine: "p0".to_owned(),
             action: action.to_owned(),
@@ -327,20 +335,20 @@ fn a_power_order_is_done_once_or_not_claimed() {
             phase: phase.map(str::to_owned),
             done: done.split_whitespace().map(str::to_owned).collect(),
         });
-        let expected = BTreeSet::from_iter((!holds).then_some(Rule::SwitchedOnce));
+        let expected = BTreeSet::from_iter((!holds).then_some(ChaosRule::SwitchedOnce));
         assert_eq!(broken(vec![switch]), expected, "{action} {phase:?} {done}");
     }
 }
 
 #[test]
 fn the_writer_of_a_working_node_shows_that_writes_go_on() {
-    let written = |second| Record::Written {
+    let written = |second| HistoryRecord::Written {
         at: second * SECOND,
         node: "n2".to_owned(),
     };
     assert!(broken(vec![long_fault(true), written(20)]).is_empty());
     assert_eq!(
         broken(vec![long_fault(true), written(21)]),
-        [Rule::WritesResume].into()
+        [ChaosRule::WritesResume].into()
     );
 }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use dhcproto::v4::{Message, MessageType};
 
-use crate::clients::dhcp::{Client, Port, RETRIES, Reply};
+use crate::clients::dhcp::{LabDhcpClient, LabDhcpReply, Port, RETRIES};
 use crate::clients::ethernet::{Mac, mac_text};
 
 /// How often the stop condition is polled.
@@ -19,14 +19,14 @@ const POLL: Duration = Duration::from_millis(50);
 #[derive(Clone, Debug)]
 pub struct Task {
     /// The client.
-    pub client: Client,
+    pub client: LabDhcpClient,
     /// None to get an address; else the address to renew at any server (REBINDING).
     pub renewed: Option<Ipv4Addr>,
 }
 
 impl Task {
     /// To get an address.
-    pub fn acquire(client: Client) -> Self {
+    pub fn acquire(client: LabDhcpClient) -> Self {
         Self {
             client,
             renewed: None,
@@ -34,7 +34,7 @@ impl Task {
     }
 
     /// To renew a lease.
-    pub fn renew(client: Client, address: Ipv4Addr) -> Self {
+    pub fn renew(client: LabDhcpClient, address: Ipv4Addr) -> Self {
         Self {
             client,
             renewed: Some(address),
@@ -108,7 +108,7 @@ pub struct GaveUp {
 
 /// The result of a run.
 #[derive(Debug, Default)]
-pub struct Outcome {
+pub struct DhcpLoadOutcome {
     /// How many have started.
     pub started: usize,
     /// Those that were served, in the order of their ACKs.
@@ -123,7 +123,7 @@ pub struct Outcome {
 
 /// One client in flight.
 struct Pending {
-    client: Client,
+    client: LabDhcpClient,
     asking: Message,
     kind: MessageType,
     tries: usize,
@@ -141,16 +141,16 @@ struct Generator<'a> {
     in_flight: HashMap<u32, Pending>,
     /// The time-outs by transaction. Those of answered messages are stale.
     timers: BinaryHeap<Reverse<(Instant, u32)>>,
-    outcome: Outcome,
+    outcome: DhcpLoadOutcome,
 }
 
 /// Gets an address for each client, `at_once` at a time, until all are served or have given up, or `until` is true.
 pub fn acquire(
     port: &Port,
-    clients: &[Client],
+    clients: &[LabDhcpClient],
     at_once: usize,
-    until: impl FnMut(&Outcome) -> bool,
-) -> Result<Outcome> {
+    until: impl FnMut(&DhcpLoadOutcome) -> bool,
+) -> Result<DhcpLoadOutcome> {
     let timeouts = Timeouts {
         // A client whose offer went to another gets no NAK.
         restart_after: Some(2),
@@ -166,14 +166,14 @@ pub fn run(
     tasks: impl Iterator<Item = Task>,
     arrivals: Arrivals,
     timeouts: &Timeouts,
-    mut until: impl FnMut(&Outcome) -> bool,
-) -> Result<Outcome> {
+    mut until: impl FnMut(&DhcpLoadOutcome) -> bool,
+) -> Result<DhcpLoadOutcome> {
     let mut generator = Generator {
         port,
         timeouts,
         in_flight: HashMap::new(),
         timers: BinaryHeap::new(),
-        outcome: Outcome::default(),
+        outcome: DhcpLoadOutcome::default(),
     };
     let mut tasks = tasks.peekable();
     let begin = Instant::now();
@@ -306,7 +306,7 @@ impl Generator<'_> {
         self.ask(pending)
     }
 
-    fn on_reply(&mut self, reply: &Reply) -> Result<()> {
+    fn on_reply(&mut self, reply: &LabDhcpReply) -> Result<()> {
         let Some(mut pending) = self.in_flight.remove(&reply.message.xid()) else {
             return Ok(());
         };

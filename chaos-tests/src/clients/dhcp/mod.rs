@@ -22,7 +22,7 @@ use socket2::{Domain, Socket, Type};
 use crate::clients::ethernet::{
     BROADCAST_MAC, Datagram, Mac, PacketSocket, RECEIVE_BUFFER, mac_text, receive_by,
 };
-use crate::lab::Host;
+use crate::lab::LabHost;
 
 /// How long PXE ROMs wait before they ask again; after the last they give up.
 pub const RETRIES: [Duration; 4] = [
@@ -37,7 +37,7 @@ const CLIENT_PORT: u16 = 68;
 
 /// One client.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Client {
+pub struct LabDhcpClient {
     /// Its hardware address.
     pub mac: Mac,
     /// Its client identifier (option 61).
@@ -46,7 +46,7 @@ pub struct Client {
     pub options: Vec<DhcpOption>,
 }
 
-impl Client {
+impl LabDhcpClient {
     /// A plain client, with a MAC made of a family and a number.
     pub fn numbered(family: u8, number: u32) -> Self {
         let [_, a, b, c] = number.to_be_bytes();
@@ -84,7 +84,7 @@ impl Client {
     }
 
     /// Takes an offer (SELECTING).
-    pub fn select(&self, offer: &Reply) -> Result<Message> {
+    pub fn select(&self, offer: &LabDhcpReply) -> Result<Message> {
         let server = offer.server().context("an offer without an identifier")?;
         let mut request = self.message(MessageType::Request, offer.message.xid());
         let options = request.opts_mut();
@@ -159,7 +159,7 @@ impl Client {
     }
 }
 
-impl Display for Client {
+impl Display for LabDhcpClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&mac_text(self.mac))
     }
@@ -174,7 +174,7 @@ fn next_xid() -> u32 {
 
 /// What a server answered.
 #[derive(Clone, Debug)]
-pub struct Reply {
+pub struct LabDhcpReply {
     /// The message.
     pub message: Message,
     /// The source address of the packet.
@@ -187,7 +187,7 @@ pub struct Reply {
     pub at: Instant,
 }
 
-impl Reply {
+impl LabDhcpReply {
     /// OFFER, ACK, NAK.
     pub fn kind(&self) -> Option<MessageType> {
         self.message.opts().msg_type()
@@ -250,7 +250,7 @@ pub struct Relay {
 
 impl Port {
     /// Clients on the segment of a dedicated host.
-    pub fn direct(host: &Host) -> Result<Self> {
+    pub fn direct(host: &LabHost) -> Result<Self> {
         PacketSocket::open(host).map(Self::Direct)
     }
 
@@ -260,7 +260,11 @@ impl Port {
     }
 
     /// Clients behind a host that relays to `servers`.
-    pub fn relay(host: &Host, servers: &[Ipv4Addr], information: Vec<RelayInfo>) -> Result<Self> {
+    pub fn relay(
+        host: &LabHost,
+        servers: &[Ipv4Addr],
+        information: Vec<RelayInfo>,
+    ) -> Result<Self> {
         let address = host.address().context("a relay has an address")?;
         host.inside(|| Self::relay_at(address, servers, information))
     }
@@ -314,7 +318,7 @@ impl Port {
     }
 
     /// The next reply, whoever it is for, or None when `deadline` has passed.
-    pub fn next(&self, deadline: Instant) -> Result<Option<Reply>> {
+    pub fn next(&self, deadline: Instant) -> Result<Option<LabDhcpReply>> {
         match self {
             Self::Direct(packet_socket) => loop {
                 let Some(datagram) = packet_socket.receive(deadline)? else {
@@ -323,7 +327,7 @@ impl Port {
                 if datagram.to.port() != CLIENT_PORT {
                     continue;
                 }
-                return Ok(Some(Reply {
+                return Ok(Some(LabDhcpReply {
                     message: decode(&datagram.payload)?,
                     from: datagram.from,
                     from_mac: Some(datagram.macs.0),
@@ -336,7 +340,7 @@ impl Port {
     }
 
     /// All replies to `message` that come within `window`, from now.
-    pub fn replies(&self, message: &Message, window: Duration) -> Result<Vec<Reply>> {
+    pub fn replies(&self, message: &Message, window: Duration) -> Result<Vec<LabDhcpReply>> {
         let deadline = Instant::now() + window;
         let mut replies = Vec::new();
         while let Some(reply) = self.next(deadline)? {
@@ -348,7 +352,7 @@ impl Port {
     }
 
     /// The first reply to `message` within `window`, from now.
-    pub fn first(&self, message: &Message, window: Duration) -> Result<Option<Reply>> {
+    pub fn first(&self, message: &Message, window: Duration) -> Result<Option<LabDhcpReply>> {
         let deadline = Instant::now() + window;
         while let Some(reply) = self.next(deadline)? {
             if reply.message.xid() == message.xid() {
@@ -364,7 +368,7 @@ impl Port {
         message: &Message,
         kind: MessageType,
         window: Duration,
-    ) -> Result<Option<Reply>> {
+    ) -> Result<Option<LabDhcpReply>> {
         let deadline = Instant::now() + window;
         while let Some(reply) = self.next(deadline)? {
             if reply.message.xid() == message.xid() && reply.kind() == Some(kind) {
@@ -375,7 +379,7 @@ impl Port {
     }
 
     /// Retransmits a message as a ROM does, until a reply of this kind comes.
-    pub fn retransmit_until(&self, message: &Message, kind: MessageType) -> Result<Reply> {
+    pub fn retransmit_until(&self, message: &Message, kind: MessageType) -> Result<LabDhcpReply> {
         for wait in RETRIES {
             self.send(message)?;
             if let Some(reply) = self.wait_for(message, kind, wait)? {
@@ -387,7 +391,7 @@ impl Port {
     }
 
     /// DISCOVER, OFFER, REQUEST, ACK; returns the ACK.
-    pub fn bind(&self, client: &Client) -> Result<Reply> {
+    pub fn bind(&self, client: &LabDhcpClient) -> Result<LabDhcpReply> {
         let offer = self.retransmit_until(&client.discover(), MessageType::Offer)?;
         let ack = self.retransmit_until(&client.select(&offer)?, MessageType::Ack)?;
         ensure!(
@@ -425,7 +429,7 @@ impl Relay {
         Ok(())
     }
 
-    fn next(&self, deadline: Instant) -> Result<Option<Reply>> {
+    fn next(&self, deadline: Instant) -> Result<Option<LabDhcpReply>> {
         let mut buffer = [MaybeUninit::uninit(); 4096];
         loop {
             let received = receive_by(&self.socket, deadline, |flags| {
@@ -442,7 +446,7 @@ impl Relay {
                 .iter()
                 .map(|octet| unsafe { octet.assume_init() })
                 .collect();
-            return Ok(Some(Reply {
+            return Ok(Some(LabDhcpReply {
                 message: decode(&bytes)?,
                 from: from.context("an answer that is not from IPv4")?,
                 from_mac: None,

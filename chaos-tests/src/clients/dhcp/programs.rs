@@ -13,14 +13,14 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::lab::payload::Payload;
-use crate::lab::{Host, run, wait_until};
+use crate::lab::{LabHost, run, wait_until};
 
 /// The clients' whole environment, which their scripts record.
 const PATH: &str = "/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// Which client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum DhcpProgramKind {
     /// busybox udhcpc.
     Udhcpc,
     /// ISC dhclient.
@@ -42,22 +42,22 @@ pub struct Lease {
 
 /// A client that runs until it is dropped. It then sends no RELEASE.
 #[derive(Debug)]
-pub struct Running {
-    kind: Kind,
-    host: Host,
+pub struct RunningDhcpClient {
+    kind: DhcpProgramKind,
+    host: LabHost,
     child: Child,
     base: PathBuf,
 }
 
-impl Running {
+impl RunningDhcpClient {
     /// Starts a client, which asks every second or so; `arguments` go to it.
-    pub fn start(kind: Kind, host: &Host, arguments: &[&str]) -> Result<Self> {
+    pub fn start(kind: DhcpProgramKind, host: &LabHost, arguments: &[&str]) -> Result<Self> {
         let base = host.lab().dir().join(host.lab().unique("client"));
         write_script(&base)?;
         let mut command = client(kind, host, &base)?;
         match kind {
-            Kind::Udhcpc => command.args(["-f", "-t", "20", "-T", "1"]),
-            Kind::Dhclient => command.args(["-d", "-1", "eth0"]),
+            DhcpProgramKind::Udhcpc => command.args(["-f", "-t", "20", "-T", "1"]),
+            DhcpProgramKind::Dhclient => command.args(["-d", "-1", "eth0"]),
         };
         let log = fs::File::create(base.with_extension("log")).context("making a client's log")?;
         let child = command
@@ -100,8 +100,8 @@ impl Running {
     /// Makes it release its address.
     pub fn release(&self) -> Result<()> {
         match self.kind {
-            Kind::Udhcpc => self.signal(Signal::SIGUSR2),
-            Kind::Dhclient => {
+            DhcpProgramKind::Udhcpc => self.signal(Signal::SIGUSR2),
+            DhcpProgramKind::Dhclient => {
                 let mut command = client(self.kind, &self.host, &self.base)?;
                 run(command.args(["-r", "eth0"])).map(drop)
             }
@@ -133,8 +133,8 @@ impl Running {
 
     fn lease(&self, variables: HashMap<String, String>) -> Result<Lease> {
         let [address, server, seconds] = match self.kind {
-            Kind::Udhcpc => ["ip", "serverid", "lease"],
-            Kind::Dhclient => [
+            DhcpProgramKind::Udhcpc => ["ip", "serverid", "lease"],
+            DhcpProgramKind::Dhclient => [
                 "new_ip_address",
                 "new_dhcp_server_identifier",
                 "new_dhcp_lease_time",
@@ -154,7 +154,7 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for RunningDhcpClient {
     fn drop(&mut self) {
         // SIGKILL, not SIGTERM: dhclient must not send a RELEASE.
         let _ = self.child.kill();
@@ -163,16 +163,16 @@ impl Drop for Running {
 }
 
 /// The client's command, up to its own arguments.
-fn client(kind: Kind, host: &Host, base: &std::path::Path) -> Result<Command> {
+fn client(kind: DhcpProgramKind, host: &LabHost, base: &std::path::Path) -> Result<Command> {
     let script = base.with_extension("sh");
     let mut command = match kind {
-        Kind::Udhcpc => host.command(Payload::assemble()?.busybox()),
-        Kind::Dhclient => host.command("dhclient"),
+        DhcpProgramKind::Udhcpc => host.command(Payload::assemble()?.busybox()),
+        DhcpProgramKind::Dhclient => host.command("dhclient"),
     };
     command.env_clear().env("PATH", PATH);
     match kind {
-        Kind::Udhcpc => command.args(["udhcpc", "-i", "eth0", "-s"]).arg(script),
-        Kind::Dhclient => command
+        DhcpProgramKind::Udhcpc => command.args(["udhcpc", "-i", "eth0", "-s"]).arg(script),
+        DhcpProgramKind::Dhclient => command
             .args(["-4", "-cf", "/dev/null", "-sf"])
             .arg(script)
             .arg("-lf")

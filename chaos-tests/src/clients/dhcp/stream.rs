@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use serde::Serialize;
 
-use crate::clients::dhcp::load::{self, Arrivals, Binding, Outcome, Task, Timeouts};
+use crate::clients::dhcp::load::{self, Arrivals, Binding, DhcpLoadOutcome, Task, Timeouts};
 use crate::clients::dhcp::summary::{Duplicate, Latency, given_twice};
-use crate::clients::dhcp::{Client, Port};
+use crate::clients::dhcp::{LabDhcpClient, Port};
 use crate::clients::ethernet::mac_text;
 
 /// The clients.
@@ -33,7 +33,7 @@ pub struct Phase {
 
 /// Which clients were affected.
 #[derive(Clone, Debug, Serialize)]
-pub struct Report {
+pub struct DhcpStreamReport {
     /// Clients that started.
     pub started: usize,
     /// Clients that got their ACK.
@@ -83,9 +83,9 @@ impl Stream {
     pub fn run(
         &self,
         port: &Port,
-        clients: impl Iterator<Item = Client>,
-        mut until: impl FnMut(&Outcome) -> bool,
-    ) -> Result<Outcome> {
+        clients: impl Iterator<Item = LabDhcpClient>,
+        mut until: impl FnMut(&DhcpLoadOutcome) -> bool,
+    ) -> Result<DhcpLoadOutcome> {
         let over = std::cell::Cell::new(false);
         let tasks = clients.map(Task::acquire).take_while(|_| !over.get());
         load::run(
@@ -101,7 +101,7 @@ impl Stream {
     }
 
     /// Makes the report. `phases` are in order, the first from the beginning.
-    pub fn report(&self, outcome: &Outcome, phases: &[Phase]) -> Result<Report> {
+    pub fn report(&self, outcome: &DhcpLoadOutcome, phases: &[Phase]) -> Result<DhcpStreamReport> {
         let begin = phases.first().map(|phase| phase.from);
         let since = |at: Instant| begin.map_or(Duration::ZERO, |begin| at.duration_since(begin));
         let first_wait = self.timeouts.waits.first().copied().unwrap_or_default();
@@ -122,7 +122,7 @@ impl Stream {
             .given
             .windows(2)
             .map(|pair| pair[1].at.duration_since(pair[0].at));
-        Ok(Report {
+        Ok(DhcpStreamReport {
             started: outcome.started,
             served: outcome.given.len(),
             repeats: outcome.repeats,
@@ -158,14 +158,14 @@ fn phase_reports(given: &[Binding], phases: &[Phase]) -> Result<Vec<PhaseReport>
     phases.iter().zip(ends).map(report).collect()
 }
 
-impl Report {
+impl DhcpStreamReport {
     /// Whether all were served in time, each with its own address.
     pub fn good(&self) -> bool {
         self.gave_up.is_empty() && self.late.is_empty() && self.given_twice.is_empty()
     }
 }
 
-impl Display for Report {
+impl Display for DhcpStreamReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for phase in &self.phases {
             writeln!(
@@ -218,7 +218,7 @@ mod tests {
         let begin = Instant::now();
         let at = |millis| begin + Duration::from_millis(millis);
         let given = |number: u32, at, took| Binding {
-            mac: Client::numbered(0, number).mac,
+            mac: LabDhcpClient::numbered(0, number).mac,
             address: Ipv4Addr::from(number),
             server: None,
             took: Duration::from_millis(took),
@@ -230,10 +230,10 @@ mod tests {
             timeouts: Timeouts::rom(),
             bound: Duration::from_millis(1500),
         };
-        let mut outcome = Outcome {
+        let mut outcome = DhcpLoadOutcome {
             started: 3,
             given: vec![given(1, at(10), 10), given(2, at(5600), 5500)],
-            ..Outcome::default()
+            ..DhcpLoadOutcome::default()
         };
         let phases = ["steady", "dead"].into_iter().zip([0, 50]);
         let phases: Vec<Phase> = phases
@@ -252,7 +252,7 @@ mod tests {
         assert_eq!(stream.report(&outcome, &phases)?.late.len(), 1);
         outcome.given.pop();
         outcome.gave_up.push(GaveUp {
-            mac: Client::numbered(0, 4).mac,
+            mac: LabDhcpClient::numbered(0, 4).mac,
             asking: MessageType::Discover,
             at: at(60_000),
         });

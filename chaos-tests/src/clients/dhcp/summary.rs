@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use hdrhistogram::Histogram;
 use serde::Serialize;
 
-use crate::clients::dhcp::load::{self, Binding, Outcome};
+use crate::clients::dhcp::load::{self, Binding, DhcpLoadOutcome};
 use crate::clients::ethernet::mac_text;
 
 /// The figures of one run.
@@ -63,7 +63,7 @@ pub struct Duplicate {
 
 impl Summary {
     /// Sums up; rates and latencies are of the ACKs that came in `window`.
-    pub fn of(outcome: &Outcome, window: &Range<Instant>) -> Result<Self> {
+    pub fn of(outcome: &DhcpLoadOutcome, window: &Range<Instant>) -> Result<Self> {
         let inside = |given: &&Binding| window.contains(&given.at);
         let took = outcome.given.iter().filter(inside).map(|given| given.took);
         let seconds = window.end.duration_since(window.start).as_secs_f64();
@@ -151,11 +151,11 @@ impl Display for Latency {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clients::dhcp::Client;
+    use crate::clients::dhcp::LabDhcpClient;
 
     fn given(number: u32, last: u8, took_ms: u64, at: Instant) -> Binding {
         Binding {
-            mac: Client::numbered(0, number).mac,
+            mac: LabDhcpClient::numbered(0, number).mac,
             address: Ipv4Addr::new(10, 77, 0, last),
             server: None,
             took: Duration::from_millis(took_ms),
@@ -168,7 +168,7 @@ mod tests {
     fn figures_are_of_the_window_and_owners_of_the_whole() -> Result<()> {
         let begin = Instant::now();
         let at = |seconds| begin + Duration::from_secs(seconds);
-        let outcome = Outcome {
+        let outcome = DhcpLoadOutcome {
             started: 4,
             given: vec![
                 given(1, 1, 900, at(0)),
@@ -176,7 +176,7 @@ mod tests {
                 given(3, 1, 30, at(2)),
                 given(4, 4, 900, at(3)),
             ],
-            ..Outcome::default()
+            ..DhcpLoadOutcome::default()
         };
         let summary = Summary::of(&outcome, &(at(1)..at(3)))?;
         assert_eq!((summary.served, summary.per_second), (4, 1.0));

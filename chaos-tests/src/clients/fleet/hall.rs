@@ -13,15 +13,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Result, anyhow};
 use parking_lot::{Mutex, MutexGuard};
 
-use self::server::Server;
+use self::server::HallServer;
 use super::machine::Content;
 use super::segment::Segment;
 use super::{fleet_host, pattern};
 use crate::clients::dhcp::Port;
 use crate::clients::ethernet::PacketSocket;
-use crate::lab::cluster::Cluster;
+use crate::lab::cluster::LabCluster;
 use crate::lab::controllers::{Controllers, PASSWORD, USER};
-use crate::lab::{Host, content};
+use crate::lab::{LabHost, content};
 
 /// How many racks the servers stand in.
 const RACKS: usize = 5;
@@ -44,7 +44,7 @@ pub struct History {
 pub struct Hall {
     /// Their controllers, with the same numbers.
     pub controllers: Controllers,
-    host: Host,
+    host: LabHost,
     content: Content,
     /// The certificate of the cluster's authority.
     authority: PathBuf,
@@ -64,7 +64,7 @@ impl Drop for Closing<'_> {
 
 impl Hall {
     /// Gives a cluster the subnet, the media and up to 100 machines. All are off.
-    pub fn new(cluster: &Cluster, count: usize) -> Result<Self> {
+    pub fn new(cluster: &LabCluster, count: usize) -> Result<Self> {
         let hall = Self {
             controllers: Controllers::start(cluster.lab(), count)?,
             host: fleet_host(cluster.lab())?,
@@ -90,7 +90,7 @@ impl Hall {
         Ok(hall)
     }
 
-    fn import_medium(&self, cluster: &Cluster, system: &str, image: &str) -> Result<()> {
+    fn import_medium(&self, cluster: &LabCluster, system: &str, image: &str) -> Result<()> {
         let folder = cluster.lab().dir().join(format!("medium-{system}"));
         fs::create_dir_all(&folder)?;
         fs::write(folder.join("vmlinuz"), &self.content.kernel)?;
@@ -132,7 +132,7 @@ impl Hall {
     fn run_servers(&self, segment: &Segment<'_>) -> Result<()> {
         std::thread::scope(|scope| {
             let listening = scope.spawn(|| segment.listen());
-            let start = |number| scope.spawn(move || Server::follow(self, segment, number));
+            let start = |number| scope.spawn(move || HallServer::follow(self, segment, number));
             let servers = Vec::from_iter((0..self.histories.len()).map(start));
             let ends = Vec::from_iter(servers.into_iter().map(|server| server.join()));
             segment.close();

@@ -85,7 +85,7 @@ struct Run<'a, P> {
 }
 
 /// What the interpreter does after a command.
-enum Step {
+enum IpxeFlow {
     Next,
     Goto(String),
     End(End),
@@ -110,15 +110,15 @@ impl<P: Platform> Run<'_, P> {
                 continue;
             }
             match self.line(&line).with_context(|| line.clone())? {
-                Step::Next => {}
-                Step::End(end) => return Ok(end),
-                Step::Goto(label) => {
+                IpxeFlow::Next => {}
+                IpxeFlow::End(end) => return Ok(end),
+                IpxeFlow::Goto(label) => {
                     at = text
                         .lines()
                         .position(|line| is_label(line, &label))
                         .with_context(|| format!("no label {label}"))?;
                 }
-                Step::Script(next) => {
+                IpxeFlow::Script(next) => {
                     text = String::from_utf8(next).context("a script that is no text")?;
                     at = 0;
                 }
@@ -127,7 +127,7 @@ impl<P: Platform> Run<'_, P> {
     }
 
     /// Runs one line: commands with `||`, `&&` and `;` between them.
-    fn line(&mut self, line: &str) -> Result<Step> {
+    fn line(&mut self, line: &str) -> Result<IpxeFlow> {
         let words: Vec<&str> = line.split_whitespace().collect();
         let mut rest = words.as_slice();
         let mut wanted = true;
@@ -138,7 +138,7 @@ impl<P: Platform> Run<'_, P> {
             let (command, after) = rest.split_at(count);
             if wanted {
                 match self.command(command) {
-                    Ok(Step::Next) => last = Ok(()),
+                    Ok(IpxeFlow::Next) => last = Ok(()),
                     Ok(leaves) => return Ok(leaves),
                     Err(error) => last = Err(error),
                 }
@@ -147,24 +147,24 @@ impl<P: Platform> Run<'_, P> {
                 Some("||") => last.is_err(),
                 Some("&&") => last.is_ok(),
                 Some(";") => true,
-                _ => return last.map(|()| Step::Next),
+                _ => return last.map(|()| IpxeFlow::Next),
             };
             rest = after.get(1..).unwrap_or_default();
         }
     }
 
-    fn command(&mut self, words: &[&str]) -> Result<Step> {
+    fn command(&mut self, words: &[&str]) -> Result<IpxeFlow> {
         let words: Vec<String> = words.iter().map(|word| self.expand(word)).collect();
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let Some((name, arguments)) = words.split_first() else {
-            return Ok(Step::Next);
+            return Ok(IpxeFlow::Next);
         };
         match *name {
             "echo" | "imgstat" | "ifstat" | "route" | "show" => {}
-            "goto" => return Ok(Step::Goto(one(arguments)?.to_owned())),
+            "goto" => return Ok(IpxeFlow::Goto(one(arguments)?.to_owned())),
             "exit" => {
                 let code = arguments.first().map_or(Ok(0), |code| code.parse());
-                return Ok(Step::End(End::Exit {
+                return Ok(IpxeFlow::End(End::Exit {
                     code: code.context("an exit code")?,
                 }));
             }
@@ -217,7 +217,7 @@ impl<P: Platform> Run<'_, P> {
                 }
                 self.platform.configure()?;
             }
-            "sanboot" => return Ok(Step::End(End::Disk)),
+            "sanboot" => return Ok(IpxeFlow::End(End::Disk)),
             "imgfetch" | "module" | "initrd" => self.fetch(arguments).map(drop)?,
             "kernel" | "imgselect" => {
                 let (name, args) = self.fetch(arguments)?;
@@ -232,12 +232,12 @@ impl<P: Platform> Run<'_, P> {
             "chain" | "boot" | "imgexec" => return self.chain(arguments),
             unknown => bail!("iPXE has no command {unknown}"),
         }
-        Ok(Step::Next)
+        Ok(IpxeFlow::Next)
     }
 
     /// Fetches an image. Returns its name and the words after its URI.
     fn fetch(&mut self, arguments: &[&str]) -> Result<(String, Vec<String>)> {
-        let wanted = Wanted::read(arguments)?;
+        let wanted = FetchArguments::read(arguments)?;
         let octets = self.platform.fetch(wanted.uri, wanted.silence)?;
         let path = wanted.uri.split('?').next().unwrap_or_default();
         let last = path.rsplit('/').next().unwrap_or_default();
@@ -250,30 +250,30 @@ impl<P: Platform> Run<'_, P> {
         Ok((name, args))
     }
 
-    fn boot(&mut self) -> Result<Step> {
+    fn boot(&mut self) -> Result<IpxeFlow> {
         let (name, args) = self.kernel.clone().context("no image is selected")?;
         let place = self.images.iter().position(|image| image.name == name);
         let place = place.with_context(|| format!("there is no image {name}"))?;
         let mut initrds = self.images.clone();
         let kernel = initrds.remove(place);
-        Ok(Step::End(End::Boot {
+        Ok(IpxeFlow::End(End::Boot {
             kernel,
             initrds,
             args,
         }))
     }
 
-    fn chain(&mut self, arguments: &[&str]) -> Result<Step> {
-        let wanted = Wanted::read(arguments)?;
+    fn chain(&mut self, arguments: &[&str]) -> Result<IpxeFlow> {
+        let wanted = FetchArguments::read(arguments)?;
         let octets = self.platform.fetch(wanted.uri, wanted.silence)?;
         let name = wanted.uri.to_owned();
         match (is_script(&octets), wanted.replaces) {
-            (false, _) => Ok(Step::End(End::Loader(Image { name, octets }))),
-            (true, true) => Ok(Step::Script(octets)),
+            (false, _) => Ok(IpxeFlow::End(End::Loader(Image { name, octets }))),
+            (true, true) => Ok(IpxeFlow::Script(octets)),
             (true, false) => match self.script(&octets)? {
-                End::Exit { code: 0 } => Ok(Step::Next),
+                End::Exit { code: 0 } => Ok(IpxeFlow::Next),
                 End::Exit { code } => Err(anyhow!("the script exits with {code}")),
-                end => Ok(Step::End(end)),
+                end => Ok(IpxeFlow::End(end)),
             },
         }
     }
@@ -310,7 +310,7 @@ impl<P: Platform> Run<'_, P> {
 }
 
 /// The arguments of a command that fetches.
-struct Wanted<'a> {
+struct FetchArguments<'a> {
     uri: &'a str,
     name: Option<&'a str>,
     silence: Option<Duration>,
@@ -318,7 +318,7 @@ struct Wanted<'a> {
     rest: &'a [&'a str],
 }
 
-impl<'a> Wanted<'a> {
+impl<'a> FetchArguments<'a> {
     fn read(arguments: &'a [&'a str]) -> Result<Self> {
         let (mut name, mut silence, mut replaces) = (None, None, false);
         let mut at = 0;

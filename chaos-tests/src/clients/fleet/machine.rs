@@ -10,11 +10,11 @@ use dhcproto::v4::{Architecture, DhcpOption, OptionCode, UnknownOption};
 use super::ipxe::{self, End, Image, Platform};
 use super::progress::{Journal, Stage, System};
 use super::segment::{self, Behavior, OfferChoice, Segment};
-use crate::clients::dhcp::{Client, Reply};
+use crate::clients::dhcp::{LabDhcpClient, LabDhcpReply};
 use crate::clients::ethernet::mac_text;
-use crate::clients::http::{self, Connection, Timeouts, Url};
+use crate::clients::http::{self, HttpConnection, Timeouts, Url};
 use crate::clients::tftp;
-use crate::lab::Host;
+use crate::lab::LabHost;
 
 const fn secs(secs: u64) -> Duration {
     Duration::from_secs(secs)
@@ -107,7 +107,7 @@ pub enum Model {
 
 /// One entry of a boot order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Entry {
+enum BootOrderEntry {
     Pxe,
     Http,
     Ipxe,
@@ -127,12 +127,12 @@ impl Model {
         }
     }
 
-    fn entries(self) -> &'static [Entry] {
+    fn entries(self) -> &'static [BootOrderEntry] {
         match self {
-            Self::BiosIpxe => &[Entry::Ipxe],
-            Self::BiosPxe => &[Entry::Pxe],
-            Self::UefiPxe => &[Entry::Pxe, Entry::Http],
-            Self::UefiHttp => &[Entry::Http, Entry::Pxe],
+            Self::BiosIpxe => &[BootOrderEntry::Ipxe],
+            Self::BiosPxe => &[BootOrderEntry::Pxe],
+            Self::UefiPxe => &[BootOrderEntry::Pxe, BootOrderEntry::Http],
+            Self::UefiHttp => &[BootOrderEntry::Http, BootOrderEntry::Pxe],
         }
     }
 
@@ -141,10 +141,10 @@ impl Model {
     }
 
     /// The vendor class and the architecture that the firmware sends before a loader runs.
-    fn class(self, entry: Entry) -> (&'static str, u16) {
+    fn class(self, entry: BootOrderEntry) -> (&'static str, u16) {
         match (self.is_bios(), entry) {
             (true, _) => ("PXEClient:Arch:00000:UNDI:002001", 0),
-            (false, Entry::Http) => ("HTTPClient:Arch:00016:UNDI:003000", 16),
+            (false, BootOrderEntry::Http) => ("HTTPClient:Arch:00016:UNDI:003000", 16),
             (false, _) => ("PXEClient:Arch:00007:UNDI:003000", 7),
         }
     }
@@ -164,9 +164,9 @@ pub struct Machine<'a> {
     /// Its firmware.
     pub model: Model,
     /// Its DHCP identity.
-    pub client: Client,
+    pub client: LabDhcpClient,
     /// The host that has its addresses.
-    pub host: &'a Host,
+    pub host: &'a LabHost,
     /// The segment on which it sends DHCP requests.
     pub segment: &'a Segment<'a>,
     /// The files that it is expected to boot.
@@ -206,21 +206,21 @@ impl<'a> Machine<'a> {
 
     /// Boots once by the iPXE of its card, until its system has an address. None if that is the one on its disk.
     pub fn start(&self, journal: &mut Journal) -> Result<Option<System>> {
-        let args = self.load(Entry::Ipxe, journal)?;
+        let args = self.load(BootOrderEntry::Ipxe, journal)?;
         let address = self.address_of_system(journal)?;
         Ok(args.map(|args| System { address, args }))
     }
 
     /// Runs one entry of the boot order, up to the callback.
-    fn boot(&self, entry: Entry, journal: &mut Journal) -> Result<()> {
+    fn boot(&self, entry: BootOrderEntry, journal: &mut Journal) -> Result<()> {
         let args = self.load(entry, journal)?.context("it boots its disk")?;
         self.system(&args, journal)
     }
 
     /// Runs one entry of the boot order, up to the start of a kernel. Returns its arguments, or None for the disk.
-    fn load(&self, entry: Entry, journal: &mut Journal) -> Result<Option<Vec<String>>> {
+    fn load(&self, entry: BootOrderEntry, journal: &mut Journal) -> Result<Option<Vec<String>>> {
         let mut image = match entry {
-            Entry::Ipxe => self.loader(journal)?,
+            BootOrderEntry::Ipxe => self.loader(journal)?,
             _ => {
                 self.firmware(entry, journal)?;
                 self.loader(journal)?
@@ -245,22 +245,22 @@ impl<'a> Machine<'a> {
     }
 
     /// Simulates the ROM or UEFI, which fetches a loader.
-    fn firmware(&self, entry: Entry, journal: &mut Journal) -> Result<()> {
+    fn firmware(&self, entry: BootOrderEntry, journal: &mut Journal) -> Result<()> {
         let (class, architecture) = self.model.class(entry);
         let mut client = self.pxe(class, architecture);
         let behavior = if self.model.is_bios() { ROM } else { OVMF };
         if self.model.is_bios() {
             client = client.with_id(&[&[1], &self.client.mac[..]].concat());
         }
-        let acceptable = |offer: &Reply| {
+        let acceptable = |offer: &LabDhcpReply| {
             segment::boot_file(offer).is_some()
-                && (entry != Entry::Http || segment::is_for_http(offer))
+                && (entry != BootOrderEntry::Http || segment::is_for_http(offer))
         };
         let ack = self.acquire(&client, &behavior, acceptable)?;
         journal.done(Stage::Address);
         let (server, file) = segment::boot_file(&ack).context("an ACK without a boot file")?;
         let octets = match (entry, self.model.is_bios()) {
-            (Entry::Http, _) => self.load_by_http(ack.address(), &file)?,
+            (BootOrderEntry::Http, _) => self.load_by_http(ack.address(), &file)?,
             (_, true) => tftp::read(ack.address(), server, &file, &tftp::Settings::IPXE)?,
             (_, false) => tftp::read(ack.address(), server, &file, &tftp::Settings::OVMF)?,
         };
@@ -273,7 +273,7 @@ impl<'a> Machine<'a> {
     /// Sends HEAD for the size, then GET on the same connection.
     fn load_by_http(&self, from: Ipv4Addr, url: &str) -> Result<Vec<u8>> {
         let url = Url::parse(url)?;
-        let mut connection = Connection::open(from, url.server, HTTP_OVMF)?;
+        let mut connection = HttpConnection::open(from, url.server, HTTP_OVMF)?;
         let length = connection.ask("HEAD", &url.path, b"")?.length;
         let loader = connection.ask("GET", &url.path, b"")?;
         ensure!(
@@ -358,7 +358,7 @@ impl<'a> Machine<'a> {
         Ok(())
     }
 
-    fn pxe(&self, class: &str, architecture: u16) -> Client {
+    fn pxe(&self, class: &str, architecture: u16) -> LabDhcpClient {
         let mut client = self.client.clone();
         client.options.extend([
             DhcpOption::ClassIdentifier(class.as_bytes().to_vec()),
@@ -371,10 +371,10 @@ impl<'a> Machine<'a> {
     /// Asks for an address, and has the host answer for it from then on.
     fn acquire(
         &self,
-        client: &Client,
+        client: &LabDhcpClient,
         behavior: &Behavior,
-        acceptable: impl Fn(&Reply) -> bool,
-    ) -> Result<Reply> {
+        acceptable: impl Fn(&LabDhcpReply) -> bool,
+    ) -> Result<LabDhcpReply> {
         let ack = self.segment.acquire(client, behavior, acceptable)?;
         // The host of a relay has all addresses of its network from the start.
         if self.segment.is_relayed() {

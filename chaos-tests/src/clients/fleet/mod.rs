@@ -19,15 +19,15 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
 
-use crate::clients::dhcp::{Client, Port};
+use crate::clients::dhcp::{LabDhcpClient, Port};
 use crate::clients::ethernet::{PacketSocket, mac_text};
-use crate::lab::cluster::Cluster;
+use crate::lab::cluster::LabCluster;
 use crate::lab::content::{self, BOOTENV, INITRD, KERNEL, TEMPLATE};
-use crate::lab::node::Node;
-use crate::lab::{Host, Lab, wait_until};
+use crate::lab::node::LabNode;
+use crate::lab::{Lab, LabHost, wait_until};
 use machine::{Content, Machine, Model};
-use progress::{Journal, Progress, Stage};
-use report::{MachineResult, Report};
+use progress::{FleetProgress, Journal, Stage};
+use report::{FleetReport, MachineResult};
 use segment::Segment;
 
 /// The most machines in one run. Each machine needs a thread.
@@ -57,7 +57,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The options of a run.
 #[derive(Clone, Copy, Debug)]
-pub struct Plan {
+pub struct FleetPlan {
     /// How many machines are switched on.
     pub machines: u32,
     /// The period over which the machines are switched on.
@@ -69,7 +69,7 @@ pub struct Plan {
 }
 
 /// Starts machines, and kills the leader in the middle. The cluster has recovered at the end.
-pub fn boot(cluster: &Cluster, plan: &Plan) -> Result<Report> {
+pub fn boot(cluster: &LabCluster, plan: &FleetPlan) -> Result<FleetReport> {
     let kill = |begun: &Started<'_>| {
         let Some(share) = plan.kill_at else {
             return Ok(None);
@@ -91,31 +91,31 @@ pub struct Started<'a> {
     /// When the run started.
     pub at: Instant,
     /// How many machines have passed each stage.
-    pub progress: &'a Progress,
+    pub progress: &'a FleetProgress,
     /// Whether all machines have finished.
     pub over: &'a dyn Fn() -> bool,
 }
 
 /// Boots machines while a closure of the caller runs. All nodes run again at the end.
 pub fn boot_while<T>(
-    cluster: &Cluster,
-    plan: &Plan,
+    cluster: &LabCluster,
+    plan: &FleetPlan,
     happens: impl FnOnce(&Started<'_>) -> Result<T>,
-) -> Result<(Report, T)> {
+) -> Result<(FleetReport, T)> {
     ensure!(
         (1..=MACHINES_MAX).contains(&plan.machines),
         "one to {MACHINES_MAX} machines can be played"
     );
-    let clients: Vec<Client> = (0..plan.machines)
-        .map(|number| Client::numbered(7, number))
+    let clients: Vec<LabDhcpClient> = (0..plan.machines)
+        .map(|number| LabDhcpClient::numbered(7, number))
         .collect();
     let content = install(cluster, &clients, SUBNET)?;
     let lab = cluster.lab();
     let fleet_host = fleet_host(lab)?;
-    for host in cluster.nodes().iter().map(Node::host) {
+    for host in cluster.nodes().iter().map(LabNode::host) {
         widen(host)?;
     }
-    let progress = Arc::<Progress>::default();
+    let progress = Arc::<FleetProgress>::default();
     let began = Instant::now();
     let (results, happened) = std::thread::scope(|scope| {
         let running = scope.spawn(|| run(&fleet_host, plan, &clients, &content, &progress));
@@ -128,7 +128,7 @@ pub fn boot_while<T>(
         anyhow::Ok((results?, happened?))
     })?;
     let (results, repeats) = results;
-    let report = Report::new(&results, repeats, None, began.elapsed())?;
+    let report = FleetReport::new(&results, repeats, None, began.elapsed())?;
     for node in cluster.nodes().iter().filter(|node| !node.is_running()) {
         node.start()?;
     }
@@ -138,7 +138,7 @@ pub fn boot_while<T>(
 }
 
 /// Creates the host that runs the machines and holds their addresses.
-pub fn fleet_host(lab: &Lab) -> Result<Host> {
+pub fn fleet_host(lab: &Lab) -> Result<LabHost> {
     let fleet_host = lab.host(&lab.unique("hall"), Some([10, 77, 0, 5].into()))?;
     widen(&fleet_host)?;
     // The nodes' ARP caches stay valid when the machines start again.
@@ -147,13 +147,13 @@ pub fn fleet_host(lab: &Lab) -> Result<Host> {
 }
 
 /// Tells a host that the whole network of the machines is on its segment.
-pub fn widen(host: &Host) -> Result<()> {
+pub fn widen(host: &LabHost) -> Result<()> {
     host.run("ip", &["route", "replace", NETWORK, "dev", "eth0"])
         .map(drop)
 }
 
 /// Uploads the boot files, and creates the machines and further objects.
-pub fn install(cluster: &Cluster, clients: &[Client], objects: &str) -> Result<Content> {
+pub fn install(cluster: &LabCluster, clients: &[LabDhcpClient], objects: &str) -> Result<Content> {
     let content = Content {
         kernel: pattern(KERNEL_SIZE, 1),
         initrd: pattern(INITRD_SIZE, 2),
@@ -184,11 +184,11 @@ fn pattern(length: usize, seed: u32) -> Vec<u8> {
 
 /// Runs all machines to their end. Returns their results and the DHCP retransmissions.
 fn run(
-    fleet_host: &Host,
-    plan: &Plan,
-    clients: &[Client],
+    fleet_host: &LabHost,
+    plan: &FleetPlan,
+    clients: &[LabDhcpClient],
     content: &Content,
-    progress: &Arc<Progress>,
+    progress: &Arc<FleetProgress>,
 ) -> Result<(Vec<MachineResult>, BTreeMap<&'static str, usize>)> {
     let port = Port::Direct(PacketSocket::open(fleet_host)?.only_datagrams()?);
     let segment = Segment::new(&port);
@@ -235,7 +235,11 @@ fn run(
     Ok((results, segment.repeats()))
 }
 
-fn kill_leader(cluster: &Cluster, began: Instant, progress: &Progress) -> Result<report::Killed> {
+fn kill_leader(
+    cluster: &LabCluster,
+    began: Instant,
+    progress: &FleetProgress,
+) -> Result<report::Killed> {
     let leader = cluster.wait_leader(TIMEOUT)?;
     let stages = Stage::ALL.map(|stage| (stage, progress.reached(stage)));
     cluster.node(leader).kill()?;

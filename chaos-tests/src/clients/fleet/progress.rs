@@ -58,9 +58,9 @@ impl Stage {
 
 /// Live counts of the machines that have passed each stage.
 #[derive(Debug, Default)]
-pub struct Progress([AtomicUsize; Stage::ALL.len()]);
+pub struct FleetProgress([AtomicUsize; Stage::ALL.len()]);
 
-impl Progress {
+impl FleetProgress {
     /// How often a stage was passed.
     pub fn reached(&self, stage: Stage) -> usize {
         self.0[stage as usize].load(Ordering::Relaxed)
@@ -70,7 +70,7 @@ impl Progress {
 /// The log of one machine.
 #[derive(Debug)]
 pub struct Journal {
-    progress: Arc<Progress>,
+    progress: Arc<FleetProgress>,
     /// When the last stage ended, or the last failure happened.
     since: Instant,
     /// What each stage took, in the order in which they were passed.
@@ -98,7 +98,7 @@ pub struct System {
 
 impl Journal {
     /// Starts the log of a machine that is switched on now.
-    pub fn new(progress: &Arc<Progress>) -> Self {
+    pub fn new(progress: &Arc<FleetProgress>) -> Self {
         Self {
             progress: Arc::clone(progress),
             since: Instant::now(),

@@ -8,11 +8,11 @@ use anyhow::{Context, Result};
 
 use super::machine::Content;
 use super::progress::System;
-use super::{Plan, TIMEOUT, fleet_host, pattern, run};
-use crate::clients::dhcp::Client;
+use super::{FleetPlan, TIMEOUT, fleet_host, pattern, run};
+use crate::clients::dhcp::LabDhcpClient;
 use crate::clients::ethernet::mac_text;
-use crate::lab::cluster::Cluster;
-use crate::lab::{Host, content};
+use crate::lab::cluster::LabCluster;
+use crate::lab::{LabHost, content};
 
 /// The installer of the simulated machines.
 const INSTALLER: &str = include_str!("../../../fixtures/racks/installer.yaml");
@@ -25,14 +25,14 @@ const FATES: [&str; 3] = ["IIIIIIIIIIII", "IIUUULUUFULU", "UUFU........"];
 /// The host that the machines are on, and what they boot.
 #[derive(Debug)]
 pub struct Racks {
-    host: Host,
+    host: LabHost,
     content: Content,
     under_way: Vec<System>,
 }
 
 impl Racks {
     /// Creates the bootenv `lab-install` in a cluster.
-    pub fn new(cluster: &Cluster) -> Result<Self> {
+    pub fn new(cluster: &LabCluster) -> Result<Self> {
         let [kernel, initrd] = [1, 2].map(|seed| pattern(64 << 10, seed));
         for (octets, name) in [(&kernel, "vmlinuz"), (&initrd, "initrd.img")] {
             let file = cluster.lab().dir().join(format!("racks-{name}"));
@@ -48,9 +48,9 @@ impl Racks {
     }
 
     /// Switches machines on, and waits until the installer of each has called back.
-    pub fn boot(&self, clients: &[Client]) -> Result<Vec<System>> {
+    pub fn boot(&self, clients: &[LabDhcpClient]) -> Result<Vec<System>> {
         let machines = u32::try_from(clients.len())?;
-        let plan = Plan {
+        let plan = FleetPlan {
             machines,
             spread: Duration::from_millis(150) * machines,
             kill_at: None,
@@ -71,7 +71,7 @@ impl Racks {
     }
 
     /// Boots a machine whose install is requested, and reports its success.
-    pub fn install(&self, client: Client) -> Result<()> {
+    pub fn install(&self, client: LabDhcpClient) -> Result<()> {
         for system in self.boot(&[client])? {
             self.report(&system, Some("done"), "installed")?;
         }
@@ -79,13 +79,13 @@ impl Racks {
     }
 
     /// Creates the racks in the subnet `lab`, and installs them. The late machines are late after 40 s.
-    pub fn fill(&mut self, cluster: &Cluster) -> Result<()> {
+    pub fn fill(&mut self, cluster: &LabCluster) -> Result<()> {
         let (mut documents, mut ordered) = (vec![SITE.to_owned()], Vec::new());
         for (rack, fates) in (1..).zip(FATES) {
             for (slot, fate) in (1..).zip(fates.chars()) {
                 let (name, client) = (
                     format!("r{rack}-m{slot:02}"),
-                    Client::numbered(9, rack << 8 | slot),
+                    LabDhcpClient::numbered(9, rack << 8 | slot),
                 );
                 let role = ["db", "web", "web", "storage"][slot as usize % 4];
                 documents.push(format!(

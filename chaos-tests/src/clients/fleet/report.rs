@@ -61,7 +61,7 @@ pub struct Killed {
 
 /// The results of all machines.
 #[derive(Clone, Debug, Serialize)]
-pub struct Report {
+pub struct FleetReport {
     /// Machines that were switched on.
     pub started: usize,
     /// Machines that have called back.
@@ -101,7 +101,7 @@ pub struct Figures {
     pub took: Latency,
 }
 
-impl Report {
+impl FleetReport {
     /// Computes the report from the results of the machines.
     pub fn new(
         results: &[MachineResult],
@@ -170,7 +170,7 @@ impl Report {
     }
 }
 
-impl Display for Report {
+impl Display for FleetReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(killed) = &self.killed {
             write!(f, "{} was killed after {:.1} s;", killed.node, killed.after)?;

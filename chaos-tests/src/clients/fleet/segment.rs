@@ -10,7 +10,7 @@ use anyhow::{Result, bail, ensure};
 use dhcproto::v4::{DhcpOption, Flags, Message, MessageType, OptionCode};
 use parking_lot::{Mutex, MutexGuard};
 
-use crate::clients::dhcp::{Client, Port, Reply};
+use crate::clients::dhcp::{LabDhcpClient, LabDhcpReply, Port};
 
 /// How often the listener checks whether to stop.
 const POLL: Duration = Duration::from_millis(100);
@@ -19,7 +19,7 @@ const POLL: Duration = Duration::from_millis(100);
 #[derive(Debug)]
 pub struct Segment<'a> {
     port: &'a Port,
-    waiting: Mutex<HashMap<u32, Sender<Reply>>>,
+    waiting: Mutex<HashMap<u32, Sender<LabDhcpReply>>>,
     over: AtomicBool,
     repeats: Mutex<BTreeMap<&'static str, usize>>,
 }
@@ -96,10 +96,10 @@ impl<'a> Segment<'a> {
     /// DISCOVER, OFFER, REQUEST, ACK. Returns the ACK. Ignores offers that are not `acceptable`.
     pub fn acquire(
         &self,
-        client: &Client,
+        client: &LabDhcpClient,
         behavior: &Behavior,
-        acceptable: impl Fn(&Reply) -> bool,
-    ) -> Result<Reply> {
+        acceptable: impl Fn(&LabDhcpReply) -> bool,
+    ) -> Result<LabDhcpReply> {
         let offer = self.discover(client, behavior, acceptable)?;
         let request = client.select(&offer)?;
         let what = behavior.names[1];
@@ -126,11 +126,12 @@ impl<'a> Segment<'a> {
 
     fn discover(
         &self,
-        client: &Client,
+        client: &LabDhcpClient,
         behavior: &Behavior,
-        acceptable: impl Fn(&Reply) -> bool,
-    ) -> Result<Reply> {
-        let wanted = |reply: &Reply| reply.kind() == Some(MessageType::Offer) && acceptable(reply);
+        acceptable: impl Fn(&LabDhcpReply) -> bool,
+    ) -> Result<LabDhcpReply> {
+        let wanted =
+            |reply: &LabDhcpReply| reply.kind() == Some(MessageType::Offer) && acceptable(reply);
         self.ask(
             client.discover(),
             behavior.names[0],
@@ -162,8 +163,8 @@ impl<'a> Segment<'a> {
         what: &'static str,
         behavior: &Behavior,
         waits: &[Duration],
-        choose: impl Fn(&Receiver<Reply>, Instant) -> Option<Reply>,
-    ) -> Result<Reply> {
+        choose: impl Fn(&Receiver<LabDhcpReply>, Instant) -> Option<LabDhcpReply>,
+    ) -> Result<LabDhcpReply> {
         let xid = message.xid();
         if behavior.broadcast {
             message.set_flags(Flags::default().set_broadcast());
@@ -197,17 +198,17 @@ impl<'a> Segment<'a> {
         }
     }
 
-    fn waiting(&self) -> MutexGuard<'_, HashMap<u32, Sender<Reply>>> {
+    fn waiting(&self) -> MutexGuard<'_, HashMap<u32, Sender<LabDhcpReply>>> {
         self.waiting.lock()
     }
 }
 
 /// The first answer before `end` that is `wanted`.
 fn first(
-    answers: &Receiver<Reply>,
+    answers: &Receiver<LabDhcpReply>,
     end: Instant,
-    wanted: impl Fn(&Reply) -> bool,
-) -> Option<Reply> {
+    wanted: impl Fn(&LabDhcpReply) -> bool,
+) -> Option<LabDhcpReply> {
     loop {
         let left = end.saturating_duration_since(Instant::now());
         match answers.recv_timeout(left) {
@@ -219,16 +220,16 @@ fn first(
 }
 
 /// Whether option 175.176 is 1, which tells iPXE not to wait for a proxyDHCP server.
-fn says_no_proxy(reply: &Reply) -> bool {
+fn says_no_proxy(reply: &LabDhcpReply) -> bool {
     octets(reply, 175).is_some_and(|value| value.windows(3).any(|part| part == [176, 1, 1]))
 }
 
 /// Whether a reply is marked for UEFI HTTP Boot, which ignores all other replies.
-pub fn is_for_http(reply: &Reply) -> bool {
+pub fn is_for_http(reply: &LabDhcpReply) -> bool {
     octets(reply, 60) == Some(b"HTTPClient")
 }
 
-fn octets(reply: &Reply, code: u8) -> Option<&[u8]> {
+fn octets(reply: &LabDhcpReply, code: u8) -> Option<&[u8]> {
     match reply.option(OptionCode::from(code)) {
         Some(DhcpOption::BootfileName(value) | DhcpOption::ClassIdentifier(value)) => Some(value),
         Some(DhcpOption::Unknown(option)) => Some(option.data()),
@@ -237,7 +238,7 @@ fn octets(reply: &Reply, code: u8) -> Option<&[u8]> {
 }
 
 /// The boot server and the boot file that a reply names.
-pub fn boot_file(reply: &Reply) -> Option<(Ipv4Addr, String)> {
+pub fn boot_file(reply: &LabDhcpReply) -> Option<(Ipv4Addr, String)> {
     let file = octets(reply, 67).or_else(|| reply.message.fname())?;
     let file = file.split(|octet| *octet == 0).next()?;
     let file = String::from_utf8(file.to_vec()).ok()?;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use super::{PASSWORD, USER};
-use crate::lab::{Host, Lab, payload, run, wait_until};
+use crate::lab::{Lab, LabHost, payload, run, wait_until};
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 8);
 /// Where `ipmi_sim` speaks with the inside of its machine.
@@ -47,7 +47,7 @@ pub struct Emulator {
     /// The arguments with which QEMU lets the machine ask it, if it can be asked from inside.
     pub inside: Vec<String>,
     /// Where it runs.
-    pub host: Host,
+    pub host: LabHost,
     /// `ipmi_sim` connects to this when it starts, as the serial port of its machine.
     serial: Option<TcpListener>,
     /// Words in its log for `on`, `off`, `reset` and `pxe`.
@@ -142,7 +142,7 @@ impl Emulator {
     }
 
     fn start(
-        host: &Host,
+        host: &LabHost,
         mut command: Command,
         dir: PathBuf,
         address: String,
@@ -201,7 +201,7 @@ impl Drop for Emulator {
     }
 }
 
-fn place(lab: &Lab) -> Result<(Host, PathBuf)> {
+fn place(lab: &Lab) -> Result<(LabHost, PathBuf)> {
     let dir = lab.dir().join("emulator");
     fs::create_dir_all(dir.join("state"))?;
     Ok((lab.host("emulator", Some(ADDRESS))?, dir))

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::Controller;
+use super::LabBmc;
 
 /// A BIOS with the one setting `Sriov`, and the component `nic`, which each update takes from version 1 to 2.
 #[derive(Debug, Default)]
@@ -27,7 +27,7 @@ fn below_system(path: &str) -> String {
     format!("/redfish/v1/Systems/1/{path}")
 }
 
-impl Controller {
+impl LabBmc {
     /// A status and a body. None for a request that is about something else.
     pub(super) fn maintain(
         &mut self,

@@ -5,15 +5,15 @@ use base64::engine::general_purpose::STANDARD;
 use hyper::http::request::Parts;
 use serde_json::{Value, json};
 
-use super::{Controller, Health, Make, PASSWORD, USER};
+use super::{Health, LabBmc, Make, PASSWORD, USER};
 
 pub const WEAK_ETAG: &str = "W/\"1\"";
 const SYSTEMS: &str = "/redfish/v1/Systems";
 
 /// A status and a body.
-type Answer = (u16, Value);
+type LabRedfishAnswer = (u16, Value);
 
-fn error(status: u16, id: &str) -> Answer {
+fn error(status: u16, id: &str) -> LabRedfishAnswer {
     (
         status,
         json!({"error": {"@Message.ExtendedInfo": [{"MessageId": id}]}}),
@@ -24,8 +24,8 @@ fn link(path: &str) -> Value {
     json!({"@odata.id": format!("{SYSTEMS}{path}")})
 }
 
-impl Controller {
-    pub(super) fn answer(&mut self, head: &Parts, body: &Value) -> Answer {
+impl LabBmc {
+    pub(super) fn answer(&mut self, head: &Parts, body: &Value) -> LabRedfishAnswer {
         let header = |name| head.headers.get(name).and_then(|it| it.to_str().ok());
         self.logins += usize::from(header("authorization").is_some());
         let Some(path) = head.uri.path().strip_prefix(SYSTEMS) else {
@@ -137,7 +137,7 @@ impl Controller {
         })
     }
 
-    fn set_boot(&mut self, boot: &Value, if_match: Option<&str>) -> Answer {
+    fn set_boot(&mut self, boot: &Value, if_match: Option<&str>) -> LabRedfishAnswer {
         let wanted = match self.make {
             Make::Hpe => WEAK_ETAG.trim_start_matches("W/"),
             Make::Ami => "*",
@@ -157,7 +157,7 @@ impl Controller {
     }
 
     /// It notes each order that it carries out, also one that changes nothing.
-    fn switch(&mut self, kind: &Value) -> Answer {
+    fn switch(&mut self, kind: &Value) -> LabRedfishAnswer {
         let (did, is_on) = match kind.as_str() {
             _ if self.health == Health::Lying => return (204, Value::Null),
             Some("On")

@@ -8,7 +8,7 @@ use std::process::Command;
 use anyhow::Result;
 
 use super::{ADMIN_SECRET, DnsProduct, KeyPolicy, SECRET};
-use crate::lab::{Host, run};
+use crate::lab::{LabHost, run};
 
 const EMPTY_ZONE: &str =
     "@ 60 SOA ns.invalid. root.invalid. 1 3600 600 86400 60\n@ 60 NS ns.invalid.\n";
@@ -17,7 +17,7 @@ const PDNS_SCHEMA: &str = "/usr/share/pdns-backend-sqlite3/schema/schema.sqlite3
 
 /// What a server is started with.
 pub(super) struct DnsServerConfig<'a> {
-    pub host: &'a Host,
+    pub host: &'a LabHost,
     pub dir: &'a Path,
     pub address: Ipv4Addr,
     pub algorithm: &'a str,
@@ -157,7 +157,7 @@ impl DnsServerConfig<'_> {
     }
 }
 
-pub(super) fn pdnsutil(host: &Host, dir: &Path, arguments: &[&str]) -> Result<()> {
+pub(super) fn pdnsutil(host: &LabHost, dir: &Path, arguments: &[&str]) -> Result<()> {
     let config = format!("--config-dir={}", dir.display());
     run(host.command("pdnsutil").arg(config).args(arguments)).map(drop)
 }

@@ -6,9 +6,9 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use muster_chaos::clients::dhcp::load::Timeouts;
 use muster_chaos::clients::dhcp::stream::Stream;
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::faults::outage::{self, Outage};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 
 use crate::with_logs;
 
@@ -29,7 +29,7 @@ fn no_client_gives_up() -> Result<()> {
 }
 
 fn serve_through(outages: &[Outage]) -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(SUBNET)?;
         let port = Port::direct(&cluster.lab().host("clients", None)?)?;
@@ -38,7 +38,7 @@ fn serve_through(outages: &[Outage]) -> Result<()> {
             timeouts: Timeouts::rom(),
             bound: Duration::from_millis(1500),
         };
-        let clients = (0..).map(|number| Client::numbered(1, number).pxe());
+        let clients = (0..).map(|number| LabDhcpClient::numbered(1, number).pxe());
         let report = outage::run_all(
             &cluster,
             &port,

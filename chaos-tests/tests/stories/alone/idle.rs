@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::{Member, Node};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::{LabMember, LabNode};
 use muster_chaos::lab::wait_until;
 
 use crate::{TIMEOUT, with_logs};
@@ -13,7 +13,7 @@ use crate::{TIMEOUT, with_logs};
 const WINDOW: Duration = Duration::from_secs(10);
 
 /// How often a node connects to others in [`WINDOW`], and how much processor time it takes.
-fn in_one_window(node: &Node) -> Result<(u64, Duration)> {
+fn in_one_window(node: &LabNode) -> Result<(u64, Duration)> {
     let (connects, worked) = (node.connects()?, node.processor_time()?);
     std::thread::sleep(WINDOW);
     Ok((
@@ -25,7 +25,7 @@ fn in_one_window(node: &Node) -> Result<(u64, Duration)> {
 #[test]
 #[ignore = "needs the lab"]
 fn an_idle_leader_with_a_dead_follower_rests() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let leader = cluster.wait_leader(TIMEOUT)?;
         let follower = (leader + 1) % 3;
@@ -34,7 +34,7 @@ fn an_idle_leader_with_a_dead_follower_rests() -> Result<()> {
         cluster.node(follower).kill()?;
         wait_until("the death to be noticed", TIMEOUT, || {
             let status = node.quick_status()?;
-            let gone = |member: &Member| member.name == dead && !member.live;
+            let gone = |member: &LabMember| member.name == dead && !member.live;
             Ok(status.nodes.iter().any(gone).then_some(()))
         })?;
 

@@ -5,12 +5,12 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use anyhow::{Result, ensure};
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::clients::tftp::{self, Settings};
 use muster_chaos::faults::network;
 use muster_chaos::faults::slow_disk;
 use muster_chaos::faults::slow_link::{SlowLink, limit_rate};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::daemon::Daemon;
 use muster_chaos::lab::{Lab, content, service_address, wait_until};
 use nix::sys::signal::Signal;
@@ -26,7 +26,7 @@ struct Newcomers {
 }
 
 impl Newcomers {
-    fn of(cluster: &Cluster) -> Result<Self> {
+    fn of(cluster: &LabCluster) -> Result<Self> {
         cluster.apply(content::WIDE_SUBNET)?;
         let port = Port::direct(&cluster.lab().host("clients", None)?)?;
         Ok(Self { port, count: 0 })
@@ -34,11 +34,13 @@ impl Newcomers {
 
     fn bind(&mut self) -> Result<()> {
         self.count += 1;
-        self.port.bind(&Client::numbered(1, self.count)).map(drop)
+        self.port
+            .bind(&LabDhcpClient::numbered(1, self.count))
+            .map(drop)
     }
 
     /// Clients get leases for so many seconds, while no node sees an election.
-    fn bind_without_election(&mut self, cluster: &Cluster, secs: u64) -> Result<()> {
+    fn bind_without_election(&mut self, cluster: &LabCluster, secs: u64) -> Result<()> {
         let (before, began) = (leader_changes(cluster)?, Instant::now());
         while began.elapsed().as_secs() < secs {
             self.bind()?;
@@ -52,7 +54,7 @@ impl Newcomers {
     }
 }
 
-fn leader_changes(cluster: &Cluster) -> Result<Vec<f64>> {
+fn leader_changes(cluster: &LabCluster) -> Result<Vec<f64>> {
     cluster
         .running()
         .map(|node| node.metric(LEADER_CHANGES))
@@ -60,7 +62,7 @@ fn leader_changes(cluster: &Cluster) -> Result<Vec<f64>> {
 }
 
 /// GRUB takes a script without a size for a missing one.
-fn serves_grub(cluster: &Cluster) -> Result<()> {
+fn serves_grub(cluster: &LabCluster) -> Result<()> {
     cluster.apply(&format!("kind: machine\nname: m1\nmacs: ['{MAC}']\n"))?;
     let address = [10, 77, 0, 5].into();
     let machine = cluster.lab().host("machine", Some(address))?;
@@ -73,7 +75,7 @@ fn serves_grub(cluster: &Cluster) -> Result<()> {
 
 /// The site warns of its slowness. It survives the end of its leader's process, and then the loss of its leader's host.
 fn survives_its_leaders(
-    cluster: &Cluster,
+    cluster: &LabCluster,
     warning: &str,
     (metric, least): (&str, f64),
 ) -> Result<()> {
@@ -122,7 +124,7 @@ fn a_leader_is_replaced_although_syncs_take_500_ms() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_leader_is_replaced_although_round_trips_take_250_ms() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let links = cluster
             .running()
@@ -141,7 +143,7 @@ fn a_leader_is_replaced_although_round_trips_take_250_ms() -> Result<()> {
 #[ignore = "needs the lab"]
 fn downloads_that_fill_every_link_cause_no_election() -> Result<()> {
     const DOWNLOADS_PER_NODE: usize = 24;
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let mut clients = Newcomers::of(&cluster)?;
         let holder = service_address::set(&cluster)?;
@@ -181,7 +183,7 @@ fn downloads_that_fill_every_link_cause_no_election() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn busy_cores_and_a_short_stall_cause_no_election() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let mut clients = Newcomers::of(&cluster)?;
         let before = leader_changes(&cluster)?;

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Stdio;
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{content, node, run};
 
 use crate::{TIMEOUT, with_logs};
@@ -30,7 +30,7 @@ params: {ansible_connection: nothing, odd: {__ansible_vault: x, "{{ 6*7 }}": 1, 
 #[test]
 #[ignore = "needs the lab"]
 fn ansible_gets_groups_addresses_and_params_and_evaluates_none_of_them() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(&format!("{}---{SITE}", content::SUBNET))?;
         let token = cluster

@@ -6,10 +6,10 @@ use std::net::{Ipv4Addr, SocketAddrV4, TcpStream, UdpSocket};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use muster_chaos::clients::dhcp::{Client, Port, encode};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port, encode};
 use muster_chaos::clients::ethernet::{BROADCAST_MAC, Datagram, PacketSocket};
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::{Host, content, wait_until};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::{LabHost, content, wait_until};
 
 use crate::{MAC, TIMEOUT, curl, with_logs};
 
@@ -19,7 +19,7 @@ const DATAGRAMS: u32 = 3000;
 #[test]
 #[ignore = "needs the lab"]
 fn garbage_harms_nobody() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[("m1", MAC, "blue")])?;
         let host = cluster.lab().host("fuzz", Some([10, 77, 0, 20].into()))?;
@@ -42,7 +42,7 @@ fn garbage_harms_nobody() -> Result<()> {
 }
 
 /// What TFTP refuses is counted by its reason.
-fn tftp_refusals(cluster: &Cluster, host: &Host) -> Result<()> {
+fn tftp_refusals(cluster: &LabCluster, host: &LabHost) -> Result<()> {
     let node = cluster.node(0);
     for (request, result) in [
         (b"\x00\x02x\x00octet\x00", "denied"),
@@ -60,9 +60,9 @@ fn tftp_refusals(cluster: &Cluster, host: &Host) -> Result<()> {
 }
 
 /// Checks that the nodes still run and answer clients.
-fn serves(cluster: &Cluster) -> Result<()> {
+fn serves(cluster: &LabCluster) -> Result<()> {
     let clients = cluster.lab().host("clients", None)?;
-    Port::direct(&clients)?.bind(&Client::numbered(1, 1).pxe())?;
+    Port::direct(&clients)?.bind(&LabDhcpClient::numbered(1, 1).pxe())?;
     let host = cluster.lab().host("client", Some([10, 77, 0, 21].into()))?;
     for node in cluster.nodes() {
         ensure!(node.is_running(), "{} has ended", node.name());
@@ -96,15 +96,15 @@ fn grown(counters: &[&str], before: &[f64], after: &[f64]) -> Result<()> {
     Ok(())
 }
 
-fn counted(cluster: &Cluster, names: &[&str]) -> Result<Vec<f64>> {
+fn counted(cluster: &LabCluster, names: &[&str]) -> Result<Vec<f64>> {
     let sum = |name: &&str| cluster.nodes().iter().map(|node| node.metric(name)).sum();
     names.iter().map(sum).collect()
 }
 
-fn datagrams(cluster: &Cluster, host: &Host, random: &mut Random) -> Result<()> {
+fn datagrams(cluster: &LabCluster, host: &LabHost, random: &mut Random) -> Result<()> {
     let clients = cluster.lab().host("bent", None)?;
     let packet_socket = PacketSocket::open(&clients)?;
-    let dhcp = encode(&Client::numbered(0, 0).pxe().discover())?;
+    let dhcp = encode(&LabDhcpClient::numbered(0, 0).pxe().discover())?;
     let tftp = b"\x00\x01undionly.kpxe\x00octet\x00blksize\x001432\x00tsize\x000\x00".to_vec();
     let socket = host.inside(|| Ok(UdpSocket::bind("0.0.0.0:0")?))?;
     for number in 0..DATAGRAMS {
@@ -135,7 +135,7 @@ fn datagrams(cluster: &Cluster, host: &Host, random: &mut Random) -> Result<()> 
     Ok(())
 }
 
-fn requests(cluster: &Cluster, host: &Host, random: &mut Random) -> Result<()> {
+fn requests(cluster: &LabCluster, host: &LabHost, random: &mut Random) -> Result<()> {
     let mut heads: Vec<Vec<u8>> = [
         "GET / HTTP/1.1",
         "GET /../../../../etc/passwd HTTP/1.1",
@@ -197,7 +197,7 @@ fn requests(cluster: &Cluster, host: &Host, random: &mut Random) -> Result<()> {
 }
 
 /// Sends octets and reads until the server closes. The answer does not matter.
-fn ask(host: &Host, to: (Ipv4Addr, u16), octets: &[u8]) -> Result<()> {
+fn ask(host: &LabHost, to: (Ipv4Addr, u16), octets: &[u8]) -> Result<()> {
     host.inside(|| {
         let mut stream = TcpStream::connect(to)?;
         stream.set_read_timeout(Some(Duration::from_millis(300)))?;

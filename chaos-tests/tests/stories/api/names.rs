@@ -4,11 +4,11 @@ use std::net::Ipv4Addr;
 use std::process::Stdio;
 
 use anyhow::{Result, ensure};
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::daemon::Daemon;
 use muster_chaos::lab::service_address::{self, ADDRESS};
-use muster_chaos::lab::{Host, content, wait_until};
+use muster_chaos::lab::{LabHost, content, wait_until};
 
 use crate::{MAC, TIMEOUT, wait_alone, with_logs};
 
@@ -18,7 +18,7 @@ const DESK: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 5);
 const LONG: usize = 2000;
 
 /// A dnsmasq that knows `example.org`, and sends queries for `loop.example` back.
-fn start_forwarder(host: &Host) -> Result<Daemon> {
+fn start_forwarder(host: &LabHost) -> Result<Daemon> {
     let mut command = host.command("dnsmasq");
     command.args([
         "-d",
@@ -37,13 +37,13 @@ fn start_forwarder(host: &Host) -> Result<Daemon> {
     Daemon::start(command.stderr(Stdio::null()))
 }
 
-fn dig(host: &Host, server: Ipv4Addr, question: &str) -> Result<String> {
+fn dig(host: &LabHost, server: Ipv4Addr, question: &str) -> Result<String> {
     let line = format!("-r +tries=1 +time=2 @{server} {question}");
     host.run("dig", &Vec::from_iter(line.split(' ')))
 }
 
 /// Asks until the answer has a text, by UDP and by TCP.
-fn expect(host: &Host, server: Ipv4Addr, question: &str, expected: &str) -> Result<()> {
+fn expect(host: &LabHost, server: Ipv4Addr, question: &str, expected: &str) -> Result<()> {
     ["+notcp", "+tcp"].into_iter().try_for_each(|protocol| {
         wait_until(&format!("{server} to answer {question}"), TIMEOUT, || {
             let said = dig(host, server, &format!("{question} {protocol}"))?;
@@ -56,7 +56,7 @@ fn expect(host: &Host, server: Ipv4Addr, question: &str, expected: &str) -> Resu
 #[test]
 #[ignore = "needs the lab"]
 fn every_living_node_answers_dig_once_the_site_has_a_zone() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let desk = cluster.lab().host("desk", Some(DESK))?;
         let _forwarder = start_forwarder(&desk)?;
@@ -69,9 +69,9 @@ fn every_living_node_answers_dig_once_the_site_has_a_zone() -> Result<()> {
                     .is_empty(),
             )
         };
-        let client = Client {
+        let client = LabDhcpClient {
             mac: [0x52, 0x54, 0, 0, 0, 0x50],
-            ..Client::numbered(0, 1)
+            ..LabDhcpClient::numbered(0, 1)
         };
         cluster.apply(&format!(
             "{}---\n{{kind: machine, name: web1, macs: ['{MAC}']}}",

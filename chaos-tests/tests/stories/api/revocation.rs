@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::faults::network;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
-use muster_chaos::lab::socket::{Answer, Call};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
+use muster_chaos::lab::socket::{SocketAnswer, SocketCall};
 use muster_chaos::lab::{content, wait_until};
 use nix::sys::signal::Signal;
 
@@ -42,7 +42,7 @@ struct Guests {
 }
 
 impl Guests {
-    fn let_in(cluster: &Cluster) -> Result<Self> {
+    fn let_in(cluster: &LabCluster) -> Result<Self> {
         let kernel = cluster.lab().dir().join("vmlinuz");
         std::fs::write(&kernel, "never booted")?;
         content::upload(cluster, &kernel, "vmlinuz")?;
@@ -75,7 +75,7 @@ impl Guests {
     }
 
     /// Each answer is a refusal, or says that the node cannot know. In the end all refuse.
-    fn are_out(&self, node: &Node) -> Result<()> {
+    fn are_out(&self, node: &LabNode) -> Result<()> {
         for (by, request) in [
             (self.eve.as_str(), "GET /leases?consistency=local"),
             (&self.robot, INSTALL),
@@ -96,7 +96,7 @@ impl Guests {
     }
 }
 
-fn token(node: &Node, user: &str) -> Result<String> {
+fn token(node: &LabNode, user: &str) -> Result<String> {
     let made: serde_json::Value = node
         .cli(&["tokens", "create", user, "--name", user])?
         .json()?;
@@ -107,7 +107,7 @@ fn token(node: &Node, user: &str) -> Result<String> {
 }
 
 /// Deletes the person and revokes the token of the robot. Returns when that was done.
-fn take_away(node: &Node) -> Result<Instant> {
+fn take_away(node: &LabNode) -> Result<Instant> {
     node.cli(&["--timeout", "60s", "users", "delete", "eve"])?
         .ok()?;
     node.cli(&["--timeout", "60s", "tokens", "revoke", "robot"])?
@@ -120,9 +120,9 @@ fn let_promise_begin(taken: Instant) {
     std::thread::sleep(PROMISED.saturating_sub(taken.elapsed()));
 }
 
-fn ask(node: &Node, by: &str, request: &str) -> Result<Answer> {
+fn ask(node: &LabNode, by: &str, request: &str) -> Result<SocketAnswer> {
     let (method, path) = request.split_once(' ').context("a method")?;
-    let call = Call {
+    let call = SocketCall {
         method,
         path: &format!("/api/v1{path}"),
         headers: vec![("Authorization", by.to_owned())],
@@ -132,7 +132,7 @@ fn ask(node: &Node, by: &str, request: &str) -> Result<Answer> {
         .map_err(|failed| failed.error)
 }
 
-fn expect(node: &Node, by: &str, request: &str, status: u16) -> Result<Answer> {
+fn expect(node: &LabNode, by: &str, request: &str, status: u16) -> Result<SocketAnswer> {
     let answer = ask(node, by, request)?;
     ensure!(
         answer.status == status,
@@ -144,11 +144,11 @@ fn expect(node: &Node, by: &str, request: &str, status: u16) -> Result<Answer> {
     Ok(answer)
 }
 
-fn is_marked(answer: &Answer) -> bool {
+fn is_marked(answer: &SocketAnswer) -> bool {
     answer.header("muster-stale").is_some()
 }
 
-fn cut_off(cluster: &Cluster, alone: &Node) -> Result<Vec<network::Fault>> {
+fn cut_off(cluster: &LabCluster, alone: &LabNode) -> Result<Vec<network::NetworkFault>> {
     let others = cluster
         .nodes()
         .iter()
@@ -161,7 +161,7 @@ fn cut_off(cluster: &Cluster, alone: &Node) -> Result<Vec<network::Fault>> {
 #[test]
 #[ignore = "needs the lab"]
 fn they_are_out_on_all_nodes_while_the_leader_dies() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let guests = Guests::let_in(&cluster)?;
         let leader = cluster.node(cluster.leader()?);
@@ -187,7 +187,7 @@ fn they_are_out_on_all_nodes_while_the_leader_dies() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_node_that_is_cut_off_only_reads_and_says_so() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let guests = Guests::let_in(&cluster)?;
         let leader = cluster.leader()?;
@@ -236,7 +236,7 @@ fn a_node_that_is_cut_off_only_reads_and_says_so() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_node_that_was_paused_does_not_trust_what_it_knew() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let guests = Guests::let_in(&cluster)?;
         let leader = cluster.leader()?;

@@ -2,14 +2,14 @@
 
 use anyhow::{Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 
 use crate::{TIMEOUT, with_logs};
 
 #[test]
 #[ignore = "needs the lab"]
 fn a_secret_outlives_the_node_that_took_it() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let taker = cluster.wait_leader(TIMEOUT)?;
         cluster

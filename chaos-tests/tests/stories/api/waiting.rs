@@ -5,14 +5,14 @@ use std::net::Ipv4Addr;
 
 use anyhow::{Result, ensure};
 use muster_chaos::faults::network;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::node::{binary, clean};
 use muster_chaos::lab::wait_until;
 
 use crate::TIMEOUT;
 
 fn outlast(is_killed: bool) -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     cluster.apply("{kind: machine, name: m1, macs: ['52:54:00:00:00:50'], labels: {rack: r1}}")?;
     let leader = cluster.leader()?;
     let nodes @ [first, second, third] = [0, 1, 2].map(|it| cluster.node((leader + it) % 3));

@@ -8,10 +8,10 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::faults::disk::Disk;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
-use muster_chaos::lab::{Host, Lab, run, wait_until};
+use muster_chaos::faults::disk::LoopDisk;
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
+use muster_chaos::lab::{Lab, LabHost, run, wait_until};
 use serde::Deserialize;
 
 use crate::{TIMEOUT, curl, with_logs};
@@ -24,7 +24,7 @@ const SMALL: usize = 300_007;
 #[test]
 #[ignore = "needs the lab"]
 fn every_node_serves_what_one_was_given() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let host = cluster.lab().host("client", Some([10, 77, 0, 20].into()))?;
         let dir = cluster.lab().dir().to_owned();
@@ -60,10 +60,10 @@ const LEFT: u64 = 150 << 20;
 fn a_disk_that_gets_full_takes_no_artifacts_and_its_node_goes_on() -> Result<()> {
     let lab = Lab::new()?;
     let disks = [
-        Disk::of_size(&lab, "n2", DISK)?,
-        Disk::of_size(&lab, "n3", DISK)?,
+        LoopDisk::of_size(&lab, "n2", DISK)?,
+        LoopDisk::of_size(&lab, "n3", DISK)?,
     ];
-    let cluster = Cluster::found_in(lab, 3)?;
+    let cluster = LabCluster::found_in(lab, 3)?;
     with_logs(&cluster, || {
         let host = cluster.lab().host("client", Some([10, 77, 0, 20].into()))?;
         let dir = cluster.lab().dir().to_owned();
@@ -109,7 +109,7 @@ const UPLINK_MEGABITS: u32 = 60;
 #[test]
 #[ignore = "needs the lab"]
 fn an_upload_goes_on_after_its_node_was_killed() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let host = cluster.lab().host("client", Some([10, 77, 0, 20].into()))?;
         let leader = cluster.wait_leader(TIMEOUT)?;
@@ -147,9 +147,9 @@ fn part(dir: &Path) -> Option<(PathBuf, u64)> {
 
 /// An upload to a node over the network.
 fn remote_upload(
-    cluster: &Cluster,
-    node: &Node,
-    host: &Host,
+    cluster: &LabCluster,
+    node: &LabNode,
+    host: &LabHost,
     file: &Path,
     path: &str,
 ) -> Result<Command> {
@@ -172,7 +172,7 @@ fn remote_upload(
 #[test]
 #[ignore = "needs the lab"]
 fn artifacts_are_placed_repaired_and_forgotten() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let host = cluster.lab().host("client", Some([10, 77, 0, 20].into()))?;
         let dir = cluster.lab().dir().to_owned();
@@ -239,7 +239,7 @@ fn artifacts_are_placed_repaired_and_forgotten() -> Result<()> {
     })
 }
 
-fn set(cluster: &Cluster, artifacts: &str) -> Result<()> {
+fn set(cluster: &LabCluster, artifacts: &str) -> Result<()> {
     let patch = ["settings", "patch", "cluster", "-f", "-"];
     let changes = format!("artifacts: {artifacts}\n");
     cluster.node(0).cli_with(&patch, &changes)?.ok().map(drop)
@@ -253,12 +253,12 @@ struct Shown {
     missing: Vec<String>,
 }
 
-fn shown(cluster: &Cluster, node: usize, path: &str) -> Result<Shown> {
+fn shown(cluster: &LabCluster, node: usize, path: &str) -> Result<Shown> {
     cluster.node(node).cli(&["artifacts", "get", path])?.json()
 }
 
 /// Waits until every node knows that `count` nodes hold the artifact at `path`.
-fn wait_holders(cluster: &Cluster, path: &str, count: usize) -> Result<()> {
+fn wait_holders(cluster: &LabCluster, path: &str, count: usize) -> Result<()> {
     for node in 0..cluster.nodes().len() {
         wait_until(&format!("{count} holders of {path}"), TIMEOUT, || {
             let shown = shown(cluster, node, path)?;
@@ -268,7 +268,7 @@ fn wait_holders(cluster: &Cluster, path: &str, count: usize) -> Result<()> {
     Ok(())
 }
 
-fn refused(node: &Node, file: &Path, why: &str) -> Result<()> {
+fn refused(node: &LabNode, file: &Path, why: &str) -> Result<()> {
     let file = file.display().to_string();
     let answer = node.cli(&["artifacts", "upload", &file, "--path", "files/refused"])?;
     ensure!(answer.code == 1, "exit {}: {}", answer.code, answer.stderr);
@@ -276,14 +276,14 @@ fn refused(node: &Node, file: &Path, why: &str) -> Result<()> {
     Ok(())
 }
 
-fn wait_missing(node: &Node, count: u32) -> Result<()> {
+fn wait_missing(node: &LabNode, count: u32) -> Result<()> {
     wait_until(&format!("{count} artifacts to be missing"), TIMEOUT, || {
         let missing = node.metric("muster_raft_artifacts_missing")?;
         Ok((missing == f64::from(count)).then_some(()))
     })
 }
 
-fn turned_away(node: &Node) -> Result<f64> {
+fn turned_away(node: &LabNode) -> Result<f64> {
     node.metric("muster_raft_artifacts_without_room_total")
 }
 
@@ -298,13 +298,19 @@ fn pattern(dir: &Path, name: &str, size: usize) -> Result<std::path::PathBuf> {
     Ok(path)
 }
 
-fn upload(cluster: &Cluster, node: usize, file: &Path, path: &str) -> Result<()> {
+fn upload(cluster: &LabCluster, node: usize, file: &Path, path: &str) -> Result<()> {
     let file = file.display().to_string();
     let call = ["artifacts", "upload", &file, "--path", path];
     cluster.node(node).cli(&call)?.ok().map(drop)
 }
 
-fn by_http(cluster: &Cluster, node: usize, host: &Host, file: &Path, path: &str) -> Result<()> {
+fn by_http(
+    cluster: &LabCluster,
+    node: usize,
+    host: &LabHost,
+    file: &Path,
+    path: &str,
+) -> Result<()> {
     let url = format!("{}/artifacts/{path}", cluster.node(node).boot_url());
     let got = file.with_extension("got");
     let to = got.display().to_string();
@@ -343,7 +349,13 @@ fn by_http(cluster: &Cluster, node: usize, host: &Host, file: &Path, path: &str)
     Ok(())
 }
 
-fn by_tftp(cluster: &Cluster, node: usize, host: &Host, file: &Path, path: &str) -> Result<()> {
+fn by_tftp(
+    cluster: &LabCluster,
+    node: usize,
+    host: &LabHost,
+    file: &Path,
+    path: &str,
+) -> Result<()> {
     let address = cluster.node(node).address().to_string();
     let got = file.with_extension("got");
     let to = got.display().to_string();

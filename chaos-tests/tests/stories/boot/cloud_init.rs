@@ -1,10 +1,10 @@
 //! cloud-init applies a machine's metadata: whole runs, each in its own root, with the kernel arguments of the manual.
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::clients::ethernet;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::{Host, content, payload, run};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::{LabHost, content, payload, run};
 
 use crate::{MAC, curl, with_logs};
 
@@ -44,8 +44,8 @@ fn documented() -> Result<&'static str> {
 }
 
 /// The command line that the machine's kernel gets, which has the address that it boots with.
-fn command_line(cluster: &Cluster, card: &Host) -> Result<String> {
-    let lease = Port::direct(card)?.bind(&Client::new(ethernet::mac(MAC)?).pxe())?;
+fn command_line(cluster: &LabCluster, card: &LabHost) -> Result<String> {
+    let lease = Port::direct(card)?.bind(&LabDhcpClient::new(ethernet::mac(MAC)?).pxe())?;
     let address = format!("{}/24", lease.address());
     card.run("ip", &["address", "add", &address, "dev", "eth0"])?;
     let script = curl(
@@ -63,7 +63,7 @@ fn command_line(cluster: &Cluster, card: &Host) -> Result<String> {
 #[ignore = "needs the lab"]
 fn user_data_is_applied_by_the_cloud_init_of_two_debians() -> Result<()> {
     let readers = payload::readers()?;
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let kernel = cluster.lab().dir().join("vmlinuz");
         std::fs::write(&kernel, "kernel")?;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, ensure};
 use muster_chaos::clients::http;
 use muster_chaos::clients::tftp::{self, Settings};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{content, wait_until};
 
 use crate::{MAC, TIMEOUT, curl, with_logs};
@@ -35,7 +35,7 @@ const HTTP: http::Timeouts = http::Timeouts {
 #[test]
 #[ignore = "needs the lab"]
 fn nobody_starves_while_many_fetch_at_once() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[("m1", MAC, "blue")])?;
         for (name, size) in [("large", LARGE), ("small", SMALL)] {

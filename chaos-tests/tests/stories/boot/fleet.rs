@@ -5,20 +5,20 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::fleet::{self, Plan};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::fleet::{self, FleetPlan};
+use muster_chaos::lab::cluster::LabCluster;
 
 use crate::with_logs;
 
 #[test]
 #[ignore = "needs the lab"]
 fn all_machines_come_up_while_the_leader_dies() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         // First among those that boot from BIOS, all for the first time; then, when the same machines
         // boot again, among those of UEFI, which wait for four seconds before they take an offer.
         for kill_at in [0.2, 0.6] {
-            let plan = Plan {
+            let plan = FleetPlan {
                 machines: 200,
                 spread: Duration::ZERO,
                 kill_at: Some(kill_at),

@@ -5,11 +5,11 @@ use std::fs;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::clients::ethernet;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
-use muster_chaos::lab::{Host, content, wait_until};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
+use muster_chaos::lab::{LabHost, content, wait_until};
 use serde_json::Value;
 
 use crate::{MAC, TIMEOUT, curl, wait_alone, with_logs};
@@ -32,12 +32,12 @@ machine: m1
 
 /// The machine as nodes see it: a host with its address, and its MAC in its requests.
 struct Machine {
-    host: Host,
+    host: LabHost,
 }
 
 impl Machine {
     /// Creates its objects, and gets its address as its ROM would.
-    fn new(cluster: &Cluster) -> Result<Self> {
+    fn new(cluster: &LabCluster) -> Result<Self> {
         for name in ["vmlinuz", "initrd.img"] {
             let file = cluster.lab().dir().join(name);
             fs::write(&file, name.repeat(10_000))?;
@@ -45,19 +45,19 @@ impl Machine {
         }
         cluster.apply(&format!("{}---\n{OBJECTS}", content::SUBNET))?;
         let card = cluster.lab().host("card", None)?;
-        let lease = Port::direct(&card)?.bind(&Client::new(ethernet::mac(MAC)?).pxe())?;
+        let lease = Port::direct(&card)?.bind(&LabDhcpClient::new(ethernet::mac(MAC)?).pxe())?;
         ensure!(lease.address().to_string() == "10.77.0.50", "{lease:?}");
         let host = cluster.lab().host("m1", Some(lease.address()))?;
         Ok(Self { host })
     }
 
-    fn script(&self, node: &Node) -> Result<String> {
+    fn script(&self, node: &LabNode) -> Result<String> {
         let url = format!("{}/boot.ipxe?mac={MAC}", node.boot_url());
         curl(&self.host, &[&url])
     }
 
     /// Reads the machine's script from a node. Returns the token in it.
-    fn begin(&self, node: &Node) -> Result<String> {
+    fn begin(&self, node: &LabNode) -> Result<String> {
         let script = self.script(node)?;
         let token = script.split("token=").nth(1).map(str::split_whitespace);
         let token = token.and_then(|mut words| words.next());
@@ -67,7 +67,7 @@ impl Machine {
     }
 
     /// Fetches what is booted.
-    fn load(&self, node: &Node) -> Result<()> {
+    fn load(&self, node: &LabNode) -> Result<()> {
         for path in ["deb/initrd.img", "deb/vmlinuz"] {
             let url = format!("{}/artifacts/{path}", node.boot_url());
             curl(&self.host, &["--output", "/dev/null", &url])?;
@@ -75,7 +75,7 @@ impl Machine {
         Ok(())
     }
 
-    fn report(&self, cluster: &Cluster, node: &Node, token: &str) -> Result<()> {
+    fn report(&self, cluster: &LabCluster, node: &LabNode, token: &str) -> Result<()> {
         let machine = shown(cluster.node(cluster.leader()?))?;
         let uuid = machine.get("uuid").and_then(Value::as_str);
         let uuid = uuid.context("a machine has a uuid")?;
@@ -85,16 +85,16 @@ impl Machine {
     }
 }
 
-fn shown(node: &Node) -> Result<Value> {
+fn shown(node: &LabNode) -> Result<Value> {
     node.cli(&["machines", "get", "m1"])?.json()
 }
 
-fn facts(node: &Node) -> Result<Vec<Value>> {
+fn facts(node: &LabNode) -> Result<Vec<Value>> {
     node.cli(&["machines", "timeline", "m1"])?.json()
 }
 
 /// Whether a node lists this alert.
-fn has_alert(node: &Node, alert: &str) -> Result<bool> {
+fn has_alert(node: &LabNode, alert: &str) -> Result<bool> {
     let alerts: Vec<Value> = node.cli(&["events", "list", "--kind", "alert"])?.json()?;
     Ok(alerts.iter().any(|it| it.get("key") == Some(&alert.into())))
 }
@@ -103,14 +103,14 @@ fn is(fact: &Value, word: &str) -> bool {
     fact.get("fact") == Some(&word.into())
 }
 
-fn order(node: &Node, attempts: &str) -> Result<()> {
+fn order(node: &LabNode, attempts: &str) -> Result<()> {
     let order = ["machines", "install", "m1", "--bootenv", "deb"];
     let call = [&order[..], &["--attempts", attempts]].concat();
     node.cli(&call)?.ok().map(drop)
 }
 
 /// Waits until a node shows this of the install.
-fn wait_install(node: &Node, member: &str, expected: &Value) -> Result<()> {
+fn wait_install(node: &LabNode, member: &str, expected: &Value) -> Result<()> {
     let path = format!("/install/{member}");
     wait_until(&format!("{member} to be {expected}"), TIMEOUT, || {
         Ok((shown(node)?.pointer(&path) == Some(expected)).then_some(()))
@@ -120,7 +120,7 @@ fn wait_install(node: &Node, member: &str, expected: &Value) -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn an_install_goes_on_when_the_leader_is_killed() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let machine = Machine::new(&cluster)?;
         let leader = cluster.wait_leader(TIMEOUT)?;
@@ -181,7 +181,7 @@ fn an_install_goes_on_when_the_leader_is_killed() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_loop_of_installs_is_broken_on_whichever_node_it_turns() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let machine = Machine::new(&cluster)?;
         let [first, second, third] = [0, 1, 2].map(|index| cluster.node(index));

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Result, ensure};
-use muster_chaos::faults::disk::Disk;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
-use muster_chaos::lab::{Host, Lab, run, wait_until};
+use muster_chaos::faults::disk::LoopDisk;
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
+use muster_chaos::lab::{Lab, LabHost, run, wait_until};
 
 use crate::{TIMEOUT, curl, wait_alone, with_logs};
 
@@ -19,8 +19,8 @@ const PACKAGES: usize = 1200;
 #[ignore = "needs the lab"]
 fn a_node_without_the_iso_serves_its_files() -> Result<()> {
     let lab = Lab::new()?;
-    let disk = Disk::of_size(&lab, "n3", 768 << 20)?;
-    let cluster = Cluster::found_in(lab, 3)?;
+    let disk = LoopDisk::of_size(&lab, "n3", 768 << 20)?;
+    let cluster = LabCluster::found_in(lab, 3)?;
     with_logs(&cluster, || {
         let host = cluster.lab().host("client", Some([10, 77, 0, 20].into()))?;
         let node = cluster.node(2);
@@ -73,7 +73,7 @@ fn make_iso(dir: &Path) -> Result<PathBuf> {
     Ok(iso)
 }
 
-fn serves(host: &Host, node: &Node) -> Result<()> {
+fn serves(host: &LabHost, node: &LabNode) -> Result<()> {
     let url = |path: &str| format!("http://{}:8091/media/dvd/{path}", node.address());
     ensure!(
         curl(host, &[&url("stage")])? == stage(),

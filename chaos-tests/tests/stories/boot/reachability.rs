@@ -4,17 +4,17 @@ use std::net::Ipv4Addr;
 
 use anyhow::{Context, Result, ensure};
 use dhcproto::v4::MessageType;
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::clients::one_address::OneAddress;
 use muster_chaos::faults::network;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::{Host, content, service_address, wait_until};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::{LabHost, content, service_address, wait_until};
 use serde_json::Value;
 
 use crate::{MAC, TIMEOUT, curl, wait_finding, with_logs};
 
 /// Waits until the status of every node has so many warnings.
-fn wait_warnings(cluster: &Cluster, count: usize) -> Result<()> {
+fn wait_warnings(cluster: &LabCluster, count: usize) -> Result<()> {
     wait_until("the warnings", TIMEOUT, || {
         for node in cluster.nodes() {
             let status: Value = node.cli(&["cluster", "status"])?.json()?;
@@ -28,7 +28,7 @@ fn wait_warnings(cluster: &Cluster, count: usize) -> Result<()> {
 }
 
 /// The node from which the boot script of `server` loads the kernel last.
-fn last_resort(client: &Host, server: &str) -> Result<String> {
+fn last_resort(client: &LabHost, server: &str) -> Result<String> {
     let script = curl(client, &[&format!("{server}/boot.ipxe?mac={MAC}")])?;
     let last = script.lines().rfind(|line| line.starts_with("kernel "));
     let url = last.and_then(|line| line.split_once("http://")?.1.split_once(':'));
@@ -38,7 +38,7 @@ fn last_resort(client: &Host, server: &str) -> Result<String> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_node_behind_a_firewall_loses_the_virtual_ip_and_comes_last() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[("m1", MAC, "blue")])?;
         let holder = service_address::set(&cluster)?;
@@ -59,7 +59,7 @@ fn a_node_behind_a_firewall_loses_the_virtual_ip_and_comes_last() -> Result<()> 
             ensure!(last_resort(node.host(), &node.boot_url())? == blocked.address().to_string());
         }
         let port = Port::direct(&cluster.lab().host("firmware", None)?)?;
-        for client in (0..12).map(|number| Client::numbered(7, number).pxe()) {
+        for client in (0..12).map(|number| LabDhcpClient::numbered(7, number).pxe()) {
             let offer = port.retransmit_until(&client.discover(), MessageType::Offer)?;
             ensure!(
                 offer.server() != Some(blocked.address()),
@@ -80,13 +80,13 @@ fn a_node_behind_a_firewall_loses_the_virtual_ip_and_comes_last() -> Result<()> 
     })
 }
 
-fn ip(host: &Host, command: &str) -> Result<()> {
+fn ip(host: &LabHost, command: &str) -> Result<()> {
     host.run("ip", &Vec::from_iter(command.split(' ')))
         .map(drop)
 }
 
 /// Gives each node a second NIC, on a switch for the machines.
-pub fn provisioning_switch(cluster: &Cluster) -> Result<Host> {
+pub fn provisioning_switch(cluster: &LabCluster) -> Result<LabHost> {
     let switch = cluster.lab().host("tor", None)?;
     ip(&switch, "link add vlan up type bridge")?;
     ip(&switch, "address add 10.88.0.5/24 dev vlan")?;
@@ -111,7 +111,7 @@ pub fn provisioning_switch(cluster: &Cluster) -> Result<Host> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_wrong_vlan_and_a_lost_carrier_are_reported() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[("m1", MAC, "blue")])?;
         let switch = provisioning_switch(&cluster)?;

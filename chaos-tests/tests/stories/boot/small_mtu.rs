@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::clients::tftp::{self, Settings};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 
 use crate::with_logs;
 
@@ -17,7 +17,7 @@ const NARROW: [&str; 2] = ["10.78.0.0/24", "10.78.0.1"];
 #[test]
 #[ignore = "needs the lab"]
 fn a_loader_comes_through_a_narrow_link() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let [network, gateway] = NARROW;
         let router = cluster.lab().host("router", Some(ROUTER))?;

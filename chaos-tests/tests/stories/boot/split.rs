@@ -6,16 +6,16 @@ use std::net::Ipv4Addr;
 use anyhow::{Context, Result, ensure};
 use muster_chaos::clients::tftp::{self, Settings};
 use muster_chaos::faults::network;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::service_address::{self, ADDRESS, hosts};
-use muster_chaos::lab::{Host, content, wait_until};
+use muster_chaos::lab::{LabHost, content, wait_until};
 
 use crate::{TIMEOUT, with_logs};
 
 const CLIENT: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 5);
 
 /// Lets a client send to this node what it sends to the virtual IP. Announcements change that, unless it is `permanent`.
-fn direct(client: &Host, node: &Host, state: &str) -> Result<()> {
+fn direct(client: &LabHost, node: &LabHost, state: &str) -> Result<()> {
     let link = node.run("ip", &["-brief", "link", "show", "eth0"])?;
     let mac = link.split_whitespace().nth(2).context("no MAC")?;
     let entry = format!("neighbour replace {ADDRESS} lladdr {mac} nud {state} dev eth0");
@@ -26,7 +26,7 @@ fn direct(client: &Host, node: &Host, state: &str) -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_loader_arrives_although_the_holder_without_a_quorum_is_asked_first() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let (lab, loader) = (cluster.lab(), vec![7; 600_000]);
         fs::write(lab.dir().join("loader"), &loader)?;

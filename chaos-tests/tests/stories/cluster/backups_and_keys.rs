@@ -3,16 +3,16 @@
 use std::fs;
 
 use anyhow::{Result, ensure};
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::faults::disk::Disk;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::faults::disk::LoopDisk;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{Lab, content, wait_until};
 
 use crate::{TIMEOUT, wait_finding, with_logs};
 
 const RESERVED: &str = "are reserved for the node";
 
-fn passphrase_file(cluster: &Cluster) -> Result<String> {
+fn passphrase_file(cluster: &LabCluster) -> Result<String> {
     let file = cluster.lab().dir().join("passphrase");
     fs::write(&file, "a long passphrase\n")?;
     Ok(file.display().to_string())
@@ -22,8 +22,8 @@ fn passphrase_file(cluster: &Cluster) -> Result<String> {
 #[ignore = "needs the lab"]
 fn a_backup_fails_before_it_fills_the_disk_of_its_node() -> Result<()> {
     let lab = Lab::new()?;
-    let disk = Disk::of_size(&lab, "n1", 256 << 20)?;
-    let cluster = Cluster::found_in(lab, 1)?;
+    let disk = LoopDisk::of_size(&lab, "n1", 256 << 20)?;
+    let cluster = LabCluster::found_in(lab, 1)?;
     with_logs(&cluster, || {
         let (node, image) = (cluster.node(0), cluster.lab().dir().join("image"));
         cluster.apply(content::SUBNET)?;
@@ -55,7 +55,8 @@ fn a_backup_fails_before_it_fills_the_disk_of_its_node() -> Result<()> {
             &passphrase,
         ])?;
         ensure!(refused.stderr.contains(RESERVED), "{refused:?}");
-        Port::direct(&cluster.lab().host("clients", None)?)?.bind(&Client::numbered(1, 1))?;
+        Port::direct(&cluster.lab().host("clients", None)?)?
+            .bind(&LabDhcpClient::numbered(1, 1))?;
 
         drop(filled);
         wait_until("a backup", TIMEOUT, || {
@@ -71,7 +72,7 @@ fn a_backup_fails_before_it_fills_the_disk_of_its_node() -> Result<()> {
 #[ignore = "needs the lab"]
 fn a_rotation_ends_with_a_finding_or_with_a_scheduled_backup() -> Result<()> {
     const FINDING: &str = "no backup was made since the keys";
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let (node, dir) = (cluster.node(0), cluster.lab().dir().join("backups"));
         let rotate = || -> Result<String> {
@@ -111,7 +112,7 @@ fn a_rotation_ends_with_a_finding_or_with_a_scheduled_backup() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_rotation_is_not_finished_with_a_ca_that_a_removed_node_has() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let (node, lost) = (cluster.node(0), cluster.node(2));
         let rotate = |flag: &str| node.cli(&["cluster", "rotate-ca", "--wait", "0s", flag]);

@@ -4,36 +4,50 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use muster_chaos::chaos::plan::{FaultSpec, Kind, Step, Target};
-use muster_chaos::chaos::{self, Options};
+use muster_chaos::chaos::plan::{ChaosStep, FaultKind, FaultSpec, FaultTarget};
+use muster_chaos::chaos::{self, ChaosOptions};
 
 /// Kind, targets, variant, seconds.
-const STEPS: [(Kind, &[Target], u8, u64); 14] = [
-    (Kind::Kill, &[Target::Leader], 0, 3),
-    (Kind::Pause, &[Target::Leader], 0, 3),
-    (Kind::Split, &[Target::Leader], 0, 4),
-    (Kind::OneWay, &[Target::Leader], 0, 3),
-    (Kind::Partial, &[Target::Follower(0), Target::Leader], 0, 3),
-    (Kind::Kill, &[Target::Leader, Target::Follower(1)], 0, 3),
-    (Kind::DiskSlow, &[Target::Leader], 0, 3),
-    (Kind::Clock, &[Target::Leader], 0, 4),
+const STEPS: [(FaultKind, &[FaultTarget], u8, u64); 14] = [
+    (FaultKind::Kill, &[FaultTarget::Leader], 0, 3),
+    (FaultKind::Pause, &[FaultTarget::Leader], 0, 3),
+    (FaultKind::Split, &[FaultTarget::Leader], 0, 4),
+    (FaultKind::OneWay, &[FaultTarget::Leader], 0, 3),
     (
-        Kind::Power,
-        &[Target::Leader, Target::Follower(0), Target::Follower(1)],
+        FaultKind::Partial,
+        &[FaultTarget::Follower(0), FaultTarget::Leader],
+        0,
+        3,
+    ),
+    (
+        FaultKind::Kill,
+        &[FaultTarget::Leader, FaultTarget::Follower(1)],
+        0,
+        3,
+    ),
+    (FaultKind::DiskSlow, &[FaultTarget::Leader], 0, 3),
+    (FaultKind::Clock, &[FaultTarget::Leader], 0, 4),
+    (
+        FaultKind::Power,
+        &[
+            FaultTarget::Leader,
+            FaultTarget::Follower(0),
+            FaultTarget::Follower(1),
+        ],
         0,
         1,
     ),
-    (Kind::Rollback, &[Target::Leader], 0, 2),
-    (Kind::Mtu, &[Target::Leader], 0, 12),
-    (Kind::BlockedPort, &[Target::Leader], 0, 12),
-    (Kind::Storm, &[Target::Follower(0)], 1, 0),
-    (Kind::Member, &[Target::Follower(1)], 0, 0),
+    (FaultKind::Rollback, &[FaultTarget::Leader], 0, 2),
+    (FaultKind::Mtu, &[FaultTarget::Leader], 0, 12),
+    (FaultKind::BlockedPort, &[FaultTarget::Leader], 0, 12),
+    (FaultKind::Storm, &[FaultTarget::Follower(0)], 1, 0),
+    (FaultKind::Member, &[FaultTarget::Follower(1)], 0, 0),
 ];
 
 #[test]
 #[ignore = "needs the lab"]
 fn a_minute_of_chaos_breaks_no_promise() -> Result<()> {
-    let steps = STEPS.map(|(kind, who, way, seconds)| Step {
+    let steps = STEPS.map(|(kind, who, way, seconds)| ChaosStep {
         rest: Duration::from_millis(500),
         blow: FaultSpec {
             kind,
@@ -45,7 +59,7 @@ fn a_minute_of_chaos_breaks_no_promise() -> Result<()> {
         lasts: Duration::from_secs(seconds),
     });
     let scratch = tempfile::tempdir()?;
-    let report = chaos::run(&Options {
+    let report = chaos::run(&ChaosOptions {
         seed: 1,
         nodes: 3,
         is_slow: false,

@@ -6,9 +6,9 @@ use std::fs::{self, File};
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::invariant;
 use muster_chaos::clients::writers::{self, Acknowledged};
-use muster_chaos::faults::disk::Disk;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::{Member, Node};
+use muster_chaos::faults::disk::LoopDisk;
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::{LabMember, LabNode};
 use muster_chaos::lab::{Lab, content, wait_until};
 use serde_json::Value;
 
@@ -24,13 +24,13 @@ const OBJECTS: usize = 2;
 #[test]
 #[ignore = "needs the lab"]
 fn a_disk_that_becomes_read_only() -> Result<()> {
-    story(Disk::become_read_only)
+    story(LoopDisk::become_read_only)
 }
 
 #[test]
 #[ignore = "needs the lab"]
 fn a_disk_that_fails() -> Result<()> {
-    story(Disk::fail)
+    story(LoopDisk::fail)
 }
 
 #[test]
@@ -70,16 +70,16 @@ fn leadership_is_not_handed_to_a_node_that_lacks_the_last_write() -> Result<()> 
 }
 
 /// Three nodes, the victim on a disk of its own.
-fn site(size: u64) -> Result<(Disk, Cluster)> {
+fn site(size: u64) -> Result<(LoopDisk, LabCluster)> {
     let lab = Lab::new()?;
-    let disk = Disk::of_size(&lab, "n3", size)?;
-    let cluster = Cluster::found_in(lab, 3)?;
+    let disk = LoopDisk::of_size(&lab, "n3", size)?;
+    let cluster = LabCluster::found_in(lab, 3)?;
     cluster.apply(content::WIDE_SUBNET)?;
     Ok((disk, cluster))
 }
 
 /// All nodes are back, and have all that was acknowledged.
-fn all_is_well(cluster: &Cluster, acknowledged: &Acknowledged) -> Result<()> {
+fn all_is_well(cluster: &LabCluster, acknowledged: &Acknowledged) -> Result<()> {
     cluster.wait_settled(TIMEOUT)?;
     acknowledged.find_everywhere(cluster)?;
     invariant::same_everywhere(cluster)?;
@@ -143,7 +143,7 @@ fn a_disk_that_is_full() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_log_that_was_cut_while_the_node_was_stopped() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         cluster.apply(content::WIDE_SUBNET)?;
         let node = cluster.node(0);
@@ -174,7 +174,7 @@ fn a_log_that_was_cut_while_the_node_was_stopped() -> Result<()> {
 }
 
 /// `inject` breaks the leader's disk under load.
-fn story(inject: impl Fn(&Disk) -> Result<()> + Sync) -> Result<()> {
+fn story(inject: impl Fn(&LoopDisk) -> Result<()> + Sync) -> Result<()> {
     let (disk, cluster) = site(SIZE)?;
     with_logs(&cluster, || {
         let victim = cluster.node(VICTIM);
@@ -199,7 +199,7 @@ fn story(inject: impl Fn(&Disk) -> Result<()> + Sync) -> Result<()> {
 }
 
 /// Waits until the others show the victim's fault, with what to do.
-fn wait_shown(cluster: &Cluster, what_to_do: &str) -> Result<()> {
+fn wait_shown(cluster: &LabCluster, what_to_do: &str) -> Result<()> {
     let name = cluster.node(VICTIM).name();
     wait_until("the fault to be shown", TIMEOUT, || {
         for node in cluster.nodes().iter().filter(|node| node.name() != name) {
@@ -214,7 +214,7 @@ fn wait_shown(cluster: &Cluster, what_to_do: &str) -> Result<()> {
 }
 
 /// The victim as another node shows it.
-fn shown_on(node: &Node, cluster: &Cluster) -> Result<Member> {
+fn shown_on(node: &LabNode, cluster: &LabCluster) -> Result<LabMember> {
     let name = cluster.node(VICTIM).name();
     let nodes = node.status()?.nodes;
     let mut shown = nodes.into_iter().filter(|member| member.name == name);

@@ -8,9 +8,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use dhcproto::v4::MessageType;
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::faults::network;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{content, wait_until};
 use muster_storage::engine::{Engine, digest_of};
 use muster_storage::state::RowWrite;
@@ -29,14 +29,14 @@ const WRONG: usize = 2;
 #[test]
 #[ignore = "needs the lab"]
 fn a_node_with_altered_rows_is_out_until_it_has_joined_anew() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[("m1", MAC, std::str::from_utf8(WAS)?)])?;
         cluster.transfer(0)?;
         let host = cluster.lab().host("client", Some([10, 77, 0, 20].into()))?;
         let clients = cluster.lab().host("clients", None)?;
         let port = Port::direct(&clients)?;
-        let lease = port.bind(&Client::numbered(1, 0))?;
+        let lease = port.bind(&LabDhcpClient::numbered(1, 0))?;
         cluster.wait_settled(TIMEOUT)?;
 
         let wrong = cluster.node(WRONG);
@@ -80,7 +80,7 @@ fn a_node_with_altered_rows_is_out_until_it_has_joined_anew() -> Result<()> {
         ensure!(script.contains(content::KERNEL), "{script}");
         ensure!(readiness(&cluster)? == 200, "it is not ready");
         let _others = silence_others(&cluster)?;
-        let confirmed = Client::numbered(1, 0).reboot(lease.address());
+        let confirmed = LabDhcpClient::numbered(1, 0).reboot(lease.address());
         port.retransmit_until(&confirmed, MessageType::Ack)
             .map(drop)
     })
@@ -123,7 +123,7 @@ fn alter(dir: &Path) -> Result<()> {
 }
 
 /// Waits until all others show that the node is out. Returns why.
-fn wait_out(cluster: &Cluster) -> Result<String> {
+fn wait_out(cluster: &LabCluster) -> Result<String> {
     let name = cluster.node(WRONG).name();
     wait_until("the node to be out", TIMEOUT, || {
         let mut why = None;
@@ -139,19 +139,19 @@ fn wait_out(cluster: &Cluster) -> Result<String> {
     })
 }
 
-fn readiness(cluster: &Cluster) -> Result<u16> {
+fn readiness(cluster: &LabCluster) -> Result<u16> {
     Ok(cluster.node(WRONG).get("/readyz")?.0)
 }
 
 /// Cuts the others off from DHCP clients.
-fn silence_others(cluster: &Cluster) -> Result<Vec<network::Fault>> {
+fn silence_others(cluster: &LabCluster) -> Result<Vec<network::NetworkFault>> {
     let others = cluster.nodes()[..WRONG].iter();
     others
         .map(|node| network::silence_dhcp(node.host()))
         .collect()
 }
 
-fn serves_nothing(cluster: &Cluster, port: &Port, bound: std::net::Ipv4Addr) -> Result<()> {
+fn serves_nothing(cluster: &LabCluster, port: &Port, bound: std::net::Ipv4Addr) -> Result<()> {
     let node = cluster.node(WRONG);
     wait_until("it to say that it is not ready", TIMEOUT, || {
         Ok((readiness(cluster)? == 503).then_some(()))
@@ -170,11 +170,11 @@ fn serves_nothing(cluster: &Cluster, port: &Port, bound: std::net::Ipv4Addr) -> 
     );
     ensure!(node.metric("muster_raft_diverged")? == 1.0, "no alarm");
     let _others = silence_others(cluster)?;
-    let known = Client::numbered(1, 0);
+    let known = LabDhcpClient::numbered(1, 0);
     for question in [
         known.reboot(bound),
         known.renew(bound),
-        Client::numbered(1, 1).discover(),
+        LabDhcpClient::numbered(1, 1).discover(),
     ] {
         port.send(&question)?;
         let replies = port.replies(&question, SILENCE)?;

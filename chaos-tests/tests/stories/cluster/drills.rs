@@ -3,7 +3,7 @@
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::node::{binary, clean};
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
@@ -16,7 +16,7 @@ const MAC: &str = "02:4d:55:53:54:52";
 #[test]
 #[ignore = "needs the lab"]
 fn a_drill_measures_a_failure_and_leaves_nothing_but_its_report() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[])?;
         let lost = loss(&cluster)?;
@@ -39,7 +39,7 @@ fn a_drill_measures_a_failure_and_leaves_nothing_but_its_report() -> Result<()> 
 }
 
 /// A RELEASE has no answer, so the last one may be applied after the command has ended.
-fn wait_released(cluster: &Cluster) -> Result<()> {
+fn wait_released(cluster: &LabCluster) -> Result<()> {
     wait_until("the client's address to be released", TIMEOUT, || {
         let mut own: Vec<Value> = cluster.cli(&["leases", "list"])?.json()?;
         own.retain(|lease| lease["mac"] == MAC);
@@ -53,13 +53,13 @@ fn wait_released(cluster: &Cluster) -> Result<()> {
 }
 
 /// Runs a drill from a node's host. Returns the exit code and the output.
-fn drill(cluster: &Cluster, on: usize, arguments: &[&str]) -> Result<(i32, String, String)> {
+fn drill(cluster: &LabCluster, on: usize, arguments: &[&str]) -> Result<(i32, String, String)> {
     let all = [arguments, &["--yes", "--minutes", "0.1"]].concat();
     on_host(cluster, on, &all)
 }
 
 /// Runs a drill command on a node's host, which reaches all nodes.
-fn on_host(cluster: &Cluster, on: usize, arguments: &[&str]) -> Result<(i32, String, String)> {
+fn on_host(cluster: &LabCluster, on: usize, arguments: &[&str]) -> Result<(i32, String, String)> {
     let node = cluster.node(on);
     let output = clean(&mut node.host().command(binary()?))
         .arg("--data-dir")
@@ -91,7 +91,7 @@ fn report(drilled: (i32, String, String)) -> Result<Value> {
 }
 
 /// A node falls silent, and comes back by itself.
-fn loss(cluster: &Cluster) -> Result<Value> {
+fn loss(cluster: &LabCluster) -> Result<Value> {
     let leader = cluster.wait_leader(TIMEOUT)?;
     let (on, lost) = ((leader + 1) % 3, (leader + 2) % 3);
     let name = cluster.node(lost).name();
@@ -103,7 +103,7 @@ fn loss(cluster: &Cluster) -> Result<Value> {
 }
 
 /// The leader kills itself, and is started again as its service manager would.
-fn kill(cluster: &Cluster) -> Result<Value> {
+fn kill(cluster: &LabCluster) -> Result<Value> {
     let leader = cluster.wait_leader(TIMEOUT)?;
     let node = cluster.node(leader);
     let report = std::thread::scope(|scope| {
@@ -132,7 +132,7 @@ fn kill(cluster: &Cluster) -> Result<Value> {
 }
 
 /// A drill that would lose the quorum is refused.
-fn refused(cluster: &Cluster) -> Result<()> {
+fn refused(cluster: &LabCluster) -> Result<()> {
     let leader = cluster.wait_leader(TIMEOUT)?;
     let (on, down) = ((leader + 1) % 3, (leader + 2) % 3);
     cluster.node(down).kill()?;

@@ -5,8 +5,8 @@ use std::fs;
 use anyhow::{Result, ensure};
 use muster_chaos::checks::invariant;
 use muster_chaos::faults::network;
-use muster_chaos::lab::cluster::{Cluster, PEER_PORT};
-use muster_chaos::lab::node::Node;
+use muster_chaos::lab::cluster::{LabCluster, PEER_PORT};
+use muster_chaos::lab::node::LabNode;
 use muster_chaos::lab::wait_until;
 use serde_json::Value;
 
@@ -16,7 +16,7 @@ use crate::{TIMEOUT, with_logs};
 #[test]
 #[ignore = "needs the lab"]
 fn a_leader_behind_a_small_mtu_steps_down_and_doctor_suggests_the_mtu() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.transfer(0)?;
         let (broken, other) = (cluster.node(0), cluster.node(1));
@@ -37,7 +37,7 @@ fn a_leader_behind_a_small_mtu_steps_down_and_doctor_suggests_the_mtu() -> Resul
 #[test]
 #[ignore = "needs the lab"]
 fn with_the_peer_port_of_a_node_blocked_the_others_serve_and_name_the_port() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         // The blocked node leads in the first round, and follows in the second.
         for leader in [0, 1] {
@@ -61,7 +61,7 @@ fn with_the_peer_port_of_a_node_blocked_the_others_serve_and_name_the_port() -> 
 #[test]
 #[ignore = "needs the lab"]
 fn the_leader_is_not_drained_while_its_followers_cannot_replicate_to_each_other() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.transfer(0)?;
         let _limit =
@@ -77,7 +77,7 @@ fn the_leader_is_not_drained_while_its_followers_cannot_replicate_to_each_other(
 }
 
 /// The node is live but not ready, and no other node may be taken away.
-fn is_out_of_service(cluster: &Cluster, broken: &Node) -> Result<()> {
+fn is_out_of_service(cluster: &LabCluster, broken: &LabNode) -> Result<()> {
     let (ready, reason) = broken.get("/readyz")?;
     ensure!(ready == 503, "/readyz answers {ready}: {reason}");
     ensure!(broken.get("/healthz")?.0 == 200, "/healthz fails");
@@ -99,7 +99,7 @@ fn is_out_of_service(cluster: &Cluster, broken: &Node) -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn doctor_names_a_cluster_that_was_founded_on_an_unmounted_volume() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let founder = cluster.node(0);
         founder.stop(TIMEOUT)?;

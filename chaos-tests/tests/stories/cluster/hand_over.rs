@@ -5,8 +5,8 @@ use std::time::Instant;
 
 use anyhow::{Result, anyhow, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
 use muster_chaos::lab::wait_until;
 use nix::sys::signal::Signal;
 
@@ -18,7 +18,7 @@ const WRITES: usize = 3;
 #[test]
 #[ignore = "needs the lab"]
 fn a_leader_that_is_stopped_hands_over() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         for round in 0..3 {
             hand_over(&cluster, round)?;
@@ -27,7 +27,7 @@ fn a_leader_that_is_stopped_hands_over() -> Result<()> {
     })
 }
 
-fn hand_over(cluster: &Cluster, round: usize) -> Result<()> {
+fn hand_over(cluster: &LabCluster, round: usize) -> Result<()> {
     let leader = cluster.wait_leader(TIMEOUT)?;
     let writer = (leader + 1) % 3;
     let (stop, written) = (AtomicBool::new(false), AtomicUsize::new(0));
@@ -55,7 +55,7 @@ fn hand_over(cluster: &Cluster, round: usize) -> Result<()> {
 
 /// Stops a leader and waits until it is gone. Another leads at that moment: an election without
 /// its help would only have begun.
-fn watch(cluster: &Cluster, leader: usize) -> Result<()> {
+fn watch(cluster: &LabCluster, leader: usize) -> Result<()> {
     let node = cluster.node(leader);
     let others = [(leader + 1) % 3, (leader + 2) % 3].map(|other| cluster.node(other));
     node.signal(Signal::SIGTERM)?;
@@ -64,7 +64,7 @@ fn watch(cluster: &Cluster, leader: usize) -> Result<()> {
         Ok((!node.is_running()).then_some(()))
     })?;
     let took = began.elapsed();
-    let has_successor = |other: &Node| -> Result<bool> {
+    let has_successor = |other: &LabNode| -> Result<bool> {
         let status = other.quick_status()?;
         Ok(status
             .leader_name()
@@ -87,7 +87,7 @@ fn watch(cluster: &Cluster, leader: usize) -> Result<()> {
 
 /// Creates one profile after another on a node that stays, each of which has to succeed.
 fn write(
-    cluster: &Cluster,
+    cluster: &LabCluster,
     node: usize,
     round: usize,
     stop: &AtomicBool,

@@ -4,7 +4,7 @@ use std::fs;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
@@ -13,7 +13,7 @@ use crate::{MAC, TIMEOUT, curl, with_logs};
 #[test]
 #[ignore = "needs the lab"]
 fn a_late_node_gets_everything_and_a_false_one_nothing() -> Result<()> {
-    let mut cluster = Cluster::found(2)?;
+    let mut cluster = LabCluster::found(2)?;
     content::install(&cluster, &[("m1", MAC, "blue")])?;
     let late = cluster.add_joiner()?;
     wrong_token(&mut cluster)?;
@@ -26,7 +26,7 @@ fn a_late_node_gets_everything_and_a_false_one_nothing() -> Result<()> {
 }
 
 /// The late node has pulled all octets and serves them when it is the only one left.
-fn has_the_octets(cluster: &Cluster, late: usize) -> Result<()> {
+fn has_the_octets(cluster: &LabCluster, late: usize) -> Result<()> {
     let host = cluster.lab().host("client", Some([10, 77, 0, 40].into()))?;
     let node = cluster.node(late);
     let (_, artifacts) = invariant::local(node, "artifacts")?;
@@ -52,7 +52,7 @@ fn has_the_octets(cluster: &Cluster, late: usize) -> Result<()> {
     Ok(())
 }
 
-fn wrong_token(cluster: &mut Cluster) -> Result<()> {
+fn wrong_token(cluster: &mut LabCluster) -> Result<()> {
     let token = cluster.cli(&["cluster", "join-token"])?.ok()?.stdout;
     // Changes one character of the secret, which comes before the cluster's identity.
     let mut wrong: Vec<char> = token.trim().chars().collect();
@@ -63,7 +63,7 @@ fn wrong_token(cluster: &mut Cluster) -> Result<()> {
 }
 
 /// An empty directory, and no flag to found or join.
-fn erased(cluster: &mut Cluster) -> Result<()> {
+fn erased(cluster: &mut LabCluster) -> Result<()> {
     let code = cluster.try_start(&[], TIMEOUT)?;
     ensure!(code == Some(2), "an erased disk: exit {code:?}");
     Ok(())

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow, ensure};
 use muster_chaos::faults::slow_link::SlowLink;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::{Value, json};
 
@@ -18,8 +18,8 @@ fn image() -> String {
 }
 
 /// Old nodes that have the image, and links on which copying it takes minutes.
-fn old_nodes(count: u8) -> Result<(Cluster, Vec<SlowLink>)> {
-    let cluster = Cluster::found(count)?;
+fn old_nodes(count: u8) -> Result<(LabCluster, Vec<SlowLink>)> {
+    let cluster = LabCluster::found(count)?;
     let file = cluster.lab().dir().join("image");
     fs::write(&file, image())?;
     content::upload(&cluster, &file, PATH)?;
@@ -36,7 +36,7 @@ fn old_nodes(count: u8) -> Result<(Cluster, Vec<SlowLink>)> {
     Ok((cluster, links))
 }
 
-fn join(cluster: &mut Cluster) -> Result<()> {
+fn join(cluster: &mut LabCluster) -> Result<()> {
     cluster.add_joiner()?;
     with_logs(cluster, || cluster.wait_settled(TIMEOUT))
 }

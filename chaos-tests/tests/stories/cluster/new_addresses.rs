@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use anyhow::{Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::{Cluster, PEER_PORT};
+use muster_chaos::lab::cluster::{LabCluster, PEER_PORT};
 use muster_chaos::lab::wait_until;
 
 use super::operator::{wait_all_healthy, wait_finding, write_profile};
@@ -13,7 +13,7 @@ use crate::{TIMEOUT, with_logs};
 #[test]
 #[ignore = "needs the lab"]
 fn two_nodes_with_new_addresses_find_each_other() -> Result<()> {
-    let mut cluster = Cluster::found(3)?;
+    let mut cluster = LabCluster::found(3)?;
     move_nodes(&mut cluster, &[0, 1])?;
     with_logs(&cluster, || works_at_the_new_addresses(&cluster))
 }
@@ -21,7 +21,7 @@ fn two_nodes_with_new_addresses_find_each_other() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn three_nodes_with_new_addresses_find_each_other_with_join() -> Result<()> {
-    let mut cluster = Cluster::found(3)?;
+    let mut cluster = LabCluster::found(3)?;
     move_nodes(&mut cluster, &[0, 1, 2])?;
     with_logs(&cluster, || {
         wait_finding(cluster.node(1), "quorum", "--join")?;
@@ -34,7 +34,7 @@ fn three_nodes_with_new_addresses_find_each_other_with_join() -> Result<()> {
     })
 }
 
-fn move_nodes(cluster: &mut Cluster, moved: &[u8]) -> Result<()> {
+fn move_nodes(cluster: &mut LabCluster, moved: &[u8]) -> Result<()> {
     for number in moved {
         let node = cluster.node_mut(usize::from(*number));
         node.stop(TIMEOUT)?;
@@ -45,7 +45,7 @@ fn move_nodes(cluster: &mut Cluster, moved: &[u8]) -> Result<()> {
         .try_for_each(|number| cluster.node(usize::from(*number)).start())
 }
 
-fn works_at_the_new_addresses(cluster: &Cluster) -> Result<()> {
+fn works_at_the_new_addresses(cluster: &LabCluster) -> Result<()> {
     wait_all_healthy(cluster)?;
     for node in cluster.nodes() {
         write_profile(node, node.name(), 10)?;

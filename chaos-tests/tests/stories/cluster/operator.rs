@@ -1,15 +1,15 @@
 //! What an operator does and sees while a node does not work.
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
 use muster_chaos::lab::wait_until;
 use serde_json::Value;
 
 use crate::TIMEOUT;
 
 /// Waits until a profile with so many bytes of text is written through this node.
-pub fn write_profile(node: &Node, name: &str, bytes: usize) -> Result<()> {
+pub fn write_profile(node: &LabNode, name: &str, bytes: usize) -> Result<()> {
     let text = "x".repeat(bytes);
     let profile = format!("kind: profile\nname: {name}\nparams:\n  note: x{text}\n");
     wait_until(&format!("a write through {}", node.name()), TIMEOUT, || {
@@ -19,7 +19,7 @@ pub fn write_profile(node: &Node, name: &str, bytes: usize) -> Result<()> {
 }
 
 /// Waits until `asked` reports this health for `node`.
-pub fn wait_health(asked: &Node, node: &Node, wanted: &str) -> Result<()> {
+pub fn wait_health(asked: &LabNode, node: &LabNode, wanted: &str) -> Result<()> {
     wait_until(&format!("{} to be {wanted}", node.name()), TIMEOUT, || {
         let status = asked.quick_status()?;
         let health = status.health_of(node.name()).context("no health")?;
@@ -29,7 +29,7 @@ pub fn wait_health(asked: &Node, node: &Node, wanted: &str) -> Result<()> {
 }
 
 /// Waits until every node is healthy and ready.
-pub fn wait_all_healthy(cluster: &Cluster) -> Result<()> {
+pub fn wait_all_healthy(cluster: &LabCluster) -> Result<()> {
     cluster.wait_settled(TIMEOUT)?;
     for node in cluster.nodes() {
         wait_health(node, node, "healthy")?;
@@ -41,7 +41,7 @@ pub fn wait_all_healthy(cluster: &Cluster) -> Result<()> {
 }
 
 /// Waits until `doctor` fails with a finding of this check that has this text.
-pub fn wait_finding(asked: &Node, check: &str, text: &str) -> Result<()> {
+pub fn wait_finding(asked: &LabNode, check: &str, text: &str) -> Result<()> {
     wait_until(&format!("doctor to say {text:?}"), TIMEOUT, || {
         let doctor = asked.cli(&["doctor"])?;
         let findings: Vec<Value> = serde_json::from_str(&doctor.stdout)?;

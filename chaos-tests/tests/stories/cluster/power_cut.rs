@@ -9,8 +9,8 @@ use std::path::PathBuf;
 use anyhow::{Result, ensure};
 use muster_chaos::checks::invariant;
 use muster_chaos::clients::writers::{self, Acknowledged};
-use muster_chaos::faults::disk::Disk;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::faults::disk::LoopDisk;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{Lab, content};
 use nix::sys::signal::Signal;
 
@@ -28,7 +28,7 @@ cases! {
 }
 
 fn loses_nothing(rounds: u8) -> Result<()> {
-    let mut site = Site::found()?;
+    let mut site = PowerCutSite::found()?;
     for round in 0..rounds {
         let acknowledged = site.cut_power(round, &[])?;
         with_logs(&site.cluster, || {
@@ -41,7 +41,7 @@ fn loses_nothing(rounds: u8) -> Result<()> {
 }
 
 fn loses_without_syncing(rounds: u8) -> Result<()> {
-    let mut site = Site::found()?;
+    let mut site = PowerCutSite::found()?;
     let mut losing = 0;
     for round in 0..rounds {
         let acknowledged = site.cut_power(round, &["--unsafe-no-sync"])?;
@@ -58,22 +58,22 @@ fn loses_without_syncing(rounds: u8) -> Result<()> {
 }
 
 /// Three nodes on disks of their own.
-struct Site {
-    cluster: Cluster,
-    disks: Vec<Disk>,
+struct PowerCutSite {
+    cluster: LabCluster,
+    disks: Vec<LoopDisk>,
     /// The disks as every round finds them.
     founded: Vec<PathBuf>,
 }
 
-impl Site {
+impl PowerCutSite {
     /// A cluster that was founded long ago, at rest.
     fn found() -> Result<Self> {
         let lab = Lab::new()?;
         let disks = ["n1", "n2", "n3"]
-            .map(|name| Disk::for_node(&lab, name))
+            .map(|name| LoopDisk::for_node(&lab, name))
             .into_iter()
             .collect::<Result<Vec<_>>>()?;
-        let cluster = Cluster::found_in(lab, 3)?;
+        let cluster = LabCluster::found_in(lab, 3)?;
         cluster.apply(content::WIDE_SUBNET)?;
         for node in cluster.nodes() {
             node.stop(TIMEOUT)?;

@@ -6,8 +6,8 @@ use std::thread;
 use anyhow::{Context, Result, anyhow, ensure};
 use muster_chaos::checks::invariant;
 use muster_chaos::clients::writers;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::{Answer, Node, Status};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::{CliAnswer, LabClusterStatus, LabNode};
 use muster_chaos::lab::{content, wait_until};
 
 use crate::{TIMEOUT, with_logs};
@@ -28,7 +28,7 @@ const MOMENTS: [&str; 2] = [
 #[test]
 #[ignore = "needs the lab"]
 fn another_node_completes_what_a_dead_leader_began() -> Result<()> {
-    let mut cluster = Cluster::found(u8::try_from(VOTERS)?)?;
+    let mut cluster = LabCluster::found(u8::try_from(VOTERS)?)?;
     cluster.apply(content::WIDE_SUBNET)?;
     for (round, moment) in (0..).zip(MOMENTS) {
         let leader = cluster.wait_leader(TIMEOUT)?;
@@ -58,10 +58,10 @@ struct Roles {
     new: usize,
 }
 
-fn replace(cluster: &Cluster, roles: &Roles, round: u8, moment: &str) -> Result<()> {
+fn replace(cluster: &LabCluster, roles: &Roles, round: u8, moment: &str) -> Result<()> {
     let [leader, dead, asked, new] =
         [roles.leader, roles.dead, roles.asked, roles.new].map(|index| cluster.node(index));
-    let order = |node: &Node| -> Result<Answer> {
+    let order = |node: &LabNode| -> Result<CliAnswer> {
         node.cli(&[
             "--timeout",
             "1m",
@@ -128,7 +128,7 @@ fn replace(cluster: &Cluster, roles: &Roles, round: u8, moment: &str) -> Result<
 }
 
 /// The most voters that any node saw at a time while something happened.
-fn while_watching(cluster: &Cluster, happens: impl FnOnce() -> Result<()>) -> Result<usize> {
+fn while_watching(cluster: &LabCluster, happens: impl FnOnce() -> Result<()>) -> Result<usize> {
     let over = AtomicBool::new(false);
     thread::scope(|scope| {
         let watching = scope.spawn(|| {
@@ -150,7 +150,7 @@ fn while_watching(cluster: &Cluster, happens: impl FnOnce() -> Result<()>) -> Re
     })
 }
 
-fn voters(status: &Status) -> usize {
+fn voters(status: &LabClusterStatus) -> usize {
     status
         .nodes
         .iter()
@@ -158,14 +158,14 @@ fn voters(status: &Status) -> usize {
         .count()
 }
 
-fn role(status: &Status, node: &Node) -> Option<String> {
+fn role(status: &LabClusterStatus, node: &LabNode) -> Option<String> {
     let mut nodes = status.nodes.iter();
     nodes
         .find(|member| member.name == node.name())
         .map(|member| member.role.clone())
 }
 
-fn is_live(status: &Status, node: &Node) -> bool {
+fn is_live(status: &LabClusterStatus, node: &LabNode) -> bool {
     status
         .nodes
         .iter()

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result};
 use muster_chaos::checks::invariant;
 use muster_chaos::clients::writers;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::content;
 
 use crate::{TIMEOUT, with_logs};
@@ -15,7 +15,7 @@ const OBJECTS: usize = 4;
 #[test]
 #[ignore = "needs the lab"]
 fn nothing_acknowledged_is_lost_by_sigkill_of_all() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(content::WIDE_SUBNET)?;
         for round in 0..2 {
@@ -36,7 +36,7 @@ fn nothing_acknowledged_is_lost_by_sigkill_of_all() -> Result<()> {
 }
 
 /// SIGKILL to all before any is waited for.
-fn kill_all(cluster: &Cluster) -> Result<()> {
+fn kill_all(cluster: &LabCluster) -> Result<()> {
     for node in cluster.nodes() {
         node.signal(nix::sys::signal::Signal::SIGKILL)?;
     }

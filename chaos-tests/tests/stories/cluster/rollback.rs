@@ -6,8 +6,8 @@ use std::process::Command;
 
 use anyhow::{Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
 use muster_chaos::lab::{run, wait_until};
 use nix::sys::signal::Signal;
 
@@ -20,7 +20,7 @@ const NEWER: [&str; 5] = ["newer-1", "newer-2", "newer-3", "newer-4", "newer-5"]
 #[test]
 #[ignore = "needs the lab"]
 fn a_follower_that_was_rolled_back_catches_up_by_itself() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let follower = cluster.node(2);
         copy_and_write(&cluster, &[follower])?;
@@ -41,7 +41,7 @@ fn a_follower_that_was_rolled_back_catches_up_by_itself() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_node_that_was_rolled_back_makes_no_quorum() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let (leader, absent, follower) = (cluster.node(0), cluster.node(1), cluster.node(2));
         copy_and_write(&cluster, &[follower])?;
@@ -63,12 +63,12 @@ fn a_node_that_was_rolled_back_makes_no_quorum() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn two_nodes_that_were_rolled_back_get_the_writes_from_the_third() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let both = [cluster.node(1), cluster.node(2)];
         copy_and_write(&cluster, &both)?;
         both.into_iter().try_for_each(roll_back)?;
-        both.into_iter().try_for_each(Node::start)?;
+        both.into_iter().try_for_each(LabNode::start)?;
         wait_all_healthy(&cluster)?;
         cluster.nodes().iter().try_for_each(has_the_newer_writes)?;
         invariant::same_everywhere(&cluster)
@@ -78,13 +78,13 @@ fn two_nodes_that_were_rolled_back_get_the_writes_from_the_third() -> Result<()>
 #[test]
 #[ignore = "needs the lab"]
 fn the_only_node_with_the_newer_writes_stops_and_keeps_them() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let (intact, both) = (cluster.node(0), [cluster.node(1), cluster.node(2)]);
         copy_and_write(&cluster, &both)?;
         intact.kill()?;
         both.into_iter().try_for_each(roll_back)?;
-        both.into_iter().try_for_each(Node::start)?;
+        both.into_iter().try_for_each(LabNode::start)?;
         for number in 0..10 {
             write_profile(both[0], &format!("other-history-{number}"), 10)?;
         }
@@ -106,12 +106,12 @@ fn the_only_node_with_the_newer_writes_stops_and_keeps_them() -> Result<()> {
     })
 }
 
-fn copy_of(node: &Node) -> PathBuf {
+fn copy_of(node: &LabNode) -> PathBuf {
     node.data_dir().with_extension("copy")
 }
 
 /// Copies the directories of these nodes while the first node leads, and then writes to all nodes.
-fn copy_and_write(cluster: &Cluster, copied: &[&Node]) -> Result<()> {
+fn copy_and_write(cluster: &LabCluster, copied: &[&LabNode]) -> Result<()> {
     cluster.transfer(0)?;
     cluster.wait_settled(TIMEOUT)?;
     for node in copied {
@@ -142,13 +142,13 @@ fn copy_and_write(cluster: &Cluster, copied: &[&Node]) -> Result<()> {
     })
 }
 
-fn roll_back(node: &Node) -> Result<()> {
+fn roll_back(node: &LabNode) -> Result<()> {
     node.kill()?;
     fs::remove_dir_all(node.data_dir())?;
     Ok(fs::rename(copy_of(node), node.data_dir())?)
 }
 
-fn has_the_newer_writes(node: &Node) -> Result<()> {
+fn has_the_newer_writes(node: &LabNode) -> Result<()> {
     for name in NEWER {
         node.cli(&["profiles", "get", name])?.ok()?;
     }

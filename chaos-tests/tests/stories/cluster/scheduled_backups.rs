@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{run, wait_until};
 
 use super::operator::write_profile;
@@ -23,7 +23,7 @@ const FOREIGN: [&str; 2] = ["muster-by-hand.tar", "notes.txt"];
 #[test]
 #[ignore = "needs the lab"]
 fn backups_go_on_without_the_leader_and_only_their_own_files_are_deleted() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let doctor = cluster.cli(&["doctor"])?;
         ensure!(
@@ -81,7 +81,7 @@ fn backups_go_on_without_the_leader_and_only_their_own_files_are_deleted() -> Re
 #[test]
 #[ignore = "needs the lab"]
 fn doctor_names_a_lost_passphrase_file_before_the_next_backup_is_due() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let dir = cluster.lab().dir().join("backups");
         let passphrase = cluster.lab().dir().join("passphrase").display().to_string();
@@ -111,7 +111,7 @@ fn doctor_names_a_lost_passphrase_file_before_the_next_backup_is_due() -> Result
 #[test]
 #[ignore = "needs the lab"]
 fn a_site_is_restored_from_the_copy_that_rclone_has_made() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let (node, lab) = (cluster.node(0), cluster.lab().dir());
         let (dir, offsite) = (lab.join("back ups"), lab.join("offsite"));
@@ -200,7 +200,7 @@ fn a_site_is_restored_from_the_copy_that_rclone_has_made() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_backup_command_that_hangs_is_stopped_and_delays_no_backup() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let (node, dir) = (cluster.node(0), cluster.lab().dir().join("backups"));
         let [passphrase, pids] =
@@ -244,7 +244,7 @@ fn a_backup_command_that_hangs_is_stopped_and_delays_no_backup() -> Result<()> {
 }
 
 /// Restarts each node with a backup every three seconds.
-fn schedule(cluster: &Cluster, dir: &Path, passphrase: &str) -> Result<()> {
+fn schedule(cluster: &LabCluster, dir: &Path, passphrase: &str) -> Result<()> {
     let (dir, keep) = (dir.display().to_string(), KEEP.to_string());
     let files = ["--backup-dir", &dir, "--backup-passphrase-file", passphrase];
     let times = ["--backup-every", "3s", "--backup-keep", &keep];

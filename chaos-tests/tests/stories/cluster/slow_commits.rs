@@ -5,9 +5,9 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use dhcproto::v4::MessageType;
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::faults::disk::Disk;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::faults::disk::LoopDisk;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{Lab, content, wait_until};
 
 use crate::{TIMEOUT, with_logs};
@@ -21,14 +21,17 @@ const APPLIED: &str = "muster_raft_proposals_applied_total";
 #[ignore = "needs the lab"]
 fn slow_commits_do_not_multiply_the_proposals() -> Result<()> {
     let lab = Lab::new()?;
-    let disks = [Disk::for_node(&lab, "n2")?, Disk::for_node(&lab, "n3")?];
-    let cluster = Cluster::found_in(lab, 3)?;
+    let disks = [
+        LoopDisk::for_node(&lab, "n2")?,
+        LoopDisk::for_node(&lab, "n3")?,
+    ];
+    let cluster = LabCluster::found_in(lab, 3)?;
     with_logs(&cluster, || {
         cluster.apply(content::WIDE_SUBNET)?;
         cluster.transfer(0)?;
         let port = Port::direct(&cluster.lab().host("clients", None)?)?;
         let mut requests = Vec::new();
-        for client in (0..CLIENTS).map(|number| Client::numbered(1, number)) {
+        for client in (0..CLIENTS).map(|number| LabDhcpClient::numbered(1, number)) {
             let offer = port.retransmit_until(&client.discover(), MessageType::Offer)?;
             requests.push(client.select(&offer)?);
         }

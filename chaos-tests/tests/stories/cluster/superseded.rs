@@ -4,31 +4,31 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::{Cluster, PEER_PORT};
-use muster_chaos::lab::node::Node;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::{LabCluster, PEER_PORT};
+use muster_chaos::lab::node::LabNode;
 use muster_chaos::lab::{content, run, wait_until};
 
 use crate::{TIMEOUT, with_logs};
 
 const STOPPED: &str = "node `n3` was recovered as cluster";
 
-fn recover(node: &Node) -> Result<()> {
+fn recover(node: &LabNode) -> Result<()> {
     node.cli(&["node", "recover", "--i-know-writes-may-be-lost"])?
         .ok()?;
     node.start()?;
     node.wait_serving(TIMEOUT)
 }
 
-fn start_all(nodes: &[Node]) -> Result<()> {
-    nodes.iter().try_for_each(Node::start)?;
+fn start_all(nodes: &[LabNode]) -> Result<()> {
+    nodes.iter().try_for_each(LabNode::start)?;
     nodes.iter().try_for_each(|node| node.wait_serving(TIMEOUT))
 }
 
 #[test]
 #[ignore = "needs the lab"]
 fn old_nodes_stop_once_the_recovered_one_has_resumed() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(content::SUBNET)?;
         cluster.wait_settled(TIMEOUT)?;
@@ -52,7 +52,10 @@ fn old_nodes_stop_once_the_recovered_one_has_resumed() -> Result<()> {
         }
         survivor.kill()?;
         let port = Port::direct(&cluster.lab().host("clients", None)?)?;
-        let offer = port.first(&Client::numbered(1, 1).discover(), Duration::from_secs(2))?;
+        let offer = port.first(
+            &LabDhcpClient::numbered(1, 1).discover(),
+            Duration::from_secs(2),
+        )?;
         ensure!(offer.is_none(), "an old node offers an address");
 
         for node in old {
@@ -73,7 +76,7 @@ fn old_nodes_stop_once_the_recovered_one_has_resumed() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_drill_on_a_copy_stops_nothing() -> Result<()> {
-    let mut cluster = Cluster::found(3)?;
+    let mut cluster = LabCluster::found(3)?;
     let copy = cluster.prepare_joiner()?;
     with_logs(&cluster, || {
         let (member, copy) = (cluster.node(2), cluster.node(copy));

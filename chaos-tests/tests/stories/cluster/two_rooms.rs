@@ -4,12 +4,12 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::faults::network;
 use muster_chaos::faults::slow_link::SlowLink;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::{Answer, Node};
-use muster_chaos::lab::{Host, content, service_address, wait_until};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::{CliAnswer, LabNode};
+use muster_chaos::lab::{LabHost, content, service_address, wait_until};
 use serde_json::Value;
 
 use super::operator::{wait_all_healthy, wait_finding, write_profile};
@@ -33,8 +33,8 @@ macs: ['52:54:00:00:00:50']
 bootenv: live
 ";
 
-fn site() -> Result<Cluster> {
-    let mut cluster = Cluster::found(2)?;
+fn site() -> Result<LabCluster> {
+    let mut cluster = LabCluster::found(2)?;
     for (node, room) in cluster.nodes().iter().zip(ROOMS) {
         node.stop(TIMEOUT)?;
         node.start_with(&["--room", room])?;
@@ -50,7 +50,7 @@ fn site() -> Result<Cluster> {
 }
 
 /// Uploads a file whose contents are its path.
-fn upload(cluster: &Cluster, node: &Node, path: &str, flags: &[&str]) -> Result<Answer> {
+fn upload(cluster: &LabCluster, node: &LabNode, path: &str, flags: &[&str]) -> Result<CliAnswer> {
     let file = cluster.lab().dir().join("upload");
     fs::write(&file, path)?;
     let file = file.display().to_string();
@@ -58,7 +58,7 @@ fn upload(cluster: &Cluster, node: &Node, path: &str, flags: &[&str]) -> Result<
 }
 
 /// Waits until `cluster status` says for each room whether the site survives its loss.
-fn wait_survives(node: &Node, wanted: [bool; 2]) -> Result<()> {
+fn wait_survives(node: &LabNode, wanted: [bool; 2]) -> Result<()> {
     wait_until("the verdicts on the rooms", TIMEOUT, || {
         let status: Value = GUIDE.run(node, "cluster status")?.json()?;
         let rooms = status["rooms"].as_array().context("no rooms")?;
@@ -69,8 +69,8 @@ fn wait_survives(node: &Node, wanted: [bool; 2]) -> Result<()> {
 }
 
 /// A new client gets a lease, and a machine its script and its kernel at the virtual IP.
-fn lease_and_boot(cluster: &Cluster, machine: &Host, number: u32) -> Result<()> {
-    let lease = Port::direct(machine)?.bind(&Client::numbered(1, number).pxe())?;
+fn lease_and_boot(cluster: &LabCluster, machine: &LabHost, number: u32) -> Result<()> {
+    let lease = Port::direct(machine)?.bind(&LabDhcpClient::numbered(1, number).pxe())?;
     let witness = cluster.node(WITNESS).address();
     ensure!(lease.server() != Some(witness), "{lease:?}");
     let base = format!("http://{}:8091", service_address::ADDRESS);

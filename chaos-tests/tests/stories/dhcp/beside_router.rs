@@ -2,8 +2,8 @@
 
 use anyhow::{Result, ensure};
 use dhcproto::v4::MessageType;
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::content;
 use muster_chaos::lab::daemon::Daemon;
 use muster_chaos::lab::wait_until;
@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::{TIMEOUT, with_logs};
 
 /// The advice of the doctor's finding about another DHCP server, if it has one.
-fn advice(cluster: &Cluster) -> Result<Option<String>> {
+fn advice(cluster: &LabCluster) -> Result<Option<String>> {
     let findings: Vec<Value> = serde_json::from_str(&cluster.cli(&["doctor", "--probe"])?.stdout)?;
     let rogue = findings
         .iter()
@@ -23,7 +23,7 @@ fn advice(cluster: &Cluster) -> Result<Option<String>> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_second_dhcp_server_gets_a_warning_and_proxy_mode_satisfies_the_doctor() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     let _router = Daemon::router(cluster.lab(), &[])?;
     with_logs(&cluster, || {
         let applied = cluster
@@ -55,7 +55,7 @@ fn a_second_dhcp_server_gets_a_warning_and_proxy_mode_satisfies_the_doctor() -> 
 #[test]
 #[ignore = "needs the lab"]
 fn without_a_router_init_makes_muster_the_dhcp_server_once() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let init = |file: &str| {
             let out = cluster.lab().dir().join(file).display().to_string();
@@ -80,8 +80,10 @@ fn without_a_router_init_makes_muster_the_dhcp_server_once() -> Result<()> {
         ensure!(settings["protect_in_use"] == true, "{settings:#}");
 
         let host = cluster.lab().host("clients", None)?;
-        Port::direct(&host)?
-            .retransmit_until(&Client::numbered(1, 0).discover(), MessageType::Offer)?;
+        Port::direct(&host)?.retransmit_until(
+            &LabDhcpClient::numbered(1, 0).discover(),
+            MessageType::Offer,
+        )?;
 
         for (file, refusal) in [("site.yaml", "exists"), ("again.yaml", "already set up")] {
             let again = init(file)?;

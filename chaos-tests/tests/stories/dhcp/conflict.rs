@@ -4,9 +4,9 @@ use std::net::Ipv4Addr;
 
 use anyhow::{Context, Result, ensure};
 use dhcproto::v4::relay::RelayInfo;
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
 use muster_chaos::lab::wait_until;
 use serde_json::Value;
 
@@ -21,11 +21,11 @@ lease_secs: 3600
 ";
 
 /// Two addresses for two clients: they ask until this one is no longer offered.
-fn ask_until_declined(cluster: &Cluster, port: &Port, address: &str) -> Result<Value> {
+fn ask_until_declined(cluster: &LabCluster, port: &Port, address: &str) -> Result<Value> {
     let mut number = 0;
     wait_until("the address to be quarantined", TIMEOUT, || {
         number = 3 - number.max(1);
-        port.send(&Client::numbered(1, number).discover())?;
+        port.send(&LabDhcpClient::numbered(1, number).discover())?;
         let leases: Vec<Value> = cluster.cli(&["leases", "list", "-o", "json"])?.json()?;
         let declined = |lease: &Value| {
             lease.get("address") == Some(&address.into())
@@ -38,7 +38,7 @@ fn ask_until_declined(cluster: &Cluster, port: &Port, address: &str) -> Result<V
 #[test]
 #[ignore = "needs the lab"]
 fn an_address_that_is_in_use_behind_a_relay_is_quarantined() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(&SUBNET.replace("10.77.0.", "10.78.0."))?;
         let relay = cluster.lab().host("relay", Some([10, 77, 0, 9].into()))?;
@@ -48,12 +48,12 @@ fn an_address_that_is_in_use_behind_a_relay_is_quarantined() -> Result<()> {
             let route = ["route", "add", "10.78.0.0/24", "via", "10.77.0.9"];
             node.host().run("ip", &route)?;
         }
-        let servers: Vec<Ipv4Addr> = cluster.nodes().iter().map(Node::address).collect();
+        let servers: Vec<Ipv4Addr> = cluster.nodes().iter().map(LabNode::address).collect();
         let link = RelayInfo::LinkSelection([10, 78, 0, 1].into());
         let port = Port::relay(&relay, &servers, vec![link])?;
         ask_until_declined(&cluster, &port, "10.78.0.150")?;
         let bound = wait_until("the other address to be had", TIMEOUT, || {
-            port.bind(&Client::numbered(1, 1)).map(Some)
+            port.bind(&LabDhcpClient::numbered(1, 1)).map(Some)
         })?;
         ensure!(
             bound.address().octets() == [10, 78, 0, 151],
@@ -67,7 +67,7 @@ fn an_address_that_is_in_use_behind_a_relay_is_quarantined() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn an_address_that_is_in_use_is_quarantined() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(SUBNET)?;
         let _squatter = cluster
@@ -92,7 +92,7 @@ fn an_address_that_is_in_use_is_quarantined() -> Result<()> {
             "{event:#}"
         );
         // The other address is free, and must not be treated as in use.
-        let client = Client::numbered(1, 1);
+        let client = LabDhcpClient::numbered(1, 1);
         let bound = wait_until("the other address to be had", TIMEOUT, || {
             port.bind(&client).map(Some)
         })?;
@@ -114,7 +114,7 @@ fn an_address_that_is_in_use_is_quarantined() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn the_last_address_of_a_pool_is_probed() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let lab = cluster.lab();
         let squatter = lab.host("squatter", Some([10, 77, 0, 150].into()))?;
@@ -129,7 +129,7 @@ fn the_last_address_of_a_pool_is_probed() -> Result<()> {
             let pool = format!("[{address}]");
             cluster.apply(&SUBNET.replace("[10.77.0.150-10.77.0.151]", &pool))?;
             cluster.wait_settled(TIMEOUT)?;
-            let discover = Client::numbered(2, last).discover();
+            let discover = LabDhcpClient::numbered(2, last).discover();
             port.send(&discover)?;
             let offer = port.first(&discover, TIMEOUT)?.context("an offer")?;
             ensure!(offer.address().to_string() == address, "{offer:?}");

@@ -6,9 +6,9 @@ use anyhow::{Result, ensure};
 use dhcproto::v4::relay::RelayInfo;
 use dhcproto::v4::{DhcpOption, MessageType};
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
 use muster_chaos::lab::{content, wait_until};
 
 use crate::{TIMEOUT, with_logs};
@@ -21,7 +21,12 @@ const RACK: &str = "\
 ";
 
 /// Waits until `leases why` and `boot explain` of a client have a text, or lack it, at each node.
-fn wait_told(cluster: &Cluster, client: &Client, text: &str, is_told: bool) -> Result<()> {
+fn wait_told(
+    cluster: &LabCluster,
+    client: &LabDhcpClient,
+    text: &str,
+    is_told: bool,
+) -> Result<()> {
     let mac = client.to_string();
     for node in cluster.nodes() {
         for command in [
@@ -44,7 +49,7 @@ fn wait_told(cluster: &Cluster, client: &Client, text: &str, is_told: bool) -> R
 #[test]
 #[ignore = "needs the lab"]
 fn a_spare_takes_over_the_address_of_its_port_once_the_old_device_is_gone() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(RACK)?;
         cluster.wait_settled(TIMEOUT)?;
@@ -53,13 +58,13 @@ fn a_spare_takes_over_the_address_of_its_port_once_the_old_device_is_gone() -> R
             node.host()
                 .run("ip", &["route", "add", "10.78.0.0/24", "via", "10.77.0.9"])?;
         }
-        let servers: Vec<Ipv4Addr> = cluster.nodes().iter().map(Node::address).collect();
+        let servers: Vec<Ipv4Addr> = cluster.nodes().iter().map(LabNode::address).collect();
         let information = vec![
             RelayInfo::LinkSelection([10, 78, 0, 1].into()),
             RelayInfo::AgentCircuitId(b"Gi7".to_vec()),
         ];
         let port = Port::relay(&relay, &servers, information)?;
-        let (old, spare) = (Client::numbered(1, 0), Client::numbered(1, 1));
+        let (old, spare) = (LabDhcpClient::numbered(1, 0), LabDhcpClient::numbered(1, 1));
         let offered = || {
             Ok::<_, anyhow::Error>(
                 port.retransmit_until(&spare.discover(), MessageType::Offer)?
@@ -87,12 +92,12 @@ fn a_spare_takes_over_the_address_of_its_port_once_the_old_device_is_gone() -> R
 #[ignore = "needs the lab"]
 fn every_node_says_why_a_u_boot_board_got_no_boot_file_until_it_gets_one() -> Result<()> {
     const WHY: &str = "Muster has no boot loader for U-Boot";
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(content::SUBNET)?;
         let host = cluster.lab().host("clients", None)?;
         let port = Port::direct(&host)?;
-        let mut board = Client::numbered(1, 0);
+        let mut board = LabDhcpClient::numbered(1, 0);
         board
             .options
             .push(DhcpOption::ClassIdentifier(b"U-Boot.armv8".to_vec()));

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use dhcproto::v4::DhcpOption;
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::daemon::Daemon;
 use muster_chaos::lab::dns_server::{self, DnsProduct, DnsServer, NO_TRANSFERS, OPEN, READ_ONLY};
 use muster_chaos::lab::ipv6::{self, Families};
@@ -65,24 +65,24 @@ fn zone() -> String {
     )
 }
 
-fn patch(cluster: &Cluster, kind: &str, key: &str, fields: &str) -> Result<()> {
+fn patch(cluster: &LabCluster, kind: &str, key: &str, fields: &str) -> Result<()> {
     cluster
         .cli(&[kind, "patch", key, "-p", fields])?
         .ok()
         .map(drop)
 }
 
-fn patch_zone(cluster: &Cluster, fields: &str) -> Result<()> {
+fn patch_zone(cluster: &LabCluster, fields: &str) -> Result<()> {
     patch(cluster, "zones", "lab.example.org", fields)
 }
 
-fn reserve(cluster: &Cluster, name: &str, last: u8) -> Result<()> {
+fn reserve(cluster: &LabCluster, name: &str, last: u8) -> Result<()> {
     cluster.apply(&format!(
         "{{kind: reservation, address: 10.77.0.{last}, mac: '52:54:00:00:01:{last:02x}', name: {name}}}"
     ))
 }
 
-fn unreserve(cluster: &Cluster, last: u8) -> Result<()> {
+fn unreserve(cluster: &LabCluster, last: u8) -> Result<()> {
     let address = format!("10.77.0.{last}");
     cluster
         .cli(&["reservations", "delete", &address])?
@@ -91,7 +91,7 @@ fn unreserve(cluster: &Cluster, last: u8) -> Result<()> {
 }
 
 fn lease(port: &Port, number: u32, name: &str) -> Result<Ipv4Addr> {
-    let mut client = Client::numbered(7, number);
+    let mut client = LabDhcpClient::numbered(7, number);
     client.options.push(DhcpOption::Hostname(name.to_owned()));
     Ok(port.bind(&client)?.address())
 }
@@ -149,7 +149,7 @@ fn expect(server: &DnsServer, zones: &[&str], what: &str, expected: &[&Vec<Strin
 }
 
 /// Waits until `doctor` says a text, or no longer says it.
-pub(super) fn doctor(cluster: &Cluster, text: &str, is_said: bool) -> Result<()> {
+pub(super) fn doctor(cluster: &LabCluster, text: &str, is_said: bool) -> Result<()> {
     wait_until(&format!("doctor about `{text}`"), CHECKED, || {
         let said = cluster.cli(&["doctor"])?.stdout;
         ensure!(
@@ -160,7 +160,7 @@ pub(super) fn doctor(cluster: &Cluster, text: &str, is_said: bool) -> Result<()>
     })
 }
 
-fn metric(cluster: &Cluster, name: &str, is_right: impl Fn(f64) -> bool) -> Result<()> {
+fn metric(cluster: &LabCluster, name: &str, is_right: impl Fn(f64) -> bool) -> Result<()> {
     wait_until(name, TIMEOUT, || {
         let value = cluster.node(cluster.leader()?).metric(name)?;
         ensure!(is_right(value), "it is {value}");
@@ -171,7 +171,7 @@ fn metric(cluster: &Cluster, name: &str, is_right: impl Fn(f64) -> bool) -> Resu
 fn the_records_are_right_after_leases_a_rename_an_expiry_a_restart_and_a_killed_leader(
     make: DnsProduct,
 ) -> Result<()> {
-    let cluster = Cluster::found_in(Lab::with(Families::Both)?, 3)?;
+    let cluster = LabCluster::found_in(Lab::with(Families::Both)?, 3)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE, REVERSE6];
         let mut server = DnsServer::new(cluster.lab(), make)?;
@@ -189,7 +189,7 @@ fn the_records_are_right_after_leases_a_rename_an_expiry_a_restart_and_a_killed_
 
         let port = Port::direct(&cluster.lab().host("clients", None)?)?;
         let address = port
-            .bind(&Client::new([0x52, 0x54, 0, 0, 0, 0x50]))?
+            .bind(&LabDhcpClient::new([0x52, 0x54, 0, 0, 0, 0x50]))?
             .address();
         let web1 = cluster.lab().client(MAC)?;
         web1.run("sysctl", &["-w", "net.ipv6.conf.eth0.disable_ipv6=0"])?;
@@ -288,7 +288,7 @@ fn the_records_are_right_after_leases_a_rename_an_expiry_a_restart_and_a_killed_
 }
 
 fn what_others_write_at_a_published_name_stays_as_it_is(make: DnsProduct) -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
         let mut server = DnsServer::new(cluster.lab(), make)?;
@@ -381,7 +381,7 @@ fn what_others_write_at_a_published_name_stays_as_it_is(make: DnsProduct) -> Res
 fn publishing_returns_to_the_primary_from_a_server_that_takes_no_updates(
     make: DnsProduct,
 ) -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
         let config = zones.map(|zone| (zone, OPEN));
@@ -409,7 +409,7 @@ fn publishing_returns_to_the_primary_from_a_server_that_takes_no_updates(
 }
 
 /// Pauses the zone, and waits until its task has ended with all that it knew.
-fn pause(cluster: &Cluster) -> Result<()> {
+fn pause(cluster: &LabCluster) -> Result<()> {
     metric(cluster, "muster_dns_update_up", |up| up == 1.0)?;
     patch_zone(cluster, "publish: paused")?;
     metric(cluster, "muster_dns_update_up", |up| up == 0.0)
@@ -418,7 +418,7 @@ fn pause(cluster: &Cluster) -> Result<()> {
 fn names_below_a_wildcard_alias_are_published_and_withdrawn_without_transfers(
     make: DnsProduct,
 ) -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
         let config = zones.map(|zone| (zone, NO_TRANSFERS));
@@ -450,7 +450,7 @@ fn names_below_a_wildcard_alias_are_published_and_withdrawn_without_transfers(
 }
 
 fn the_same_record_of_another_cluster_is_a_conflict(make: DnsProduct) -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
         let mut server = DnsServer::new(cluster.lab(), make)?;
@@ -487,7 +487,7 @@ fn large_site(hosts: u32) -> (String, Vec<String>) {
 }
 
 fn a_machine_has_its_primary_address_and_the_name_of_its_os(make: DnsProduct) -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
         let mut server = DnsServer::new(cluster.lab(), make)?;
@@ -516,7 +516,7 @@ fn a_machine_has_its_primary_address_and_the_name_of_its_os(make: DnsProduct) ->
 }
 
 /// Waits until the leader has worked through all names.
-fn wait_idle(cluster: &Cluster) -> Result<()> {
+fn wait_idle(cluster: &LabCluster) -> Result<()> {
     let waiting = r#"muster_dns_update_names{zone="lab.example.org",state="waiting""#;
     metric(cluster, waiting, |count| count == 0.0)
 }
@@ -531,7 +531,7 @@ mod long {
     /// The time is printed for the performance page.
     fn ten_thousand_hosts_are_published(make: DnsProduct) -> Result<()> {
         const HOSTS: u32 = 10_000;
-        let cluster = Cluster::found(3)?;
+        let cluster = LabCluster::found(3)?;
         with_logs(&cluster, || {
             let zones = [FORWARD, REVERSE];
             let mut server = DnsServer::new(cluster.lab(), make)?;

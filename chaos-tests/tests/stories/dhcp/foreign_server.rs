@@ -2,8 +2,8 @@
 
 use anyhow::{Context, Result, ensure};
 use dhcproto::v4::{DhcpOption, MessageType};
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
@@ -12,7 +12,7 @@ use crate::{TIMEOUT, with_logs};
 #[test]
 #[ignore = "needs the lab"]
 fn a_foreign_server_is_told_of() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[])?;
         cluster.wait_settled(TIMEOUT)?;
@@ -20,7 +20,7 @@ fn a_foreign_server_is_told_of() -> Result<()> {
         let port = Port::direct(&host)?;
         // Clients take its offers, by broadcasts that all nodes receive.
         for number in 0..5 {
-            let client = Client::numbered(1, number);
+            let client = LabDhcpClient::numbered(1, number);
             // Retransmits, as clients do.
             let offer = port.retransmit_until(&client.discover(), MessageType::Offer)?;
             let mut taken = client.select(&offer)?;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use muster_chaos::clients::dhcp::{Client, Port, Reply};
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::{Host, wait_until};
+use muster_chaos::clients::dhcp::{LabDhcpClient, LabDhcpReply, Port};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::{LabHost, wait_until};
 
 use crate::{TIMEOUT, with_logs};
 
@@ -29,7 +29,7 @@ const ANSWER: Duration = Duration::from_secs(1);
 #[test]
 #[ignore = "needs the lab"]
 fn interfaces_are_followed() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         cluster.apply(SUBNETS)?;
         let host = cluster.node(0).host();
@@ -54,15 +54,15 @@ fn interfaces_are_followed() -> Result<()> {
 /// Waits until clients are served under an address of the node.
 fn served(port: &Port, family: u8, server: &str) -> Result<()> {
     let mut number = 0;
-    let offer: Reply = wait_until(&format!("offers of {server}"), TIMEOUT, || {
+    let offer: LabDhcpReply = wait_until(&format!("offers of {server}"), TIMEOUT, || {
         number += 1;
-        let discover = Client::numbered(family, number).discover();
+        let discover = LabDhcpClient::numbered(family, number).discover();
         port.send(&discover)?;
         let answer = port.first(&discover, ANSWER)?;
-        let from = |reply: &Reply| reply.server().is_some_and(|it| it.to_string() == server);
+        let from = |reply: &LabDhcpReply| reply.server().is_some_and(|it| it.to_string() == server);
         Ok(answer.filter(from))
     })?;
-    let client = Client::numbered(family, number);
+    let client = LabDhcpClient::numbered(family, number);
     let bound = port.bind(&client)?;
     ensure!(
         bound.address() == offer.address(),
@@ -73,7 +73,7 @@ fn served(port: &Port, family: u8, server: &str) -> Result<()> {
     Ok(())
 }
 
-fn ip(host: &Host, arguments: &str) -> Result<()> {
+fn ip(host: &LabHost, arguments: &str) -> Result<()> {
     let arguments: Vec<&str> = arguments.split(' ').collect();
     host.run("ip", &arguments).map(drop)
 }

@@ -5,8 +5,8 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 use dhcproto::v4::MessageType;
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::dhcp::{Client, Port, RETRIES, Reply};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::{LabDhcpClient, LabDhcpReply, Port, RETRIES};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::content;
 
 use crate::{TIMEOUT, with_logs};
@@ -14,7 +14,7 @@ use crate::{TIMEOUT, with_logs};
 #[test]
 #[ignore = "needs the lab"]
 fn between_offer_and_request() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(content::SUBNET)?;
         let host = cluster.lab().host("clients", None)?;
@@ -25,7 +25,7 @@ fn between_offer_and_request() -> Result<()> {
     })
 }
 
-fn between(cluster: &Cluster, port: &Port, family: u8) -> Result<()> {
+fn between(cluster: &LabCluster, port: &Port, family: u8) -> Result<()> {
     let leader = cluster.wait_leader(TIMEOUT)?;
     let dead = cluster.node(leader).address();
     // The client's hash decides which node offers, so one for the leader is found soon.
@@ -55,9 +55,13 @@ fn between(cluster: &Cluster, port: &Port, family: u8) -> Result<()> {
     invariant::one_owner_everywhere(cluster)
 }
 
-fn offered_by(port: &Port, family: u8, server: std::net::Ipv4Addr) -> Result<(Client, Reply)> {
+fn offered_by(
+    port: &Port,
+    family: u8,
+    server: std::net::Ipv4Addr,
+) -> Result<(LabDhcpClient, LabDhcpReply)> {
     for number in 0..50 {
-        let client = Client::numbered(family, number);
+        let client = LabDhcpClient::numbered(family, number);
         let offer = port.retransmit_until(&client.discover(), MessageType::Offer)?;
         if offer.server() == Some(server) {
             return Ok((client, offer));

@@ -2,9 +2,9 @@
 
 use anyhow::{Context, Result, ensure};
 use dhcproto::v4::MessageType;
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::clients::ethernet::mac_text;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
@@ -13,12 +13,12 @@ use crate::{TIMEOUT, with_logs};
 #[test]
 #[ignore = "needs the lab"]
 fn any_node_tells_the_story_of_a_lease() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[])?;
         let host = cluster.lab().host("clients", None)?;
         let port = Port::direct(&host)?;
-        let client = Client::numbered(1, 0);
+        let client = LabDhcpClient::numbered(1, 0);
         let lease = port.bind(&client)?;
         let (mac, address) = (mac_text(client.mac), lease.address().to_string());
         // A client that moved: only the node that sent the NAK remembers it, but all show it.

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::wait_until;
 use serde_json::Value;
 
@@ -20,7 +20,7 @@ lease_secs: 3600
 #[test]
 #[ignore = "needs the lab"]
 fn a_staging_network_is_loaded_and_audited() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(SUBNET)?;
         let relay = cluster.lab().host("relay", Some([10, 77, 0, 2].into()))?;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use dhcproto::v4::MessageType;
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::clients::ethernet::mac;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{content, wait_until};
 
 use crate::{MAC, TIMEOUT, wait_finding, with_logs};
@@ -17,14 +17,14 @@ const OTHER_MAC: &str = "52:54:00:00:00:51";
 /// How long to wait before concluding that nobody answers.
 const SILENCE: Duration = Duration::from_secs(2);
 
-fn reserve(cluster: &Cluster, mac: &str) -> Result<()> {
+fn reserve(cluster: &LabCluster, mac: &str) -> Result<()> {
     cluster.apply(&format!(
         "kind: reservation\naddress: {RESERVED}\nmac: '{mac}'\n"
     ))
 }
 
-fn on_site(is_enabled: bool, story: impl FnOnce(&Cluster, &Port) -> Result<()>) -> Result<()> {
-    let cluster = Cluster::found(3)?;
+fn on_site(is_enabled: bool, story: impl FnOnce(&LabCluster, &Port) -> Result<()>) -> Result<()> {
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(content::SUBNET)?;
         cluster.apply(&format!(
@@ -39,7 +39,7 @@ fn on_site(is_enabled: bool, story: impl FnOnce(&Cluster, &Port) -> Result<()>) 
 }
 
 /// Kills all nodes and starts the first. Its status, its log and the doctor must say this.
-fn come_back_alone(cluster: &Cluster, said: &str) -> Result<()> {
+fn come_back_alone(cluster: &LabCluster, said: &str) -> Result<()> {
     cluster.wait_settled(TIMEOUT)?;
     for node in cluster.nodes() {
         node.kill()?;
@@ -56,7 +56,7 @@ fn come_back_alone(cluster: &Cluster, said: &str) -> Result<()> {
 #[ignore = "needs the lab"]
 fn by_default_it_says_that_it_serves_no_lease() -> Result<()> {
     on_site(false, |cluster, port| {
-        let client = Client::new(mac(MAC)?);
+        let client = LabDhcpClient::new(mac(MAC)?);
         port.bind(&client)?;
         come_back_alone(cluster, "neither grants nor confirms any lease")?;
         ensure!(port.first(&client.discover(), SILENCE)?.is_none());
@@ -69,11 +69,11 @@ fn by_default_it_says_that_it_serves_no_lease() -> Result<()> {
 fn with_the_setting_it_serves_reservations_until_the_others_are_back() -> Result<()> {
     on_site(true, |cluster, port| {
         come_back_alone(cluster, "gives short leases for reservations by MAC")?;
-        let client = Client::new(mac(MAC)?);
+        let client = LabDhcpClient::new(mac(MAC)?);
         let lease = port.bind(&client)?;
         ensure!((lease.address(), lease.seconds()) == (RESERVED, Some(120)));
         ensure!(
-            port.first(&Client::numbered(1, 1).discover(), SILENCE)?
+            port.first(&LabDhcpClient::numbered(1, 1).discover(), SILENCE)?
                 .is_none()
         );
 
@@ -101,7 +101,7 @@ fn a_changed_reservation_waits_for_a_node_that_is_down_or_removed() -> Result<()
         cluster.node(2).kill()?;
         reserve(cluster, OTHER_MAC)?;
         wait_finding(cluster, "until node `n3` is back or removed")?;
-        let meanwhile = port.bind(&Client::new(mac(OTHER_MAC)?))?;
+        let meanwhile = port.bind(&LabDhcpClient::new(mac(OTHER_MAC)?))?;
         ensure!(meanwhile.address() != RESERVED && meanwhile.seconds() == Some(120));
         ensure!(
             cluster
@@ -132,7 +132,7 @@ fn it_shortens_no_running_lease_but_renews_its_own() -> Result<()> {
         // The answer to a direct renewal would go to an address that no host of the lab has.
         let relay = cluster.lab().host("relay", Some([10, 77, 0, 5].into()))?;
         let port = Port::relay(&relay, &[cluster.node(0).address()], Vec::new())?;
-        let client = Client::new(mac(MAC)?);
+        let client = LabDhcpClient::new(mac(MAC)?);
         ensure!(port.bind(&client)?.seconds() == Some(3600));
         come_back_alone(cluster, "gives short leases for reservations by MAC")?;
         ensure!(port.first(&client.renew(RESERVED), SILENCE)?.is_none());

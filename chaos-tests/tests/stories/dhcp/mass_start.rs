@@ -6,8 +6,8 @@ use anyhow::{Result, ensure};
 use muster_chaos::checks::invariant;
 use muster_chaos::clients::dhcp::load::{self, Arrivals, Task, Timeouts};
 use muster_chaos::clients::dhcp::summary::Latency;
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::wait_until;
 use nix::sys::signal::Signal;
 
@@ -36,7 +36,7 @@ fn all_machines_are_served_after_a_power_cut() -> Result<()> {
 }
 
 fn start_at_once(machines: u32) -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(SUBNET)?;
         cluster.wait_settled(TIMEOUT)?;
@@ -47,7 +47,7 @@ fn start_at_once(machines: u32) -> Result<()> {
         for node in cluster.nodes() {
             node.start()?;
         }
-        let tasks = (0..machines).map(|number| Task::acquire(Client::numbered(1, number)));
+        let tasks = (0..machines).map(|number| Task::acquire(LabDhcpClient::numbered(1, number)));
         let arrivals = Arrivals::PerSecond(f64::from(machines / SPREAD_SECS));
         let outcome = load::run(&port, tasks, arrivals, &Timeouts::rom(), |_| false)?;
         let took = Latency::of(outcome.given.iter().map(|one| one.took))?;
@@ -67,7 +67,7 @@ fn start_at_once(machines: u32) -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn what_waited_for_too_long_is_not_answered() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(SUBNET)?;
         cluster.wait_settled(TIMEOUT)?;
@@ -75,7 +75,7 @@ fn what_waited_for_too_long_is_not_answered() -> Result<()> {
         for node in cluster.nodes() {
             node.freeze()?;
         }
-        let discover = Client::numbered(1, 1).discover();
+        let discover = LabDhcpClient::numbered(1, 1).discover();
         let sent = Instant::now();
         port.send(&discover)?;
         // The request becomes stale.
@@ -94,7 +94,7 @@ fn what_waited_for_too_long_is_not_answered() -> Result<()> {
         })?;
         let answer = port.first(&discover, Duration::ZERO)?;
         ensure!(answer.is_none(), "answered after {:?}", sent.elapsed());
-        port.bind(&Client::numbered(1, 2)).map(|_| ())
+        port.bind(&LabDhcpClient::numbered(1, 2)).map(|_| ())
     })
 }
 

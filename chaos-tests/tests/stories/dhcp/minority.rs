@@ -6,11 +6,11 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, ensure};
 use dhcproto::v4::MessageType;
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::dhcp::{Client, Port, Reply};
+use muster_chaos::clients::dhcp::{LabDhcpClient, LabDhcpReply, Port};
 use muster_chaos::clients::tftp::{self, Settings};
 use muster_chaos::faults::network;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
@@ -25,14 +25,14 @@ const SILENCE: Duration = Duration::from_secs(2);
 #[test]
 #[ignore = "needs the lab"]
 fn a_node_alone_confirms_and_serves_but_promises_nothing_new() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[("m1", MAC, "blue")])?;
         let host = cluster.lab().host("clients", None)?;
         let port = Port::direct(&host)?;
         for alone in [cluster.leader()?, (cluster.leader()? + 1) % 3] {
             let family = u8::try_from(alone)?;
-            let client = Client::numbered(family, 0);
+            let client = LabDhcpClient::numbered(family, 0);
             let lease = port.bind(&client)?;
             cluster.wait_settled(TIMEOUT)?;
             {
@@ -53,7 +53,7 @@ fn a_node_alone_confirms_and_serves_but_promises_nothing_new() -> Result<()> {
             }
             cluster.wait_settled(TIMEOUT)?;
             knows_its_mode(&cluster, alone, false)?;
-            let newcomer = port.bind(&Client::numbered(family, 9))?;
+            let newcomer = port.bind(&LabDhcpClient::numbered(family, 9))?;
             ensure!(newcomer.address() != lease.address(), "given twice");
             invariant::same_everywhere(&cluster)?;
         }
@@ -66,7 +66,7 @@ fn a_node_alone_confirms_and_serves_but_promises_nothing_new() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn what_a_node_alone_confirmed_after_its_release_is_not_given_to_others() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[("m1", MAC, "blue")])?;
         let host = cluster.lab().host("clients", None)?;
@@ -74,7 +74,7 @@ fn what_a_node_alone_confirmed_after_its_release_is_not_given_to_others() -> Res
         let alone = (cluster.leader()? + 1) % 3;
         let others = || (0..3).filter(|index| *index != alone);
         let other = cluster.node(cluster.leader()?).address();
-        let (returner, leaver) = (Client::numbered(1, 0), Client::numbered(1, 1));
+        let (returner, leaver) = (LabDhcpClient::numbered(1, 0), LabDhcpClient::numbered(1, 1));
         let (kept, left) = (port.bind(&returner)?, port.bind(&leaver)?);
         cluster.wait_settled(TIMEOUT)?;
         {
@@ -114,12 +114,17 @@ fn what_a_node_alone_confirmed_after_its_release_is_not_given_to_others() -> Res
 }
 
 /// A lease as a node shows it.
-fn lease(node: &Node, granted: &Reply) -> Result<Value> {
+fn lease(node: &LabNode, granted: &LabDhcpReply) -> Result<Value> {
     let address = granted.address().to_string();
     node.cli(&["leases", "get", &address, "-o", "json"])?.json()
 }
 
-fn wait_lease(node: &Node, granted: &Reply, what: &str, is: impl Fn(&Value) -> bool) -> Result<()> {
+fn wait_lease(
+    node: &LabNode,
+    granted: &LabDhcpReply,
+    what: &str,
+    is: impl Fn(&Value) -> bool,
+) -> Result<()> {
     wait_until(&format!("{} {what}", granted.address()), TIMEOUT, || {
         Ok(is(&lease(node, granted)?).then_some(()))
     })
@@ -127,7 +132,7 @@ fn wait_lease(node: &Node, granted: &Reply, what: &str, is: impl Fn(&Value) -> b
 
 /// A node says that it is in minority mode, or that it was: in its status, its metrics and its log,
 /// and afterwards as an event of the cluster.
-fn knows_its_mode(cluster: &Cluster, alone: usize, in_minority: bool) -> Result<()> {
+fn knows_its_mode(cluster: &LabCluster, alone: usize, in_minority: bool) -> Result<()> {
     let node = cluster.node(alone);
     wait_until("the mode to be known", TIMEOUT, || {
         let status = node.quick_status()?;
@@ -164,7 +169,7 @@ fn knows_its_mode(cluster: &Cluster, alone: usize, in_minority: bool) -> Result<
 }
 
 /// Cuts a node off from the others, and the others off from DHCP clients.
-fn cut_off(cluster: &Cluster, alone: usize) -> Result<Vec<network::Fault>> {
+fn cut_off(cluster: &LabCluster, alone: usize) -> Result<Vec<network::NetworkFault>> {
     let node = cluster.node(alone).host();
     let others = (0..3).filter(|index| *index != alone);
     let mut faults = Vec::new();
@@ -175,9 +180,9 @@ fn cut_off(cluster: &Cluster, alone: usize) -> Result<Vec<network::Fault>> {
     Ok(faults)
 }
 
-fn promises_nothing(cluster: &Cluster, port: &Port, alone: usize, family: u8) -> Result<()> {
-    let newcomer = Client::numbered(family, 1);
-    let stranger = Client::numbered(family, 2);
+fn promises_nothing(cluster: &LabCluster, port: &Port, alone: usize, family: u8) -> Result<()> {
+    let newcomer = LabDhcpClient::numbered(family, 1);
+    let stranger = LabDhcpClient::numbered(family, 2);
     let questions = [
         newcomer.discover(),
         stranger.reboot([192, 168, 9, 9].into()),
@@ -209,7 +214,7 @@ fn promises_nothing(cluster: &Cluster, port: &Port, alone: usize, family: u8) ->
     Ok(())
 }
 
-fn serves(cluster: &Cluster, alone: usize) -> Result<()> {
+fn serves(cluster: &LabCluster, alone: usize) -> Result<()> {
     let node = cluster.node(alone);
     let address = [10, 77, 0, 20 + u8::try_from(alone)?].into();
     let client = cluster.lab().host(&format!("curl{alone}"), Some(address))?;
@@ -224,7 +229,7 @@ fn serves(cluster: &Cluster, alone: usize) -> Result<()> {
 
 /// GRUB's configuration waits in vain for a quorum, one request after the other. That must not delay loaders beyond the
 /// firmware's time-out.
-fn serves_a_rack(own: Ipv4Addr, node: &Node) -> Result<()> {
+fn serves_a_rack(own: Ipv4Addr, node: &LabNode) -> Result<()> {
     std::thread::scope(|scope| {
         let mut configurations: Vec<_> = (0..RACK)
             .map(|number| {

@@ -12,11 +12,11 @@ use std::process::Child;
 
 use anyhow::{Context, Result, ensure};
 use dhcproto::v4::MessageType;
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::dns_server;
 use muster_chaos::lab::service_address::{self, ADDRESS};
-use muster_chaos::lab::{Host, wait_until};
+use muster_chaos::lab::{LabHost, wait_until};
 
 use crate::{TIMEOUT, with_logs};
 
@@ -27,7 +27,7 @@ cases! {
 }
 
 /// A server. `LEASES` and `CONFIG` stand for its files, `SECRET` for its key, and `LAST` for the end of its pool.
-struct Kind {
+struct OldServerKind {
     format: &'static str,
     command: &'static str,
     config: &'static str,
@@ -35,7 +35,7 @@ struct Kind {
     ready: &'static str,
 }
 
-const ISC: Kind = Kind {
+const ISC: OldServerKind = OldServerKind {
     format: "isc",
     command: "dhcpd -f -d --no-pid -cf CONFIG -lf LEASES eth0",
     config: r#"authoritative; ping-check off; option ntp-servers 10.77.0.9;
@@ -44,7 +44,7 @@ const ISC: Kind = Kind {
     ready: "Server starting service",
 };
 
-const KEA: Kind = Kind {
+const KEA: OldServerKind = OldServerKind {
     format: "kea",
     command: "kea-dhcp4 -c CONFIG",
     config: r#"{"Dhcp4": {
@@ -57,7 +57,7 @@ const KEA: Kind = Kind {
     ready: "DHCP4_STARTED",
 };
 
-const DNSMASQ: Kind = Kind {
+const DNSMASQ: OldServerKind = OldServerKind {
     format: "dnsmasq",
     command: "dnsmasq -d -C CONFIG",
     config: "port=0\nno-ping\ndhcp-leasefile=LEASES\ndhcp-range=10.77.0.100,LAST,255.255.255.0\n\
@@ -73,13 +73,13 @@ const LEASES: &str = "old.leases";
 const KEA_DDNS_CONFIG: &str = "kea-dhcp-ddns.conf";
 
 /// An old server that runs, at the address that Muster will take.
-struct Running<'a> {
-    host: &'a Host,
+struct RunningOldServer<'a> {
+    host: &'a LabHost,
     process: Child,
 }
 
-impl<'a> Running<'a> {
-    fn start(site: &'a Site<'_>) -> Result<Self> {
+impl<'a> RunningOldServer<'a> {
+    fn start(site: &'a MigratingSite<'_>) -> Result<Self> {
         let (kind, host) = (site.kind, &site.host);
         let file = |name| host.lab().dir().join(name);
         let filled = |text: &str| {
@@ -112,7 +112,7 @@ impl<'a> Running<'a> {
     }
 
     /// Captures what the server receives and sends.
-    fn capture(host: &'a Host, file: &str) -> Result<Self> {
+    fn capture(host: &'a LabHost, file: &str) -> Result<Self> {
         let log = host.lab().dir().join("tcpdump.log");
         let mut command = host.command("tcpdump");
         command.args([
@@ -141,7 +141,7 @@ impl<'a> Running<'a> {
     }
 }
 
-impl Drop for Running<'_> {
+impl Drop for RunningOldServer<'_> {
     fn drop(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();
@@ -150,17 +150,17 @@ impl Drop for Running<'_> {
 }
 
 /// The steps of docs/guides/migrate/from-a-dhcp-server.md.
-struct Site<'a> {
-    kind: &'a Kind,
+struct MigratingSite<'a> {
+    kind: &'a OldServerKind,
     /// The number of addresses in the pool.
     pool: u32,
-    cluster: &'a Cluster,
-    host: Host,
-    relay: Host,
+    cluster: &'a LabCluster,
+    host: LabHost,
+    relay: LabHost,
 }
 
-impl<'a> Site<'a> {
-    fn new(kind: &'a Kind, pool: u32, cluster: &'a Cluster) -> Result<Self> {
+impl<'a> MigratingSite<'a> {
+    fn new(kind: &'a OldServerKind, pool: u32, cluster: &'a LabCluster) -> Result<Self> {
         Ok(Self {
             kind,
             pool,
@@ -186,9 +186,9 @@ impl<'a> Site<'a> {
     }
 
     /// Starts the old server without leases, and applies its imported configuration.
-    fn prepare(&self) -> Result<Running<'_>> {
+    fn prepare(&self) -> Result<RunningOldServer<'_>> {
         fs::write(self.path(LEASES), "")?;
-        let old = Running::start(self)?;
+        let old = RunningOldServer::start(self)?;
         let (format, config, out) = (self.kind.format, self.path("old.conf"), self.path("site"));
         let second_config = self.path(KEA_DDNS_CONFIG);
         let config = match fs::exists(&second_config)? {
@@ -222,7 +222,7 @@ impl<'a> Site<'a> {
     }
 
     /// Kills the old server. Returns how many leases it had.
-    fn take_over(&self, old: Running<'_>) -> Result<usize> {
+    fn take_over(&self, old: RunningOldServer<'_>) -> Result<usize> {
         drop(old);
         let count = self.import_leases()?;
         self.switch(OFF, ON)?;
@@ -230,12 +230,12 @@ impl<'a> Site<'a> {
         Ok(count)
     }
 
-    fn give_back(&self) -> Result<Running<'_>> {
+    fn give_back(&self) -> Result<RunningOldServer<'_>> {
         self.switch(ON, OFF)?;
         self.start_old_server()
     }
 
-    fn start_old_server(&self) -> Result<Running<'_>> {
+    fn start_old_server(&self) -> Result<RunningOldServer<'_>> {
         self.cluster
             .apply("{kind: settings, name: cluster, service_addresses: []}")?;
         wait_until("the nodes to give up the address", TIMEOUT, || {
@@ -245,7 +245,7 @@ impl<'a> Site<'a> {
         })?;
         let leases = self.run(&format!("leases export --format {}", self.kind.format))?;
         fs::write(self.path(LEASES), leases)?;
-        let old = Running::start(self)?;
+        let old = RunningOldServer::start(self)?;
         self.relay.run("ip", &["neighbour", "flush", "all"])?;
         Ok(old)
     }
@@ -259,8 +259,8 @@ struct Clients {
 
 impl Clients {
     /// Every second one has an identifier, with the bytes that lease files escape. Some are firmware.
-    fn client(number: u32) -> Client {
-        let client = Client::numbered(1, number);
+    fn client(number: u32) -> LabDhcpClient {
+        let client = LabDhcpClient::numbered(1, number);
         let client = if number % 10 == 1 {
             client.pxe()
         } else {
@@ -305,16 +305,16 @@ impl Clients {
     }
 }
 
-fn move_in_and_back(kind: &Kind) -> Result<()> {
-    let cluster = Cluster::found(3)?;
+fn move_in_and_back(kind: &OldServerKind) -> Result<()> {
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
-        let site = Site::new(kind, 40, &cluster)?;
+        let site = MigratingSite::new(kind, 40, &cluster)?;
         let mut clients = Clients {
             port: site.port()?,
             addresses: BTreeMap::new(),
         };
         let old = site.prepare()?;
-        let capture = Running::capture(&site.host, &site.path("old.pcap"))?;
+        let capture = RunningOldServer::capture(&site.host, &site.path("old.pcap"))?;
         clients.start(0..10)?;
         assert_eq!(site.import_leases()?, 10);
         wait_until("the capture to have all clients", TIMEOUT, || {

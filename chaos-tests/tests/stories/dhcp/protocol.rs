@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use dhcproto::v4::{MessageType, OptionCode};
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::dhcp::{Client, Port, Reply};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::{LabDhcpClient, LabDhcpReply, Port};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
@@ -20,7 +20,7 @@ const SILENCE: Duration = Duration::from_secs(2);
 #[test]
 #[ignore = "needs the lab"]
 fn three_nodes_speak_as_one_server() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(content::SUBNET)?;
         cluster.wait_settled(TIMEOUT)?;
@@ -39,12 +39,12 @@ fn three_nodes_speak_as_one_server() -> Result<()> {
 fn one_answer_to_each(port: &Port) -> Result<()> {
     let mut replies = Vec::new();
     for number in 0..20 {
-        let discover = Client::numbered(0, number).discover();
+        let discover = LabDhcpClient::numbered(0, number).discover();
         port.send(&discover)?;
         let deadline = Instant::now() + TIMEOUT;
         while !replies
             .iter()
-            .any(|reply: &Reply| reply.message.xid() == discover.xid())
+            .any(|reply: &LabDhcpReply| reply.message.xid() == discover.xid())
         {
             replies.push(port.next(deadline)?.context("nobody offers")?);
         }
@@ -71,8 +71,8 @@ fn one_answer_to_each(port: &Port) -> Result<()> {
     Ok(())
 }
 
-fn inform(cluster: &Cluster, port: &Port) -> Result<()> {
-    let client = Client::numbered(1, 0);
+fn inform(cluster: &LabCluster, port: &Port) -> Result<()> {
+    let client = LabDhcpClient::numbered(1, 0);
     let address = Ipv4Addr::new(10, 77, 0, 90);
     let inform = client.inform(address);
     let node = cluster.node(0);
@@ -105,7 +105,7 @@ fn inform(cluster: &Cluster, port: &Port) -> Result<()> {
 }
 
 fn renew_and_rebind(port: &Port) -> Result<()> {
-    let client = Client::numbered(2, 0);
+    let client = LabDhcpClient::numbered(2, 0);
     let ack = port.bind(&client)?;
     ensure!(ack.server().is_some(), "no identifier");
     // The ACK names another node than its sender, if that one was late.
@@ -147,7 +147,7 @@ fn renew_and_rebind(port: &Port) -> Result<()> {
         rebound.kind()
     );
 
-    let stranger = Client::numbered(2, 1).renew(ack.address());
+    let stranger = LabDhcpClient::numbered(2, 1).renew(ack.address());
     port.send(&stranger)?;
     let replies = port.replies(&stranger, SILENCE)?;
     ensure!(
@@ -160,8 +160,8 @@ fn renew_and_rebind(port: &Port) -> Result<()> {
     Ok(())
 }
 
-fn decline(cluster: &Cluster, port: &Port) -> Result<()> {
-    let client = Client::numbered(3, 0);
+fn decline(cluster: &LabCluster, port: &Port) -> Result<()> {
+    let client = LabDhcpClient::numbered(3, 0);
     let ack = port.bind(&client)?;
     let (address, server) = (ack.address(), ack.server().context("no identifier")?);
     port.send(&client.decline(address, server))?;
@@ -174,7 +174,7 @@ fn decline(cluster: &Cluster, port: &Port) -> Result<()> {
     })?;
     let again = port.bind(&client)?;
     ensure!(again.address() != address, "it is given the same again");
-    let other = Client::numbered(3, 1).reboot(address);
+    let other = LabDhcpClient::numbered(3, 1).reboot(address);
     port.send(&other)?;
     let replies = port.replies(&other, SILENCE)?;
     ensure!(
@@ -186,8 +186,8 @@ fn decline(cluster: &Cluster, port: &Port) -> Result<()> {
     Ok(())
 }
 
-fn release(cluster: &Cluster, port: &Port) -> Result<()> {
-    let client = Client::numbered(4, 0);
+fn release(cluster: &LabCluster, port: &Port) -> Result<()> {
+    let client = LabDhcpClient::numbered(4, 0);
     let ack = port.bind(&client)?;
     let (address, server) = (ack.address(), ack.server().context("no identifier")?);
     let state = |wanted: &str| {
@@ -215,7 +215,7 @@ fn release(cluster: &Cluster, port: &Port) -> Result<()> {
 
 /// INIT-REBOOT: right, wrong, of another network, and of somebody who is not known.
 fn remembered(port: &Port) -> Result<()> {
-    let client = Client::numbered(5, 0);
+    let client = LabDhcpClient::numbered(5, 0);
     let ack = port.bind(&client)?;
     let right = port.retransmit_until(&client.reboot(ack.address()), MessageType::Ack)?;
     ensure!(right.address() == ack.address(), "{}", right.address());
@@ -224,7 +224,7 @@ fn remembered(port: &Port) -> Result<()> {
         ensure!(nak.address().is_unspecified(), "a NAK with an address");
         ensure!(nak.to == Ipv4Addr::BROADCAST, "a NAK to {}", nak.to);
     }
-    let stranger = Client::numbered(5, 1);
+    let stranger = LabDhcpClient::numbered(5, 1);
     port.retransmit_until(&stranger.reboot([192, 168, 9, 9].into()), MessageType::Nak)?;
     let unknown = stranger.reboot([10, 77, 0, 197].into());
     port.send(&unknown)?;
@@ -238,12 +238,12 @@ fn remembered(port: &Port) -> Result<()> {
 }
 
 fn who_boots(port: &Port) -> Result<()> {
-    let plain = Client::numbered(6, 0);
+    let plain = LabDhcpClient::numbered(6, 0);
     let offer = port.retransmit_until(&plain.discover(), MessageType::Offer)?;
     ensure!(!offer.boots(), "an operating system is told what to boot");
     let ack = port.retransmit_until(&plain.select(&offer)?, MessageType::Ack)?;
     ensure!(!ack.boots(), "an operating system is told what to boot");
-    let rom = Client::numbered(6, 1).pxe();
+    let rom = LabDhcpClient::numbered(6, 1).pxe();
     let offer = port.retransmit_until(&rom.discover(), MessageType::Offer)?;
     ensure!(offer.boots(), "a ROM is not told what to boot");
     Ok(())

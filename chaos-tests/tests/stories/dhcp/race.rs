@@ -4,10 +4,10 @@
 use anyhow::{Result, anyhow, ensure};
 use dhcproto::v4::relay::RelayInfo;
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::dhcp::load::{self, Binding, Outcome};
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::load::{self, Binding, DhcpLoadOutcome};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::clients::ethernet::mac_text;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::wait_until;
 
 use crate::{TIMEOUT, with_logs};
@@ -39,7 +39,7 @@ const LOST: &str = "muster_dhcp_rejected_total";
 #[test]
 #[ignore = "needs the lab"]
 fn no_address_has_two_owners() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(SMALL)?;
         let ports = places(&cluster)?;
@@ -61,7 +61,7 @@ fn no_address_has_two_owners() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn the_last_addresses_are_found() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(TIGHT)?;
         let ports = places(&cluster)?;
@@ -74,7 +74,7 @@ fn the_last_addresses_are_found() -> Result<()> {
 }
 
 /// One port on the nodes' segment and two behind relays.
-fn places(cluster: &Cluster) -> Result<Vec<Port>> {
+fn places(cluster: &LabCluster) -> Result<Vec<Port>> {
     let lab = cluster.lab();
     let servers: Vec<_> = cluster.nodes().iter().map(|node| node.address()).collect();
     let mut ports = vec![Port::direct(&lab.host("clients", None)?)?];
@@ -101,7 +101,7 @@ fn race(
             .map(|((family, port), count)| scope.spawn(move || run(port, family, count, at_once)))
             .collect();
         let happened = meanwhile();
-        let outcomes: Result<Vec<Outcome>> = crowds
+        let outcomes: Result<Vec<DhcpLoadOutcome>> = crowds
             .into_iter()
             .map(|crowd| crowd.join().map_err(|_| anyhow!("a crowd broke"))?)
             .collect();
@@ -123,15 +123,15 @@ fn race(
     Ok(given)
 }
 
-fn run(port: &Port, family: u8, count: u32, at_once: usize) -> Result<Outcome> {
-    let clients: Vec<Client> = (0..count)
-        .map(|number| Client::numbered(family, number))
+fn run(port: &Port, family: u8, count: u32, at_once: usize) -> Result<DhcpLoadOutcome> {
+    let clients: Vec<LabDhcpClient> = (0..count)
+        .map(|number| LabDhcpClient::numbered(family, number))
         .collect();
     load::acquire(port, &clients, at_once, |_| false)
 }
 
 /// All nodes agree, and what clients were given is recorded for them.
-fn recorded(cluster: &Cluster, node: usize, given: &[Binding]) -> Result<()> {
+fn recorded(cluster: &LabCluster, node: usize, given: &[Binding]) -> Result<()> {
     invariant::one_owner_everywhere(cluster)?;
     let bound = invariant::bound(cluster.node(node))?;
     for one in given {

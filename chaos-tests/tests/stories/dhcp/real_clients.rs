@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::dhcp::programs::{Kind, Running};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::programs::{DhcpProgramKind, RunningDhcpClient};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::wait_until;
 
 use crate::{TIMEOUT, with_logs};
@@ -25,21 +25,25 @@ lease_secs: 20
 #[test]
 #[ignore = "needs the lab"]
 fn udhcpc_obtains_renews_and_releases() -> Result<()> {
-    through(Kind::Udhcpc, "02:6d:00:00:00:01", "domain")
+    through(DhcpProgramKind::Udhcpc, "02:6d:00:00:00:01", "domain")
 }
 
 #[test]
 #[ignore = "needs the lab"]
 fn dhclient_obtains_renews_and_releases() -> Result<()> {
-    through(Kind::Dhclient, "02:6d:00:00:00:02", "new_domain_name")
+    through(
+        DhcpProgramKind::Dhclient,
+        "02:6d:00:00:00:02",
+        "new_domain_name",
+    )
 }
 
-fn through(kind: Kind, mac: &str, domain: &str) -> Result<()> {
-    let cluster = Cluster::found(3)?;
+fn through(kind: DhcpProgramKind, mac: &str, domain: &str) -> Result<()> {
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(SUBNET)?;
         let host = cluster.lab().client(mac)?;
-        let mut client = Running::start(kind, &host, &[])?;
+        let mut client = RunningDhcpClient::start(kind, &host, &[])?;
         let first = client.wait_given(1, TIMEOUT)?;
         ensure!(first.seconds == 20, "a lease of {} s", first.seconds);
         ensure!(
@@ -64,7 +68,7 @@ fn through(kind: Kind, mac: &str, domain: &str) -> Result<()> {
             first.address
         );
 
-        if kind == Kind::Udhcpc {
+        if kind == DhcpProgramKind::Udhcpc {
             client.renew()?;
         }
         let second = client.wait_given(2, Duration::from_secs(30))?;

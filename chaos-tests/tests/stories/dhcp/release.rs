@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use dhcproto::v4::{DhcpOption, MessageType};
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
@@ -19,7 +19,11 @@ const OFFER_TIMEOUT: Duration = Duration::from_secs(20);
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Binds and releases an address. Returns it if it becomes free, and None if a node keeps it because of its start.
-fn pass_through(cluster: &Cluster, port: &Port, client: &Client) -> Result<Option<Ipv4Addr>> {
+fn pass_through(
+    cluster: &LabCluster,
+    port: &Port,
+    client: &LabDhcpClient,
+) -> Result<Option<Ipv4Addr>> {
     let ack = port.bind(client)?;
     cluster.wait_settled(TIMEOUT)?;
     let address = ack.address();
@@ -38,7 +42,7 @@ fn pass_through(cluster: &Cluster, port: &Port, client: &Client) -> Result<Optio
 }
 
 /// Each DISCOVER is a new one. A retransmitted one would also get an address that is on offer to another client.
-fn wait_for_offer(port: &Port, client: &Client, address: Ipv4Addr) -> Result<()> {
+fn wait_for_offer(port: &Port, client: &LabDhcpClient, address: Ipv4Addr) -> Result<()> {
     wait_until(&format!("an offer of {address}"), OFFER_TIMEOUT, || {
         let discover = client.discover();
         port.send(&discover)?;
@@ -50,14 +54,14 @@ fn wait_for_offer(port: &Port, client: &Client, address: Ipv4Addr) -> Result<()>
 #[test]
 #[ignore = "needs the lab"]
 fn a_released_address_goes_to_a_client_that_asks_for_it() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(content::SUBNET)?;
         let host = cluster.lab().host("clients", None)?;
         let port = Port::direct(&host)?;
-        let freed = pass_through(&cluster, &port, &Client::numbered(1, 0))?;
+        let freed = pass_through(&cluster, &port, &LabDhcpClient::numbered(1, 0))?;
         let address = freed.context("a new node keeps the address")?;
-        let mut next = Client::numbered(1, 1);
+        let mut next = LabDhcpClient::numbered(1, 1);
         next.options.push(DhcpOption::RequestedIpAddress(address));
         wait_for_offer(&port, &next, address)
     })
@@ -67,7 +71,7 @@ fn a_released_address_goes_to_a_client_that_asks_for_it() -> Result<()> {
 #[ignore = "needs the lab"]
 fn soon_after_a_restart_the_released_address_of_a_full_pool_goes_to_the_next_client() -> Result<()>
 {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(&content::SUBNET.replace("-10.77.0.199", ""))?;
         for node in cluster.nodes() {
@@ -78,9 +82,9 @@ fn soon_after_a_restart_the_released_address_of_a_full_pool_goes_to_the_next_cli
         let host = cluster.lab().host("clients", None)?;
         let port = Port::direct(&host)?;
         let address = wait_until("the nodes to vouch for releases", START_TIMEOUT, || {
-            pass_through(&cluster, &port, &Client::numbered(1, 0))
+            pass_through(&cluster, &port, &LabDhcpClient::numbered(1, 0))
         })?;
-        let next = Client::numbered(1, 1);
+        let next = LabDhcpClient::numbered(1, 1);
         wait_for_offer(&port, &next, address)?;
         port.bind(&next).map(drop)
     })

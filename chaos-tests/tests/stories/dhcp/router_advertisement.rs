@@ -4,8 +4,8 @@ use std::net::{Ipv6Addr, SocketAddrV6};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::{Host, content, wait_until};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::{LabHost, content, wait_until};
 use socket2::{Domain, Protocol, Socket, Type};
 
 use crate::{TIMEOUT, with_logs};
@@ -16,7 +16,7 @@ const FOLLOWED: Duration = Duration::from_secs(10);
 #[test]
 #[ignore = "needs the lab"]
 fn solicitations_are_answered_where_the_subnet_says_so() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         cluster.apply(&content::subnet_without_advertisements())?;
         let host = cluster.lab().client("52:54:00:00:00:60")?;
@@ -61,7 +61,7 @@ fn solicitations_are_answered_where_the_subnet_says_so() -> Result<()> {
 }
 
 /// Sends a solicitation with this hop limit from the host's link-local address.
-fn solicit(host: &Host, hop_limit: u32) -> Result<()> {
+fn solicit(host: &LabHost, hop_limit: u32) -> Result<()> {
     host.inside(|| {
         let socket = Socket::new(Domain::IPV6, Type::RAW, Some(Protocol::ICMPV6))?;
         socket.bind_device(Some(b"eth0"))?;
@@ -74,12 +74,12 @@ fn solicit(host: &Host, hop_limit: u32) -> Result<()> {
     })
 }
 
-fn advertisements(host: &Host) -> Result<u64> {
+fn advertisements(host: &LabHost) -> Result<u64> {
     count(host, "Icmp6InRouterAdvertisements")
 }
 
 /// Whether no earlier answer is still on its way.
-fn quiet(host: &Host) -> Result<Option<()>> {
+fn quiet(host: &LabHost) -> Result<Option<()>> {
     let before = advertisements(host)?;
     solicit(host, 255)?;
     wait_until("an answer", FOLLOWED, || {
@@ -88,7 +88,7 @@ fn quiet(host: &Host) -> Result<Option<()>> {
     Ok((advertisements(host)? == before + 1).then_some(()))
 }
 
-fn count(host: &Host, counter: &str) -> Result<u64> {
+fn count(host: &LabHost, counter: &str) -> Result<u64> {
     let counters = host.run("cat", &["/proc/net/snmp6"])?;
     let line = counters
         .lines()

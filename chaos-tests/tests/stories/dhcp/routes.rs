@@ -6,9 +6,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use dhcproto::v4::{Message, MessageType};
 use dhcproto::{Decodable, Encodable};
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::{Host, run, wait_until};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::{LabHost, run, wait_until};
 
 use crate::{TIMEOUT, with_logs};
 
@@ -26,7 +26,7 @@ const RELAY: Ipv4Addr = Ipv4Addr::new(10, 78, 0, 1);
 const NEAR: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 20);
 
 /// A router with clients behind it, on the nodes' network and by `far` on a cable to the first node.
-fn router(cluster: &Cluster) -> Result<Host> {
+fn router(cluster: &LabCluster) -> Result<LabHost> {
     let relay = cluster.lab().host("relay", Some(NEAR))?;
     let node = cluster.node(0).host();
     node.cable("prov", &relay, "far")?;
@@ -42,20 +42,20 @@ fn router(cluster: &Cluster) -> Result<Host> {
     Ok(relay)
 }
 
-fn ip(host: &Host, arguments: &str) -> Result<()> {
+fn ip(host: &LabHost, arguments: &str) -> Result<()> {
     let arguments: Vec<&str> = arguments.split(' ').collect();
     host.run("ip", &arguments).map(drop)
 }
 
-fn set(host: &Host, value: &str) -> Result<()> {
+fn set(host: &LabHost, value: &str) -> Result<()> {
     host.run("sysctl", &["-qw", &format!("net.ipv4.{value}")])
         .map(drop)
 }
 
 /// A client behind the relay is served by `server`, and renews there by itself.
-fn served_by(relay: &Host, server: Ipv4Addr) -> Result<()> {
+fn served_by(relay: &LabHost, server: Ipv4Addr) -> Result<()> {
     let port = relay.inside(|| Port::relay_at(RELAY, &[server], Vec::new()))?;
-    let client = Client::numbered(1, 1);
+    let client = LabDhcpClient::numbered(1, 1);
     let ack = port.bind(&client)?;
     ensure!(*ack.from.ip() == server, "the answer is from {}", ack.from);
     ensure!(
@@ -87,7 +87,7 @@ fn served_by(relay: &Host, server: Ipv4Addr) -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn replies_take_the_way_that_the_routes_say() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         cluster.apply(SUBNET)?;
         let relay = router(&cluster)?;
@@ -114,7 +114,7 @@ fn replies_take_the_way_that_the_routes_say() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn an_address_on_the_loopback_is_served() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         cluster.apply(SUBNET)?;
         let relay = router(&cluster)?;

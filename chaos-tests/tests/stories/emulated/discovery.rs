@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::proof::{self, Degree};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::controllers::emulators::{self, Emulator};
 use muster_chaos::lab::controllers::{Controllers, Make, PASSWORD, USER};
 use muster_chaos::lab::machine::{Firmware, Machine};
-use muster_chaos::lab::server::{self, Server};
-use muster_chaos::lab::{self, Host, content, machine_disk, payload, wait_until};
+use muster_chaos::lab::server::{self, LabServer};
+use muster_chaos::lab::{self, LabHost, content, machine_disk, payload, wait_until};
 use serde_json::Value;
 
 use crate::power::{bmc_set, machines};
@@ -51,17 +51,17 @@ const DEBIAN: Image = Image {
 };
 
 /// Three nodes with the discovery system and a small image, an operator, and the empty disk of a machine.
-struct Site {
-    cluster: Cluster,
-    operator: Host,
+struct DiscoverySite {
+    cluster: LabCluster,
+    operator: LabHost,
     image: Image,
     /// The machine, for QEMU.
     arguments: Vec<String>,
 }
 
-impl Site {
+impl DiscoverySite {
     fn run(image: Image, story: impl FnOnce(&Self) -> Result<()>) -> Result<()> {
-        let cluster = Cluster::found(3)?;
+        let cluster = LabCluster::found(3)?;
         let operator = cluster.lab().host("admin", Some([10, 77, 0, 3].into()))?;
         let mut arguments =
             machine_disk::empty(cluster.lab(), image.disk_mebibytes, "nvme,serial=S4EVNX0N")?;
@@ -156,7 +156,7 @@ impl Site {
         .map(drop)
     }
 
-    fn is_reached(&self, server: &mut Server<'_>) -> Result<()> {
+    fn is_reached(&self, server: &mut LabServer<'_>) -> Result<()> {
         server.wait_for(self.image.ready, self.image.patience)?;
         let machine: Value = machines(&self.cluster, &format!("get {NAME}"))?.json()?;
         ensure!(machine["install"]["phase"] == "installed", "{machine:#}");
@@ -180,8 +180,8 @@ impl Site {
         address: &str,
         inside: &[String],
         done: impl Fn() -> Vec<&'static str> + 'a,
-    ) -> Result<Server<'a>> {
-        let mut server = Server::new(
+    ) -> Result<LabServer<'a>> {
+        let mut server = LabServer::new(
             self.cluster.lab(),
             MAC,
             [&self.arguments, inside].concat(),
@@ -193,7 +193,7 @@ impl Site {
         Ok(server)
     }
 
-    fn provisions_by_redfish<'a>(&'a self, controllers: &'a Controllers) -> Result<Server<'a>> {
+    fn provisions_by_redfish<'a>(&'a self, controllers: &'a Controllers) -> Result<LabServer<'a>> {
         controllers.get(0).serial = SERIAL.to_owned();
         self.provisions(&controllers.url(0), &[], || controllers.get(0).done.clone())
     }
@@ -202,7 +202,7 @@ impl Site {
 #[test]
 #[ignore = "needs the lab"]
 fn one_rule_installs_an_unknown_machine() -> Result<()> {
-    Site::run(SMALL, |site| {
+    DiscoverySite::run(SMALL, |site| {
         let controllers = Controllers::start(site.cluster.lab(), 1)?;
         site.provisions_by_redfish(&controllers)?;
         let hardware = site.hardware()?;
@@ -223,7 +223,7 @@ fn one_rule_installs_an_unknown_machine() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_waiting_machine_shuts_down_by_the_button() -> Result<()> {
-    Site::run(SMALL, |site| {
+    DiscoverySite::run(SMALL, |site| {
         let mut machine = Machine::boot(site.cluster.lab(), Firmware::Bios, MAC)?;
         machine.wait_for("muster machines accept", 2 * BOOT)?;
         machine.shut_down(BOOT)
@@ -239,7 +239,11 @@ mod long {
     }
 
     /// Muster is told the controller of the running machine, cycles it, and installs it again.
-    fn installs_again(site: &Site, server: &mut Server<'_>, address: &str) -> Result<()> {
+    fn installs_again(
+        site: &DiscoverySite,
+        server: &mut LabServer<'_>,
+        address: &str,
+    ) -> Result<()> {
         let cluster = &site.cluster;
         machines(
             cluster,
@@ -261,7 +265,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn through_ipmi_sim_whose_address_the_agent_finds() -> Result<()> {
-        Site::run(SMALL, |site| {
+        DiscoverySite::run(SMALL, |site| {
             let emulator = Emulator::ipmi_sim(site.cluster.lab())?;
             let mut server =
                 site.provisions(&emulator.address, &emulator.inside, || emulator.done())?;
@@ -278,7 +282,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn through_sushy() -> Result<()> {
-        Site::run(SMALL, |site| {
+        DiscoverySite::run(SMALL, |site| {
             let emulator = Emulator::sushy(site.cluster.lab())?;
             let mut server = site.provisions(&emulator.address, &[], || emulator.done())?;
             installs_again(site, &mut server, &emulator.address)
@@ -288,7 +292,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn through_redfish_with_quirks_and_never_again_by_a_rule() -> Result<()> {
-        Site::run(SMALL, |site| {
+        DiscoverySite::run(SMALL, |site| {
             let controllers = Controllers::start(site.cluster.lab(), 1)?;
             let mut server = site.provisions_by_redfish(&controllers)?;
             controllers.get(0).make = Make::Dell;
@@ -311,7 +315,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn one_rule_installs_the_debian_image() -> Result<()> {
-        Site::run(DEBIAN, |site| {
+        DiscoverySite::run(DEBIAN, |site| {
             let key = site.cluster.lab().dir().join("key.pub");
             site.muster(&["media", "add", "image"])?;
             site.muster(&[
@@ -328,7 +332,7 @@ mod long {
 
     /// Without a rule it waits for a person, and needs no controller to begin its install.
     fn waits(firmware: Firmware) -> Result<()> {
-        Site::run(SMALL, |site| {
+        DiscoverySite::run(SMALL, |site| {
             let cluster = &site.cluster;
             if firmware == Firmware::SecureBoot {
                 site.muster(&["params", "set", "secure-boot", "true"])?;

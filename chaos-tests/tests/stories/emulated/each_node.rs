@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use muster_chaos::checks::invariant;
 use muster_chaos::faults::network;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::content;
 use muster_chaos::lab::machine::Firmware::{Bios, Uefi, UefiHttp};
 use muster_chaos::lab::machine::{Firmware, Machine};
@@ -18,7 +18,7 @@ fn every_node_boots_a_machine_alone() -> Result<()> {
 
 /// Boots each firmware through each of its nodes.
 fn boot_all(boots: &[(Firmware, &[usize])]) -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[("m1", MAC, "blue")])?;
         for (firmware, nodes) in boots {
@@ -30,7 +30,7 @@ fn boot_all(boots: &[(Firmware, &[usize])]) -> Result<()> {
     })
 }
 
-fn boot_through(cluster: &Cluster, node: usize, firmware: Firmware) -> Result<()> {
+fn boot_through(cluster: &LabCluster, node: usize, firmware: Firmware) -> Result<()> {
     let others = cluster.nodes().iter().enumerate();
     let _silenced = others
         .filter(|(index, _)| *index != node)

@@ -2,31 +2,31 @@
 
 use anyhow::{Result, ensure};
 use muster_chaos::matrix::mode::Mode;
-use muster_chaos::matrix::{self, Case, Failure, Moment};
+use muster_chaos::matrix::{self, MatrixCase, MatrixFailure, Moment};
 
 use crate::BOOT;
 
 /// Each firmware, GRUB and a current iPXE, and each kind of death: refused and silent, in DHCP, in TFTP and in
 /// HTTP. All moments are for `make test-firmware`.
-const CASES: [(Mode, Moment, Failure); 6] = [
-    (Mode::BiosGrub, Moment::Initrd, Failure::Kill),
-    (Mode::BiosIpxe, Moment::Kernel, Failure::Cut),
-    (Mode::BiosUndionly, Moment::Loader, Failure::Kill),
-    (Mode::UefiPxe, Moment::Loader, Failure::Cut),
-    (Mode::UefiPxeCurrent, Moment::Script, Failure::Kill),
-    (Mode::UefiHttp, Moment::Offer, Failure::Kill),
+const CASES: [(Mode, Moment, MatrixFailure); 6] = [
+    (Mode::BiosGrub, Moment::Initrd, MatrixFailure::Kill),
+    (Mode::BiosIpxe, Moment::Kernel, MatrixFailure::Cut),
+    (Mode::BiosUndionly, Moment::Loader, MatrixFailure::Kill),
+    (Mode::UefiPxe, Moment::Loader, MatrixFailure::Cut),
+    (Mode::UefiPxeCurrent, Moment::Script, MatrixFailure::Kill),
+    (Mode::UefiHttp, Moment::Offer, MatrixFailure::Kill),
 ];
 
 cases! {
     firmware_comes_up_when_its_node_dies: come_up(&CASES, false);
     a_service_address_needs_no_second_try: come_up(&[
-        (Mode::BiosIpxe, Moment::Ack, Failure::Kill),
-        (Mode::UefiSignedGrub, Moment::Loader, Failure::Kill),
+        (Mode::BiosIpxe, Moment::Ack, MatrixFailure::Kill),
+        (Mode::UefiSignedGrub, Moment::Loader, MatrixFailure::Kill),
     ], true);
 }
 
-fn come_up(cases: &[(Mode, Moment, Failure)], service_address: bool) -> Result<()> {
-    let cases = Vec::from_iter(cases.iter().map(|&(mode, moment, blow)| Case {
+fn come_up(cases: &[(Mode, Moment, MatrixFailure)], service_address: bool) -> Result<()> {
+    let cases = Vec::from_iter(cases.iter().map(|&(mode, moment, blow)| MatrixCase {
         mode,
         moment,
         blow,
@@ -44,7 +44,7 @@ fn come_up(cases: &[(Mode, Moment, Failure)], service_address: bool) -> Result<(
 mod long {
     use anyhow::Context as _;
     use muster_chaos::faults::network;
-    use muster_chaos::lab::cluster::Cluster;
+    use muster_chaos::lab::cluster::LabCluster;
     use muster_chaos::lab::controllers::Controllers;
     use muster_chaos::lab::machine::{Firmware, Machine};
     use muster_chaos::lab::{content, service_address, wait_until};
@@ -59,7 +59,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn uefi_gets_its_loader_although_the_node_that_it_chose_is_cut_off() -> Result<()> {
-        let cluster = Cluster::found(3)?;
+        let cluster = LabCluster::found(3)?;
         with_logs(&cluster, || {
             cluster.apply(content::SUBNET)?;
             service_address::set(&cluster)?;
@@ -75,7 +75,7 @@ mod long {
     }
 
     fn cut_off_chosen_node(
-        cluster: &Cluster,
+        cluster: &LabCluster,
         mac: &str,
         from_peers_only: bool,
         at_request: bool,
@@ -110,10 +110,10 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn power_control_restarts_a_machine_that_has_lost_its_loader() -> Result<()> {
-        let case = Case {
+        let case = MatrixCase {
             mode: Mode::UefiHttp,
             moment: Moment::Loader,
-            blow: Failure::Cut,
+            blow: MatrixFailure::Cut,
             service_address: true,
         };
         let cluster = matrix::prepare()?;
@@ -143,7 +143,7 @@ mod long {
             drop((sniffer, machine));
             let (mut machine, _) = matrix::switch_on(
                 &cluster,
-                Case {
+                MatrixCase {
                     moment: Moment::Never,
                     ..case
                 },

@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::payload::{self, Installer};
 use muster_chaos::lab::{content, machine_disk, wait_until};
@@ -104,38 +104,38 @@ fn the_node_that_sends_the_image_dies() -> Result<()> {
     })
 }
 
-fn prepare() -> Result<Cluster> {
-    let cluster = Cluster::found(3)?;
+fn prepare() -> Result<LabCluster> {
+    let cluster = LabCluster::found(3)?;
     content::installer(&cluster, &payload::small_image()?, &[HOSTNAME])?;
     cluster.apply(&format!("kind: machine\nname: m1\nmacs: [\"{MAC}\"]\n"))?;
     Ok(cluster)
 }
 
 /// Puts the installer for real hardware in the place of that for virtual machines.
-pub(super) fn for_servers(cluster: &Cluster) -> Result<()> {
+pub(super) fn for_servers(cluster: &LabCluster) -> Result<()> {
     let installer = Installer::for_servers()?;
     content::upload(cluster, &installer.kernel(), "installer/vmlinuz")?;
     content::upload(cluster, &installer.initrd(), "installer/initrd.img")
 }
 
-fn order(cluster: &Cluster) -> Result<()> {
+fn order(cluster: &LabCluster) -> Result<()> {
     let order = ["machines", "install", "m1", "--bootenv", "install"];
     cluster.cli(&order)?.ok().map(drop)
 }
 
-fn install(cluster: &Cluster) -> Result<Value> {
+fn install(cluster: &LabCluster) -> Result<Value> {
     let described: Value = cluster.cli(&["machines", "get", "m1"])?.json()?;
     ensure!(described["bootenv"] == "local", "{described:#}");
     Ok(described["install"].clone())
 }
 
-fn start(cluster: &Cluster, firmware: Firmware, disk: &[String]) -> Result<Machine> {
+fn start(cluster: &LabCluster, firmware: Firmware, disk: &[String]) -> Result<Machine> {
     let disk: Vec<&str> = disk.iter().map(String::as_str).collect();
     Machine::start(cluster.lab(), firmware, MAC, &disk)
 }
 
 /// Waits until the machine has called back and reboots, which switches it off here.
-fn finish(cluster: &Cluster, machine: &mut Machine) -> Result<()> {
+fn finish(cluster: &LabCluster, machine: &mut Machine) -> Result<()> {
     machine.wait_for("MUSTER-REPORTED", BOOT)?;
     machine.wait_off(BOOT)?;
     for line in machine.lines_with(&["MUSTER-"]) {

@@ -1,11 +1,11 @@
 //! On a network without IPv4, real UEFI firmware boots the systems that Muster builds.
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::ipv6::{self, Families};
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::payload;
-use muster_chaos::lab::{self, Host, Lab, machine_disk};
+use muster_chaos::lab::{self, Lab, LabHost, machine_disk};
 use serde_json::Value;
 
 use crate::{BOOT, MAC, with_logs};
@@ -17,15 +17,15 @@ const OWN: &str = "2001:db8:77:0:5054:ff:fe00:50";
 const SLOW_MEGABITS: u32 = 20;
 
 /// Three nodes, and an operator whose SSH key the site has.
-struct Site {
-    cluster: Cluster,
-    operator: Host,
+struct Ipv6Site {
+    cluster: LabCluster,
+    operator: LabHost,
 }
 
-impl Site {
+impl Ipv6Site {
     /// `settings` are further lines of the subnet.
     fn run(settings: &str, story: impl FnOnce(&Self) -> Result<()>) -> Result<()> {
-        let cluster = Cluster::found_in(Lab::with(Families::Ipv6)?, 3)?;
+        let cluster = LabCluster::found_in(Lab::with(Families::Ipv6)?, 3)?;
         let operator = cluster.lab().host("admin", Some([10, 77, 0, 3].into()))?;
         let site = Self { cluster, operator };
         with_logs(&site.cluster, || {
@@ -100,7 +100,7 @@ impl Site {
 #[test]
 #[ignore = "needs the lab"]
 fn a_machine_is_installed_while_the_node_that_sends_its_image_dies() -> Result<()> {
-    Site::run(
+    Ipv6Site::run(
         &format!("service_address: {}\n", ipv6::VIRTUAL_IP),
         |site| {
             site.import_small_image()?;
@@ -115,7 +115,7 @@ fn a_machine_is_installed_while_the_node_that_sends_its_image_dies() -> Result<(
             machine.wait_for(&format!("MUSTER-ADDRESS {OWN} on"), BOOT)?;
             machine.slow_link(SLOW_MEGABITS)?;
             machine.wait_for("MUSTER-IMAGE 4194304 of", BOOT)?;
-            let place_of = |node: &lab::node::Node| format!("[{}]:8091", node.advertised());
+            let place_of = |node: &lab::node::LabNode| format!("[{}]:8091", node.advertised());
             let sender = lab::wait_until("the sender of the image", BOOT, || {
                 let line = machine.lines_with(&["MUSTER-IMAGE 4194304 of"]).concat();
                 let mut nodes = site.cluster.running();
@@ -137,7 +137,7 @@ fn a_machine_is_installed_while_the_node_that_sends_its_image_dies() -> Result<(
 }
 
 /// Reads cloud-init's network configuration from the last partition of the disk.
-fn ensure_dhcp6_on_the_boot_nic(site: &Site) -> Result<()> {
+fn ensure_dhcp6_on_the_boot_nic(site: &Ipv6Site) -> Result<()> {
     let text = site.shell("mtype -i \"$(echo *disk*)@@93M\" ::network-config")?;
     let config: Value = serde_json::from_str(&text)?;
     let card = &config["ethernets"]["card1"];
@@ -152,7 +152,7 @@ fn ensure_dhcp6_on_the_boot_nic(site: &Site) -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn an_unknown_machine_is_discovered() -> Result<()> {
-    Site::run("discovery: true\n", |site| {
+    Ipv6Site::run("discovery: true\n", |site| {
         let agent = payload::agent()?;
         site.muster(&format!("media add discovery --agent {}", agent.display()))?;
         site.set_params()?;
@@ -177,7 +177,7 @@ mod long {
     const STEP: std::time::Duration = BOOT.saturating_mul(6);
 
     /// Uploads the agent, and returns QEMU's arguments for enough memory.
-    fn prepare_debian(site: &Site, system: &str) -> Result<Vec<String>> {
+    fn prepare_debian(site: &Ipv6Site, system: &str) -> Result<Vec<String>> {
         site.muster(&format!("media add {system}"))?;
         site.muster(&format!("agent upload {}", payload::agent()?.display()))?;
         site.set_params()?;
@@ -185,7 +185,7 @@ mod long {
         Ok(vec!["-m".to_owned(), "1024".to_owned()])
     }
 
-    fn runs_a_task(site: &Site) -> Result<()> {
+    fn runs_a_task(site: &Ipv6Site) -> Result<()> {
         site.cluster
             .apply("kind: task\nname: mark\nscript: |\n  #!/bin/sh\n  echo done >/tmp/mark\n")?;
         // A job is refused until the machine has an agent.
@@ -202,7 +202,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn http_boot_starts_the_rescue_system_and_its_agent() -> Result<()> {
-        Site::run("", |site| {
+        Ipv6Site::run("", |site| {
             let memory = prepare_debian(site, "rescue")?;
             site.muster("machines boot m1 --bootenv rescue")?;
             let mut machine = site.start(Firmware::UefiHttp, &memory)?;
@@ -217,7 +217,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn the_debian_image_keeps_the_address_and_runs_the_agent() -> Result<()> {
-        Site::run("", |site| {
+        Ipv6Site::run("", |site| {
             let memory = prepare_debian(site, "image")?;
             site.muster("params set install-agent true")?;
             site.muster("machines install m1 --bootenv image")?;

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::{content, wait_until};
 
@@ -43,7 +43,7 @@ fn while_it_sends_a_loader() -> Result<()> {
 }
 
 fn while_sending(firmware: Firmware, transfer: &Transfer) -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[("m1", MAC, "blue")])?;
         kill_sender(&cluster, firmware, transfer)
@@ -52,7 +52,7 @@ fn while_sending(firmware: Firmware, transfer: &Transfer) -> Result<()> {
 
 /// Kills the node that a machine is fetching something from, as the machine says on its serial
 /// port, after making it the leader. The machine has to come up without help.
-fn kill_sender(cluster: &Cluster, firmware: Firmware, transfer: &Transfer) -> Result<()> {
+fn kill_sender(cluster: &LabCluster, firmware: Firmware, transfer: &Transfer) -> Result<()> {
     let mut machine = Machine::boot(cluster.lab(), firmware, MAC)?;
     machine.slow_link(transfer.megabits)?;
     machine.wait_for(transfer.begin, BOOT)?;
@@ -82,7 +82,7 @@ fn kill_sender(cluster: &Cluster, firmware: Firmware, transfer: &Transfer) -> Re
 }
 
 /// The node that the machine fetches from: the last one that it has named on its serial port.
-fn server_of(cluster: &Cluster, machine: &Machine) -> Result<usize> {
+fn server_of(cluster: &LabCluster, machine: &Machine) -> Result<usize> {
     let named = |serial: &str| {
         let places = cluster
             .nodes()

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::content;
 use muster_chaos::lab::machine::{Firmware, Machine};
 
@@ -32,8 +32,8 @@ const FILES: [(&str, &str); 6] = [
     ),
 ];
 
-fn prepare(loaders: &str) -> Result<Cluster> {
-    let cluster = Cluster::found(1)?;
+fn prepare(loaders: &str) -> Result<LabCluster> {
+    let cluster = LabCluster::found(1)?;
     content::install(&cluster, &[("m1", MAC, "blue")])?;
     for (file, path) in FILES {
         content::upload(&cluster, Path::new(file), path)?;
@@ -42,11 +42,11 @@ fn prepare(loaders: &str) -> Result<Cluster> {
     Ok(cluster)
 }
 
-fn set_subnet(cluster: &Cluster, fields: &str) -> Result<()> {
+fn set_subnet(cluster: &LabCluster, fields: &str) -> Result<()> {
     cluster.apply(&format!("{}{fields}\n", content::SUBNET))
 }
 
-fn boots(cluster: &Cluster, firmware: Firmware, by: &[&str]) -> Result<Duration> {
+fn boots(cluster: &LabCluster, firmware: Firmware, by: &[&str]) -> Result<Duration> {
     let mut machine = Machine::boot(cluster.lab(), firmware, MAC)?;
     let reported = machine.wait_for("MUSTER-REPORTED", BOOT)?;
     let serial = machine.serial();
@@ -70,7 +70,7 @@ mod long {
 
     use super::*;
 
-    fn boots_its_disk(cluster: &Cluster, firmware: Firmware, by: &str) -> Result<()> {
+    fn boots_its_disk(cluster: &LabCluster, firmware: Firmware, by: &str) -> Result<()> {
         let disk = machine_disk::make(cluster.lab(), firmware)?;
         let disk: Vec<&str> = disk.iter().map(String::as_str).collect();
         let mut machine = Machine::start(cluster.lab(), firmware, MAC, &disk)?;
@@ -86,12 +86,12 @@ mod long {
     }
 
     /// Has machine `m1` boot its own disk, in this way.
-    fn boot_disk_by(cluster: &Cluster, how: &str) -> Result<()> {
+    fn boot_disk_by(cluster: &LabCluster, how: &str) -> Result<()> {
         let machine = format!("kind: machine\nname: m1\nmacs: [\"{MAC}\"]\nlocal_boot: {how}\n");
         cluster.apply(&machine)
     }
 
-    fn upload_grub(cluster: &Cluster) -> Result<()> {
+    fn upload_grub(cluster: &LabCluster) -> Result<()> {
         let ours = payload::grub()?;
         for name in ["grubx64.efi", "grub.0"] {
             content::upload(cluster, &ours.join(name), name)?;

@@ -1,7 +1,7 @@
 //! A machine whose boot environment is `local` asks the network and then boots its own disk.
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::{content, machine_disk};
 
@@ -10,7 +10,7 @@ use crate::{BOOT, MAC, with_logs};
 #[test]
 #[ignore = "needs the lab"]
 fn bios_and_uefi_boot_the_local_disk() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         cluster.apply(&format!(
             "{}---\nkind: machine\nname: m1\nmacs: [\"{MAC}\"]\nbootenv: local\n",

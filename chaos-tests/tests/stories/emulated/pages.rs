@@ -7,7 +7,7 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result};
 use muster_chaos::lab::daemon::Daemon;
-use muster_chaos::lab::{self, Host, node, wait_until};
+use muster_chaos::lab::{self, LabHost, node, wait_until};
 
 use crate::TIMEOUT;
 
@@ -22,7 +22,7 @@ pub fn steps(page: &'static str) -> impl Iterator<Item = (&'static str, &'static
 }
 
 /// A shell of root on the node's host, whose home is the folder of the lab.
-fn shell(host: &Host, script: &str) -> Result<Command> {
+fn shell(host: &LabHost, script: &str) -> Result<Command> {
     let home = host.lab().dir();
     let binary = node::binary()?;
     let programs = binary
@@ -41,7 +41,7 @@ fn shell(host: &Host, script: &str) -> Result<Command> {
     Ok(shell)
 }
 
-pub fn serve(host: &Host, (command, expected): (&str, &str)) -> Result<Daemon> {
+pub fn serve(host: &LabHost, (command, expected): (&str, &str)) -> Result<Daemon> {
     let path = host.lab().dir().join("serve.log");
     let log = File::create(&path)?;
     let node = Daemon::start(
@@ -56,12 +56,12 @@ pub fn serve(host: &Host, (command, expected): (&str, &str)) -> Result<Daemon> {
     started.map(|()| node)
 }
 
-pub fn on_terminal(host: &Host, command: &str) -> Result<String> {
+pub fn on_terminal(host: &LabHost, command: &str) -> Result<String> {
     lab::run(&mut typed(host, command)?)
 }
 
 /// A command on a terminal, whose questions are answered with Enter.
-pub fn typed(host: &Host, command: &str) -> Result<Command> {
+pub fn typed(host: &LabHost, command: &str) -> Result<Command> {
     let enter = if command.starts_with("muster init") {
         r"\n\n\n\n\n"
     } else {
@@ -102,7 +102,7 @@ fn comparable(text: &str) -> String {
 
 /// Runs `muster media add image` with this file. The build needs Debian's mirror, so it runs outside the lab's network, and
 /// reaches the node by its socket.
-pub fn add_image(host: &Host, flag: &str, file: &Path) -> Result<String> {
+pub fn add_image(host: &LabHost, flag: &str, file: &Path) -> Result<String> {
     let mut muster = Command::new(node::binary()?);
     node::clean(&mut muster).env("MUSTER_DATA_DIR", host.lab().dir().join("data"));
     lab::run(
@@ -114,7 +114,7 @@ pub fn add_image(host: &Host, flag: &str, file: &Path) -> Result<String> {
 
 /// Runs a command that waits for the install of `web1`, and lets `boot` play the reader at the machine meanwhile.
 pub fn install<T>(
-    host: &Host,
+    host: &LabHost,
     command: &str,
     boot: impl FnOnce() -> Result<T>,
 ) -> Result<(String, T)> {

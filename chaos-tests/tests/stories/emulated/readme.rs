@@ -5,7 +5,7 @@ use std::process::Stdio;
 
 use anyhow::{Context as _, Result, ensure};
 use muster_chaos::lab::daemon::Daemon;
-use muster_chaos::lab::{Host, Lab, wait_until};
+use muster_chaos::lab::{Lab, LabHost, wait_until};
 
 use super::pages::{check_output, on_terminal, serve, steps};
 use crate::TIMEOUT;
@@ -24,7 +24,7 @@ const DNSMASQ: &str = "--no-daemon --conf-file=/dev/null --leasefile-ro --no-res
     --dhcp-host=52:54:00:00:00:51,192.168.122.51";
 
 struct LibvirtHost {
-    host: Host,
+    host: LabHost,
     _dnsmasq: Daemon,
     _node: Daemon,
 }
@@ -170,7 +170,7 @@ mod long {
     }
 
     /// In place of `virt-install`. QEMU ends when the installer restarts it.
-    fn install_and_boot(host: &Host) -> Result<Machine> {
+    fn install_and_boot(host: &LabHost) -> Result<Machine> {
         host.run("ip", &["link", "set", "eth0", "master", "virbr0"])?;
         let mut hardware = vec!["-m".to_owned(), "2048".to_owned()];
         for (name, order) in [("vda", 2), ("vdb", 3)] {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use muster_chaos::lab::daemon::Daemon;
 use muster_chaos::lab::machine::{Firmware, Machine};
-use muster_chaos::lab::{Host, Lab, payload};
+use muster_chaos::lab::{Lab, LabHost, payload};
 
 use super::pages::{add_image, check_output, install, on_terminal, serve, steps};
 
@@ -59,7 +59,7 @@ fn a_machine_is_installed_beside_a_router_and_reached_by_ssh() -> Result<()> {
 }
 
 /// What the reader does at the machine. QEMU ends when the installer restarts it.
-fn install_and_boot(host: &Host) -> Result<Machine> {
+fn install_and_boot(host: &LabHost) -> Result<Machine> {
     let disk = host.lab().dir().join("disk");
     File::create(&disk)?.set_len(256 << 20)?;
     let drive = format!("file={},format=raw,if=none,id=disk", disk.display());

@@ -1,7 +1,7 @@
 //! A machine that nobody knows gets an address and waits; once it is created, it boots.
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::content;
 use muster_chaos::lab::machine::{Firmware, Machine};
 
@@ -10,7 +10,7 @@ use crate::{BOOT, MAC, with_logs};
 #[test]
 #[ignore = "needs the lab"]
 fn an_unknown_machine_waits_until_it_is_created() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[])?;
         // The other stories have them, to save time.

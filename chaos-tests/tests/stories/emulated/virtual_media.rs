@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::clients::http::{self, Timeouts, Url};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::{content, machine_disk, payload, wait_until};
 use serde_json::Value;
@@ -40,7 +40,7 @@ cases! {
 }
 
 fn is_installed(firmware: Firmware, network: &str) -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::installer(&cluster, &payload::small_image()?, &[])?;
         content::upload(&cluster, &payload::virtual_media()?, "virtual-media.iso")?;
@@ -70,7 +70,7 @@ fn is_installed(firmware: Firmware, network: &str) -> Result<()> {
 }
 
 /// The ISO of `m1`, once all nodes serve the same bytes.
-fn download(cluster: &Cluster) -> Result<Vec<u8>> {
+fn download(cluster: &LabCluster) -> Result<Vec<u8>> {
     let plan: Value = cluster.cli(&["boot", "explain", "m1"])?.json()?;
     let url = plan["virtual_media_url"].as_str();
     let path = Url::parse(url.with_context(|| format!("{plan:#}"))?)?.path;
@@ -91,7 +91,7 @@ fn download(cluster: &Cluster) -> Result<Vec<u8>> {
     })
 }
 
-fn boot(cluster: &Cluster, firmware: Firmware, iso: &[u8]) -> Result<Machine> {
+fn boot(cluster: &LabCluster, firmware: Firmware, iso: &[u8]) -> Result<Machine> {
     let lab = cluster.lab();
     let file = lab.dir().join("m1.iso");
     fs::write(&file, iso)?;

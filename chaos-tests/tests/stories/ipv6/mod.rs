@@ -6,9 +6,9 @@ mod real_clients;
 mod virtual_ip;
 
 use anyhow::Result;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::ipv6::{self, Families};
-use muster_chaos::lab::{Host, Lab};
+use muster_chaos::lab::{Lab, LabHost};
 
 use crate::{MAC, with_logs};
 
@@ -19,9 +19,9 @@ const OWN: &str = "2001:db8:77:0:5054:ff:fe00:50";
 fn on_site(
     families: Families,
     settings: &str,
-    story: impl FnOnce(&Cluster) -> Result<()>,
+    story: impl FnOnce(&LabCluster) -> Result<()>,
 ) -> Result<()> {
-    let cluster = Cluster::found_in(Lab::with(families)?, 3)?;
+    let cluster = LabCluster::found_in(Lab::with(families)?, 3)?;
     with_logs(&cluster, || {
         let objects = format!(
             "---\nkind: machine\nname: m1\nmacs: ['{MAC}']\n---\nkind: zone\nname: lab.example\n"
@@ -32,12 +32,12 @@ fn on_site(
 }
 
 /// Runs `ip` with these words.
-fn ip(host: &Host, words: &str) -> Result<String> {
+fn ip(host: &LabHost, words: &str) -> Result<String> {
     host.run("ip", &words.split(' ').collect::<Vec<_>>())
 }
 
 /// Gives the interface `eth0` a MAC, and makes its link-local address anew in this mode: `eui64` or `random`.
-fn set_mac(host: &Host, mac: &str, mode: &str) -> Result<()> {
+fn set_mac(host: &LabHost, mac: &str, mode: &str) -> Result<()> {
     ip(host, "link set eth0 down")?;
     ip(
         host,
@@ -47,7 +47,7 @@ fn set_mac(host: &Host, mac: &str, mode: &str) -> Result<()> {
     ipv6::wait_link_local(host, "eth0")
 }
 
-fn dig(host: &Host, server: &str, question: &str) -> Result<String> {
+fn dig(host: &LabHost, server: &str, question: &str) -> Result<String> {
     let server = format!("@{server}");
     let mut arguments = vec!["+short", "+tries=1", "+timeout=2", &server];
     arguments.extend(question.split(' '));

@@ -5,9 +5,9 @@ use std::net::{Ipv6Addr, SocketAddrV6, UdpSocket};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::ipv6::Families;
-use muster_chaos::lab::{Host, content, wait_until};
+use muster_chaos::lab::{LabHost, content, wait_until};
 use nix::net::if_::if_nametoindex;
 
 use super::{OWN, dig, ip, on_site, set_mac};
@@ -62,14 +62,14 @@ fn option(message: &[u8], wanted: u16) -> Option<&[u8]> {
 }
 
 /// A host with [`MAC`], and its DHCPv6 port.
-struct Client {
-    host: Host,
+struct Dhcp6TestClient {
+    host: LabHost,
     socket: UdpSocket,
     servers: SocketAddrV6,
 }
 
-impl Client {
-    fn plug_in(cluster: &Cluster) -> Result<Self> {
+impl Dhcp6TestClient {
+    fn plug_in(cluster: &LabCluster) -> Result<Self> {
         let host = cluster.lab().host("m1", None)?;
         set_mac(&host, MAC, "eui64")?;
         let (socket, index) =
@@ -129,7 +129,7 @@ impl Client {
 #[ignore = "needs the lab"]
 fn other_nodes_finish_the_exchange_of_a_killed_one_and_count_damaged_packets() -> Result<()> {
     on_site(Families::Ipv6, "", |cluster| {
-        let client = Client::plug_in(cluster)?;
+        let client = Dhcp6TestClient::plug_in(cluster)?;
         let [server, granted] = client.solicit()?;
         let leader = cluster.leader()?;
         cluster.node(leader).kill()?;
@@ -174,7 +174,7 @@ fn only_the_machine_gets_its_token_also_after_a_release_and_a_decline_raises_an_
         cluster
             .cli(&["machines", "install", "m1", "--bootenv", "deb"])?
             .ok()?;
-        let client = Client::plug_in(cluster)?;
+        let client = Dhcp6TestClient::plug_in(cluster)?;
         let [server, granted] = client.solicit()?;
         let named = [(SERVER_ID, &server[..]), (IA_NA, &granted)];
         for reply in client.exchange(RELEASE, &named, 3)? {
@@ -229,7 +229,7 @@ fn a_machine_with_ipv4_gets_its_record_when_its_installer_uses_the_address() -> 
         cluster
             .cli(&["machines", "install", "m1", "--bootenv", "deb"])?
             .ok()?;
-        let client = Client::plug_in(cluster)?;
+        let client = Dhcp6TestClient::plug_in(cluster)?;
         let [server, granted] = client.solicit()?;
         client.exchange(
             REQUEST,
@@ -277,7 +277,7 @@ fn a_machine_with_ipv4_gets_its_record_when_its_installer_uses_the_address() -> 
 struct Relay(UdpSocket);
 
 impl Relay {
-    fn plug_in(cluster: &Cluster) -> Result<Self> {
+    fn plug_in(cluster: &LabCluster) -> Result<Self> {
         let host = cluster.lab().host("relay", Some([10, 77, 0, 2].into()))?;
         let socket = host.inside(|| Ok(UdpSocket::bind("[::]:5470")?))?;
         socket.set_read_timeout(Some(Duration::from_secs(10)))?;
@@ -313,7 +313,7 @@ impl Relay {
     }
 }
 
-fn wait_finding(cluster: &Cluster, text: &str) -> Result<()> {
+fn wait_finding(cluster: &LabCluster, text: &str) -> Result<()> {
     wait_until(text, TIMEOUT, || {
         let findings = cluster.cli(&["doctor"])?.stdout;
         ensure!(findings.contains(text), "{findings}");

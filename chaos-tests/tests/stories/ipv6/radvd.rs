@@ -4,10 +4,10 @@ use std::fs;
 use std::process::Stdio;
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::daemon::Daemon;
 use muster_chaos::lab::ipv6::{self, Families};
-use muster_chaos::lab::{Host, Lab, content, wait_until};
+use muster_chaos::lab::{Lab, LabHost, content, wait_until};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
@@ -30,7 +30,7 @@ struct Radvd {
 
 impl Radvd {
     /// Makes a host a router with these further settings.
-    fn start(host: &Host, settings: &str) -> Result<Self> {
+    fn start(host: &LabHost, settings: &str) -> Result<Self> {
         host.run("sysctl", &["-w", "net.ipv6.conf.all.forwarding=1"])?;
         ipv6::wait_link_local(host, "eth0")?;
         let folder = tempfile::tempdir_in(host.lab().dir())?.keep();
@@ -66,17 +66,17 @@ impl Radvd {
 }
 
 /// Runs a story on two nodes with addresses of both families.
-fn on_dual_stack(story: impl FnOnce(&Cluster) -> Result<()>) -> Result<()> {
-    let cluster = Cluster::found_in(Lab::with(Families::Both)?, 2)?;
+fn on_dual_stack(story: impl FnOnce(&LabCluster) -> Result<()>) -> Result<()> {
+    let cluster = LabCluster::found_in(Lab::with(Families::Both)?, 2)?;
     with_logs(&cluster, || story(&cluster))
 }
 
-fn advertise(cluster: &Cluster) -> Result<()> {
+fn advertise(cluster: &LabCluster) -> Result<()> {
     cluster.apply(&format!("{}---\n{}", content::SUBNET, ipv6::SUBNET))
 }
 
 /// Waits until each node has logged a line so many times.
-fn wait_logged(cluster: &Cluster, line: &str, times: usize) -> Result<()> {
+fn wait_logged(cluster: &LabCluster, line: &str, times: usize) -> Result<()> {
     wait_until(line, TIMEOUT, || {
         let mut nodes = cluster.running();
         Ok(nodes
@@ -86,7 +86,7 @@ fn wait_logged(cluster: &Cluster, line: &str, times: usize) -> Result<()> {
 }
 
 /// The findings about routers, as soon as there is one with each of these texts and no other.
-fn wait_findings(cluster: &Cluster, expected: &[&str]) -> Result<()> {
+fn wait_findings(cluster: &LabCluster, expected: &[&str]) -> Result<()> {
     wait_until("the findings about routers", TIMEOUT, || {
         let mut findings: Vec<Value> =
             serde_json::from_str(&cluster.cli(&["doctor", "--probe"])?.stdout)?;
@@ -105,7 +105,7 @@ fn wait_findings(cluster: &Cluster, expected: &[&str]) -> Result<()> {
 }
 
 /// Plugs in a client, whose kernel solicits routers, and waits until it has this route.
-fn client_with_route(cluster: &Cluster, name: &str, route: &str) -> Result<Host> {
+fn client_with_route(cluster: &LabCluster, name: &str, route: &str) -> Result<LabHost> {
     let client = cluster.lab().host(name, None)?;
     wait_until(route, TIMEOUT, || {
         Ok(has_route(&client, route)?.then_some(()))
@@ -113,12 +113,12 @@ fn client_with_route(cluster: &Cluster, name: &str, route: &str) -> Result<Host>
     Ok(client)
 }
 
-fn has_route(host: &Host, route: &str) -> Result<bool> {
+fn has_route(host: &LabHost, route: &str) -> Result<bool> {
     Ok(!ip(host, &format!("-6 route show {route}"))?.is_empty())
 }
 
 /// Linux makes a neighbour of each sender of an advertisement.
-fn has_heard_nodes(host: &Host) -> Result<bool> {
+fn has_heard_nodes(host: &LabHost) -> Result<bool> {
     Ok(ip(host, "-6 neighbour show nud all")?.contains(NODES))
 }
 

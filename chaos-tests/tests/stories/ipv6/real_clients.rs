@@ -6,10 +6,10 @@ use std::path::PathBuf;
 use std::process::Stdio;
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::daemon::Daemon;
 use muster_chaos::lab::ipv6::{self, Families};
-use muster_chaos::lab::{Host, wait_until};
+use muster_chaos::lab::{LabHost, wait_until};
 
 use super::{OWN, dig, ip, on_site, set_mac};
 use crate::{MAC, TIMEOUT, curl, wait_alone};
@@ -29,7 +29,7 @@ struct Dhclient {
 }
 
 impl Dhclient {
-    fn start(host: &Host) -> Result<Self> {
+    fn start(host: &LabHost) -> Result<Self> {
         let folder = host.lab().dir().join(format!("dhclient-{}", host.name()));
         fs::create_dir_all(&folder)?;
         for (name, text) in [
@@ -111,7 +111,7 @@ fn dhclient_gets_its_address_and_name_and_renews_without_a_quorum() -> Result<()
 }
 
 /// Plugs in a router with a second link, and returns it and a host on that link.
-fn second_link(cluster: &Cluster) -> Result<(Host, Host)> {
+fn second_link(cluster: &LabCluster) -> Result<(LabHost, LabHost)> {
     let lab = cluster.lab();
     let router = lab.host("router", Some([10, 77, 0, 2].into()))?;
     let host = lab.host("m1", None)?;

@@ -5,13 +5,13 @@ use muster_chaos::lab::container::Container;
 use muster_chaos::lab::{service_address, wait_until};
 use serde_json::Value;
 
-use super::{Site, count, has, wait_for_line};
+use super::{JobSite, count, has, wait_for_line};
 use crate::{TIMEOUT, curl};
 
 #[test]
 #[ignore = "needs the lab"]
 fn an_agent_finds_the_cluster_at_the_virtual_ip_when_the_nodes_have_moved() -> Result<()> {
-    Site::run(1, 1, |site, machines| {
+    JobSite::run(1, 1, |site, machines| {
         let (cluster, machine) = (&site.cluster, &machines[0]);
         cluster.apply("kind: workflow\nname: short\nsteps: [{task: gated}]\n")?;
         service_address::set(cluster)?;
@@ -38,7 +38,7 @@ fn an_agent_finds_the_cluster_at_the_virtual_ip_when_the_nodes_have_moved() -> R
 #[test]
 #[ignore = "needs the lab"]
 fn a_job_goes_on_while_all_nodes_restart() -> Result<()> {
-    Site::run(3, 1, |site, machines| {
+    JobSite::run(3, 1, |site, machines| {
         let (cluster, machine) = (&site.cluster, &machines[0]);
         cluster.apply("kind: workflow\nname: long\nsteps: [{task: gated}, {task: gated}, {task: gated}, {task: gated}]\n")?;
         let process = || machine.shell("systemctl show --property MainPID muster-agent");
@@ -82,7 +82,7 @@ fn a_job_goes_on_while_all_nodes_restart() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_copy_of_a_disk_is_refused_and_disturbs_no_script() -> Result<()> {
-    Site::run(1, 2, |site, machines| {
+    JobSite::run(1, 2, |site, machines| {
         const SETTINGS: &str = "/var/lib/muster-agent/settings.json";
         let settings = machines[0].file(SETTINGS);
         let job = site.order("gated m1")?;
@@ -111,7 +111,7 @@ fn a_copy_of_a_disk_is_refused_and_disturbs_no_script() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn the_command_for_one_machine_does_not_work_on_another() -> Result<()> {
-    Site::run(1, 2, |site, machines| {
+    JobSite::run(1, 2, |site, machines| {
         let command = site.cluster.enrollment("m1")?;
         let refusal = machines[1]
             .shell(&command)
@@ -129,7 +129,7 @@ fn the_command_for_one_machine_does_not_work_on_another() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_node_serves_the_agents_of_other_versions() -> Result<()> {
-    Site::run(1, 0, |site, _| {
+    JobSite::run(1, 0, |site, _| {
         const ID: &str = "000102030405060708090a0b0c0d0e0f";
         site.cluster
             .apply("kind: machine\nname: m1\nmacs: ['52:54:00:00:01:01']\n")?;

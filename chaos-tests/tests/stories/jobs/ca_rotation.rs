@@ -5,14 +5,14 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::container::Container;
-use muster_chaos::lab::node::Node;
+use muster_chaos::lab::node::LabNode;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
-use super::{Site, has};
+use super::{JobSite, has};
 use crate::guide::Guide;
 use crate::{TIMEOUT, curl};
 
@@ -22,7 +22,7 @@ const GUIDE: Guide = Guide(include_str!("../../../../docs/operate/replace-keys.m
 const LOST: usize = 2;
 
 /// Runs `work` while new clients ask for leases. Each of them must get one.
-fn under_load(cluster: &Cluster, work: impl FnOnce() -> Result<()>) -> Result<()> {
+fn under_load(cluster: &LabCluster, work: impl FnOnce() -> Result<()>) -> Result<()> {
     cluster.apply(content::SUBNET)?;
     let port = Port::direct(&cluster.lab().host("clients", None)?)?;
     let is_over = AtomicBool::new(false);
@@ -32,7 +32,7 @@ fn under_load(cluster: &Cluster, work: impl FnOnce() -> Result<()>) -> Result<()
                 .cycle()
                 .take_while(|_| !is_over.load(Ordering::Relaxed));
             numbers.into_iter().try_for_each(|number| {
-                let client = Client::numbered(1, number);
+                let client = LabDhcpClient::numbered(1, number);
                 let lease = port.bind(&client)?;
                 port.send(&client.release(lease.address(), lease.server().context("no server")?))
             })
@@ -45,7 +45,7 @@ fn under_load(cluster: &Cluster, work: impl FnOnce() -> Result<()>) -> Result<()
 }
 
 /// Whether a client that has this file as its CA accepts a node.
-fn is_accepted(node: &Node, ca_file: &Path) -> bool {
+fn is_accepted(node: &LabNode, ca_file: &Path) -> bool {
     let url = format!("https://{}:8092/healthz", node.address());
     curl(
         node.host(),
@@ -54,7 +54,7 @@ fn is_accepted(node: &Node, ca_file: &Path) -> bool {
     .is_ok()
 }
 
-fn rotate(site: &Site, offline: &Container, old_ca: &Path) -> Result<()> {
+fn rotate(site: &JobSite, offline: &Container, old_ca: &Path) -> Result<()> {
     let cluster = &site.cluster;
     offline.shell("systemctl stop muster-agent")?;
     let leader = cluster.node(cluster.wait_leader(TIMEOUT)?);
@@ -92,7 +92,7 @@ fn rotate(site: &Site, offline: &Container, old_ca: &Path) -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn after_a_rotation_under_load_the_lost_disk_opens_nothing() -> Result<()> {
-    Site::run(4, 2, |site, machines| {
+    JobSite::run(4, 2, |site, machines| {
         let (cluster, lab) = (&site.cluster, site.cluster.lab().dir());
         let (first, lost, old_ca) = (cluster.node(0), cluster.node(LOST), lab.join("old.pem"));
         let [passphrase, earlier] =

@@ -8,7 +8,7 @@ use muster_chaos::lab::{content, wait_until};
 use muster_storage::model::Sha256;
 use serde_json::Value;
 
-use super::{Site, has};
+use super::{JobSite, has};
 use crate::BOOT;
 
 const EVENTS: &str = "/root/k8s/events";
@@ -19,7 +19,7 @@ const ADMIN: &str = "/root/k8s/admin";
 #[test]
 #[ignore = "needs the lab"]
 fn a_cluster_is_created_upgraded_and_repaired() -> Result<()> {
-    Site::run(1, 3, |site, machines| {
+    JobSite::run(1, 3, |site, machines| {
         prepare(site)?;
         create(site, machines)?;
         upgrade(site, machines)?;
@@ -30,7 +30,7 @@ fn a_cluster_is_created_upgraded_and_repaired() -> Result<()> {
     })
 }
 
-fn prepare(site: &Site) -> Result<()> {
+fn prepare(site: &JobSite) -> Result<()> {
     site.cluster.apply(include_str!("cluster.yaml"))?;
     for name in ["m1", "m2"] {
         site.muster(&format!(
@@ -48,7 +48,7 @@ fn prepare(site: &Site) -> Result<()> {
 }
 
 /// A second order for other machines joins them, and founds no second cluster.
-fn create(site: &Site, machines: &[Container]) -> Result<()> {
+fn create(site: &JobSite, machines: &[Container]) -> Result<()> {
     site.wait_for(site.order("k8s-create m1")?, "done")?;
     site.wait_for(site.order("k8s-create m2 m3")?, "done done")?;
     let events = Vec::from_iter(machines.iter().map(|it| it.file(EVENTS)));
@@ -66,7 +66,7 @@ fn create(site: &Site, machines: &[Container]) -> Result<()> {
     Ok(())
 }
 
-fn upgrade(site: &Site, machines: &[Container]) -> Result<()> {
+fn upgrade(site: &JobSite, machines: &[Container]) -> Result<()> {
     let order = "k8s-upgrade -l k8s=prod --param k8s-version=";
     let refused = site.muster(&format!("run {order}1.35 --yes"))?;
     has(
@@ -101,7 +101,7 @@ fn upgrade(site: &Site, machines: &[Container]) -> Result<()> {
 }
 
 /// A control plane makes the file for the worker, and says its digest.
-fn snapshot(site: &Site) -> Result<()> {
+fn snapshot(site: &JobSite) -> Result<()> {
     let job = site.order("k8s-snapshot m3")?;
     let ended = site.wait_for(job, "done")?;
     let dir = site.cluster.lab().dir().join("snapshots");
@@ -116,7 +116,7 @@ fn snapshot(site: &Site) -> Result<()> {
 }
 
 /// The founder dies, and comes back with an empty disk.
-fn replace(site: &Site, machines: &mut [Container]) -> Result<()> {
+fn replace(site: &JobSite, machines: &mut [Container]) -> Result<()> {
     let key = machines[0].file(ADMIN);
     machines[0].shell("rm -r /root/k8s")?;
     machines[0].pull_plug()?;

@@ -4,13 +4,13 @@ use anyhow::{Result, ensure};
 use muster_chaos::lab::wait_until;
 use serde_json::Value;
 
-use super::{Site, has};
+use super::{JobSite, has};
 use crate::BOOT;
 
 #[test]
 #[ignore = "needs the lab"]
 fn a_command_runs_on_a_rack_whose_agents_live() -> Result<()> {
-    Site::run(3, 2, |site, machines| {
+    JobSite::run(3, 2, |site, machines| {
         // An agent calls only one of the nodes.
         for node in site.cluster.nodes() {
             wait_until("both agents to live", BOOT, || {

@@ -5,7 +5,7 @@ use muster_chaos::faults::network;
 use muster_chaos::lab::container::Container;
 use muster_chaos::lab::wait_until;
 
-use super::{Site, count, has, wait_for_line};
+use super::{JobSite, count, has, wait_for_line};
 use crate::TIMEOUT;
 
 const ASKING: &str = "kind: workflow\nname: asking\nsteps: [{task: gated}, {approve: 'Go on?'}]\n";
@@ -32,18 +32,18 @@ enum Victim {
 cases! {
     the_node_of_the_agent_dies_at_each_moment: dies_at_each_moment(Victim::Node);
     the_leader_dies_at_each_moment: dies_at_each_moment(Victim::Leader);
-    the_agent_and_its_machine_die_at_each_moment: Site::run(1, 1, |site, machines| {
+    the_agent_and_its_machine_die_at_each_moment: JobSite::run(1, 1, |site, machines| {
         [Victim::Agent, Victim::Machine].into_iter().try_for_each(|it| each_moment(site, &mut machines[0], it))
     });
 }
 
 fn dies_at_each_moment(victim: Victim) -> Result<()> {
-    Site::run(3, 1, |site, machines| {
+    JobSite::run(3, 1, |site, machines| {
         each_moment(site, &mut machines[0], victim)
     })
 }
 
-fn each_moment(site: &Site, machine: &mut Container, victim: Victim) -> Result<()> {
+fn each_moment(site: &JobSite, machine: &mut Container, victim: Victim) -> Result<()> {
     site.cluster.apply(ASKING)?;
     let moments = [
         Moment::BeforeFence,
@@ -57,7 +57,7 @@ fn each_moment(site: &Site, machine: &mut Container, victim: Victim) -> Result<(
     })
 }
 
-fn one_step(site: &Site, machine: &mut Container, victim: Victim, moment: Moment) -> Result<()> {
+fn one_step(site: &JobSite, machine: &mut Container, victim: Victim, moment: Moment) -> Result<()> {
     let cluster = &site.cluster;
     let node = match victim {
         Victim::Node => Some(wait_until("the agent to wait at a node", TIMEOUT, || {

@@ -10,9 +10,9 @@ mod rolling;
 mod scripts;
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::container::Container;
-use muster_chaos::lab::node::Answer;
+use muster_chaos::lab::node::CliAnswer;
 use muster_chaos::lab::wait_until;
 use serde_json::Value;
 
@@ -38,18 +38,18 @@ script: |
 "#;
 
 /// A cluster whose machines are `m1`, `m2` …, with the label `rack=r1`.
-struct Site {
-    cluster: Cluster,
+struct JobSite {
+    cluster: LabCluster,
 }
 
-impl Site {
+impl JobSite {
     fn run(
         nodes: u8,
         machines: u8,
         story: impl FnOnce(&Self, &mut [Container]) -> Result<()>,
     ) -> Result<()> {
         let site = Self {
-            cluster: Cluster::found(nodes)?,
+            cluster: LabCluster::found(nodes)?,
         };
         site.cluster.apply(TASKS)?;
         site.cluster.upload_agent()?;
@@ -69,7 +69,7 @@ impl Site {
     }
 
     /// Runs a command line whose arguments have no spaces.
-    fn muster(&self, line: &str) -> Result<Answer> {
+    fn muster(&self, line: &str) -> Result<CliAnswer> {
         self.cluster.cli(&Vec::from_iter(line.split(' ')))
     }
 

@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 
-use super::{Site, has};
+use super::{JobSite, has};
 
 /// Installs version 1 of a package, and offers version 2, which asks for a reboot.
 const OUTDATED: &str = r#"
@@ -26,7 +26,7 @@ const HOOK: &str =
 #[test]
 #[ignore = "needs the lab"]
 fn a_rolling_update_runs_its_hooks_around_the_update_and_its_reboot() -> Result<()> {
-    Site::run(1, 1, |site, machines| {
+    JobSite::run(1, 1, |site, machines| {
         site.cluster.apply(HOOK)?;
         machines[0].shell(OUTDATED)?;
         let job = site.order(

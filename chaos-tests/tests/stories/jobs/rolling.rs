@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use muster_chaos::faults::network;
 
-use super::{Site, count, has, wait_for_line};
+use super::{JobSite, count, has, wait_for_line};
 use crate::TIMEOUT;
 
 const UPDATE: &str = r#"
@@ -31,7 +31,7 @@ steps: [{task: invite, one: true}, {task: join}, {reboot: true}, {task: check}]
 #[test]
 #[ignore = "needs the lab"]
 fn machines_reboot_one_at_a_time_and_a_failure_holds_up_the_rest() -> Result<()> {
-    Site::run(1, 2, |site, machines| {
+    JobSite::run(1, 2, |site, machines| {
         site.cluster.apply(UPDATE)?;
         machines[0].shell("touch /root/broken")?;
         let failed = site.muster("run update -l rack=r1 --wait")?;
@@ -59,7 +59,7 @@ fn machines_reboot_one_at_a_time_and_a_failure_holds_up_the_rest() -> Result<()>
 #[test]
 #[ignore = "needs the lab"]
 fn during_a_split_no_more_machines_are_busy_than_the_limit() -> Result<()> {
-    Site::run(3, 2, |site, machines| {
+    JobSite::run(3, 2, |site, machines| {
         let (cluster, job) = (&site.cluster, site.order("gated m1 m2 --at-once 1")?);
         wait_for_line(&machines[0], "/root/runs", job)?;
         // The leader is alone with m1, and the two others with m2.

@@ -5,7 +5,7 @@ use muster_chaos::lab::container::Container;
 use muster_chaos::lab::{payload, wait_until};
 use serde_json::Value;
 
-use super::{Site, has, wait_for_line};
+use super::{JobSite, has, wait_for_line};
 use crate::TIMEOUT;
 
 const TASKS: &str = r#"
@@ -75,7 +75,7 @@ script: |
 #[test]
 #[ignore = "needs the lab"]
 fn scripts_run_as_they_are_documented() -> Result<()> {
-    Site::run(1, 1, |site, machines| {
+    JobSite::run(1, 1, |site, machines| {
         site.cluster.apply(TASKS)?;
         let parts = [
             secrets_stay_out_of_sight,
@@ -100,7 +100,7 @@ fn scripts_run_as_they_are_documented() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_cancel_reaches_all_descendants_and_leaves_them_time() -> Result<()> {
-    Site::run(1, 1, |site, machines| {
+    JobSite::run(1, 1, |site, machines| {
         site.cluster.apply(TASKS)?;
         let machine = &machines[0];
         let job = site.order("family m1")?;
@@ -122,7 +122,7 @@ fn a_cancel_reaches_all_descendants_and_leaves_them_time() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_job_names_a_full_disk_and_a_refused_reboot() -> Result<()> {
-    Site::run(1, 1, |site, machines| {
+    JobSite::run(1, 1, |site, machines| {
         site.cluster.apply(TASKS)?;
         let machine = &machines[0];
         machine.shell(
@@ -150,7 +150,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn a_gigabyte_of_output_is_cut() -> Result<()> {
-        Site::run(1, 1, |site, _| {
+        JobSite::run(1, 1, |site, _| {
             site.cluster
                 .apply(TASKS)
                 .and_then(|()| logs_are_bounded(site, 1_000_000_000))
@@ -159,13 +159,13 @@ mod long {
 }
 
 /// Runs a job to its end or its pause, and returns it.
-fn ran(site: &Site, line: &str) -> Result<Value> {
+fn ran(site: &JobSite, line: &str) -> Result<Value> {
     let answer = site.muster(&format!("run {line} --wait"))?;
     serde_json::from_str(&answer.stdout).with_context(|| format!("{answer:?}"))
 }
 
 /// Users of other tools have found tokens and keys in their logs.
-fn secrets_stay_out_of_sight(site: &Site, machine: &Container) -> Result<()> {
+fn secrets_stay_out_of_sight(site: &JobSite, machine: &Container) -> Result<()> {
     has(
         &site.muster("run leak m1")?.stderr,
         "--param password=VALUE",
@@ -193,7 +193,7 @@ fn secrets_stay_out_of_sight(site: &Site, machine: &Container) -> Result<()> {
     Ok(())
 }
 
-fn mistakes_are_named(site: &Site, _: &Container) -> Result<()> {
+fn mistakes_are_named(site: &JobSite, _: &Container) -> Result<()> {
     let job = ran(site, "braces m1")?;
     has(
         &site.text(&format!("jobs logs {}", job["id"]))?,
@@ -225,7 +225,7 @@ fn mistakes_are_named(site: &Site, _: &Container) -> Result<()> {
 }
 
 /// A daemon that keeps the output of its script open must not hold up the step.
-fn ends_are_certain(site: &Site, machine: &Container) -> Result<()> {
+fn ends_are_certain(site: &JobSite, machine: &Container) -> Result<()> {
     ensure!(
         ran(site, "daemon m1")?["phase"] == "done",
         "a daemon holds up its step"
@@ -241,7 +241,7 @@ fn ends_are_certain(site: &Site, machine: &Container) -> Result<()> {
     has(&job.to_string(), "timed out after 1 s")
 }
 
-fn logs_are_live(site: &Site, machine: &Container) -> Result<()> {
+fn logs_are_live(site: &JobSite, machine: &Container) -> Result<()> {
     let job = site.order("gated m1")?;
     wait_for_line(machine, "/root/runs", job)?;
     let log = || site.text(&format!("jobs logs {job} m1"));
@@ -258,7 +258,7 @@ fn logs_are_live(site: &Site, machine: &Container) -> Result<()> {
     has(&site.text(&format!("jobs get {job}"))?, "it was stopped")
 }
 
-fn the_proxy_is_not_for_nodes(site: &Site, _: &Container) -> Result<()> {
+fn the_proxy_is_not_for_nodes(site: &JobSite, _: &Container) -> Result<()> {
     let job = ran(
         site,
         "proxied m1 --param http-proxy=http://proxy.example.org:3128",
@@ -270,7 +270,7 @@ fn the_proxy_is_not_for_nodes(site: &Site, _: &Container) -> Result<()> {
     )
 }
 
-fn logs_are_bounded(site: &Site, bytes: u64) -> Result<()> {
+fn logs_are_bounded(site: &JobSite, bytes: u64) -> Result<()> {
     let job = ran(site, &format!("loud m1 --param bytes={bytes}"))?;
     let log = site
         .muster(&format!("jobs logs {} -o table", job["id"]))?
@@ -287,7 +287,7 @@ fn logs_are_bounded(site: &Site, bytes: u64) -> Result<()> {
     )
 }
 
-fn tokens_work_once(site: &Site, machine: &Container) -> Result<()> {
+fn tokens_work_once(site: &JobSite, machine: &Container) -> Result<()> {
     site.muster("agent dismiss m1")?.ok()?;
     has(
         &site.muster("run hello m1")?.stderr,
@@ -312,7 +312,7 @@ fn tokens_work_once(site: &Site, machine: &Container) -> Result<()> {
     Ok(())
 }
 
-fn the_agent_replaces_itself(site: &Site, machine: &Container) -> Result<()> {
+fn the_agent_replaces_itself(site: &JobSite, machine: &Container) -> Result<()> {
     let (other, old) = (
         site.cluster.lab().dir().join("agent"),
         std::fs::read(payload::agent()?)?,

@@ -3,14 +3,14 @@
 use anyhow::{Context, Result, ensure};
 
 use super::failures::members_of_etcd;
-use super::site::{Site, eventually};
+use super::site::{KubernetesSite, eventually};
 
 pub const PASSPHRASE: &str = "correct-horse-battery";
 const RESTORE: &str = "kubernetes-restore -l kubernetes=prod";
 const STATUS: &str = "kubernetes-status m4";
 
 /// `m1` is the first control plane that Muster tries, and its agent still answers.
-pub fn status_and_backup_work_with_a_broken_control_plane(site: &Site) -> Result<()> {
+pub fn status_and_backup_work_with_a_broken_control_plane(site: &KubernetesSite) -> Result<()> {
     let broken = &site.control_planes()[0];
     site.kubectl("annotate service web --overwrite written=before")?;
     broken.shell("mv /etc/kubernetes/manifests/etcd.yaml /root")?;
@@ -40,7 +40,9 @@ pub fn status_and_backup_work_with_a_broken_control_plane(site: &Site) -> Result
     Ok(())
 }
 
-pub fn the_cluster_is_restored_after_all_control_planes_were_lost(site: &Site) -> Result<()> {
+pub fn the_cluster_is_restored_after_all_control_planes_were_lost(
+    site: &KubernetesSite,
+) -> Result<()> {
     let objects =
         || site.kubectl("get deployments,services -A -o jsonpath={.items[*].metadata.uid}");
     let before = objects()?;
@@ -79,7 +81,7 @@ pub fn the_cluster_is_restored_after_all_control_planes_were_lost(site: &Site) -
     site.wait_until_whole()
 }
 
-fn reinstall(site: &Site, index: usize) -> Result<()> {
+fn reinstall(site: &KubernetesSite, index: usize) -> Result<()> {
     let machine = &site.machines[index];
     machine.wipe()?;
     machine.switch_on()?;

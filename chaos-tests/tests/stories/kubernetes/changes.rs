@@ -5,11 +5,11 @@ use std::fs;
 use anyhow::{Result, ensure};
 use muster_chaos::lab::content;
 
-use super::site::{NEW, OLD, Site};
+use super::site::{KubernetesSite, NEW, OLD};
 
 const UPGRADE: &str = "kubernetes-upgrade -l kubernetes=prod --param kubernetes-version";
 
-pub fn a_worker_leaves_and_joins(site: &Site) -> Result<()> {
+pub fn a_worker_leaves_and_joins(site: &KubernetesSite) -> Result<()> {
     site.run("kubernetes-leave m4")?;
     site.wait_for_nodes(&["m1", "m2", "m3"])?;
     site.worker().shell(
@@ -26,7 +26,7 @@ pub fn a_worker_leaves_and_joins(site: &Site) -> Result<()> {
     site.wait_until_whole()
 }
 
-pub fn certificates_are_renewed(site: &Site) -> Result<()> {
+pub fn certificates_are_renewed(site: &KubernetesSite) -> Result<()> {
     let (kubeconfig, before) = (site.fetch_kubeconfig()?, served_certificates(site)?);
     site.run("kubernetes-renew -l kubernetes=prod")?;
     let after = served_certificates(site)?;
@@ -41,7 +41,7 @@ pub fn certificates_are_renewed(site: &Site) -> Result<()> {
     site.wait_until_whole()
 }
 
-fn served_certificates(site: &Site) -> Result<Vec<String>> {
+fn served_certificates(site: &KubernetesSite) -> Result<Vec<String>> {
     let script =
         "openssl s_client -connect 127.0.0.1:6443 2>/dev/null | openssl x509 -noout -serial";
     site.control_planes()
@@ -50,7 +50,7 @@ fn served_certificates(site: &Site) -> Result<Vec<String>> {
         .collect()
 }
 
-pub fn no_minor_version_is_skipped(site: &Site) -> Result<()> {
+pub fn no_minor_version_is_skipped(site: &KubernetesSite) -> Result<()> {
     // An order is refused without its artifacts.
     let stand_in = site.scratch("stand-in");
     fs::write(&stand_in, "never runs")?;
@@ -65,7 +65,7 @@ pub fn no_minor_version_is_skipped(site: &Site) -> Result<()> {
     all_run(site, OLD)
 }
 
-pub fn an_upgrade_takes_a_snapshot_and_reaches_all_machines(site: &Site) -> Result<()> {
+pub fn an_upgrade_takes_a_snapshot_and_reaches_all_machines(site: &KubernetesSite) -> Result<()> {
     site.upload_version(NEW)?;
     let job = site.run(&format!("{UPGRADE}={NEW}"))?;
     all_run(site, NEW)?;
@@ -91,7 +91,7 @@ pub fn an_upgrade_takes_a_snapshot_and_reaches_all_machines(site: &Site) -> Resu
 }
 
 /// The kubelets, the API servers and the profile have this version.
-fn all_run(site: &Site, version: &str) -> Result<()> {
+fn all_run(site: &KubernetesSite, version: &str) -> Result<()> {
     let kubelets = site.of_nodes("status.nodeInfo.kubeletVersion")?;
     ensure!(kubelets.matches(version).count() == 4, "{kubelets}");
     for machine in site.control_planes() {

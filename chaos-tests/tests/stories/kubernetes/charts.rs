@@ -3,12 +3,12 @@
 use anyhow::{Result, ensure};
 use muster_chaos::lab::payload;
 
-use super::site::{Site, eventually, fixture};
+use super::site::{KubernetesSite, eventually, fixture};
 
 const CHARTS: &str = "kubernetes-charts -l kubernetes=prod";
 const FORGET_PASSWORDS: &str = "params unset kubernetes-passwords --profile kubernetes-prod";
 
-pub fn charts_get_facts_and_keep_their_passwords(site: &Site) -> Result<()> {
+pub fn charts_get_facts_and_keep_their_passwords(site: &KubernetesSite) -> Result<()> {
     site.upload_chart("chart", "charts/facts.tgz")?;
     site.upload("helm")?;
     // Kubernetes refuses the second label.
@@ -47,7 +47,7 @@ pub fn charts_get_facts_and_keep_their_passwords(site: &Site) -> Result<()> {
     Ok(())
 }
 
-pub fn lost_passwords_are_not_made_again(site: &Site) -> Result<()> {
+pub fn lost_passwords_are_not_made_again(site: &KubernetesSite) -> Result<()> {
     let passwords = site.secret("kubernetes-passwords")?;
     site.text(FORGET_PASSWORDS)?;
     site.kubectl("delete secret muster-passwords -n kube-system --ignore-not-found")?;
@@ -59,7 +59,7 @@ pub fn lost_passwords_are_not_made_again(site: &Site) -> Result<()> {
 }
 
 /// Leaves the release `first` pending: Helm waits for a pod that fits on no Node.
-fn kill_helm_in_an_upgrade(site: &Site) -> Result<()> {
+fn kill_helm_in_an_upgrade(site: &KubernetesSite) -> Result<()> {
     let upgrade = "upgrade first -n shop --wait --reuse-values --set nodeSelector.shop=nowhere";
     let mut command = site
         .cluster
@@ -80,7 +80,7 @@ fn kill_helm_in_an_upgrade(site: &Site) -> Result<()> {
     pending
 }
 
-fn password(site: &Site, release: &str) -> Result<String> {
+fn password(site: &KubernetesSite, release: &str) -> Result<String> {
     let field = "go-template={{.data.password|base64decode}}";
     site.kubectl(&format!("get secret {release} -n shop -o {field}"))
 }

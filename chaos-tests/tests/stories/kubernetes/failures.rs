@@ -3,9 +3,9 @@
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::kubernetes_machine::KubernetesMachine;
 
-use super::site::{SHARED, Site, eventually};
+use super::site::{KubernetesSite, SHARED, eventually};
 
-pub fn a_control_plane_returns_from_its_disk(site: &Site) -> Result<()> {
+pub fn a_control_plane_returns_from_its_disk(site: &KubernetesSite) -> Result<()> {
     let machine = &site.control_planes()[1];
     machine.pull_plug()?;
     machine.switch_on()?;
@@ -23,7 +23,7 @@ pub fn a_control_plane_returns_from_its_disk(site: &Site) -> Result<()> {
     site.wait_until_whole()
 }
 
-pub fn the_machine_with_the_shared_address_is_replaced(site: &Site) -> Result<()> {
+pub fn the_machine_with_the_shared_address_is_replaced(site: &KubernetesSite) -> Result<()> {
     let holder = site
         .control_planes()
         .iter()

@@ -8,12 +8,12 @@ use anyhow::{Result, ensure};
 use muster_chaos::lab::{payload, run};
 use serde_json::json;
 
-use super::site::{CREATE, NEW, OLD, SHARED, Site, eventually};
+use super::site::{CREATE, KubernetesSite, NEW, OLD, SHARED, eventually};
 
 const MIRROR: &str = "http://mirror.example";
 const KUBEADM: &str = "kubernetes-kubeadm";
 
-pub fn one_job_is_retried_after_each_mistake(site: &Site) -> Result<()> {
+pub fn one_job_is_retried_after_each_mistake(site: &KubernetesSite) -> Result<()> {
     describe_cluster(site)?;
     site.text("machines label m2 kubernetes-role=master")?;
     site.order_in_vain(CREATE, "the role `master` is unknown")?;
@@ -57,7 +57,7 @@ pub fn one_job_is_retried_after_each_mistake(site: &Site) -> Result<()> {
     site.wait_for_nodes(&["m1", "m2"])
 }
 
-fn describe_cluster(site: &Site) -> Result<()> {
+fn describe_cluster(site: &KubernetesSite) -> Result<()> {
     fill_mirror(site)?;
     site.set("kubernetes-mirror", MIRROR)?;
     for machine in &site.machines {
@@ -83,7 +83,7 @@ fn describe_cluster(site: &Site) -> Result<()> {
     site.set("kubernetes-charts", &releases.to_string())
 }
 
-fn fill_mirror(site: &Site) -> Result<()> {
+fn fill_mirror(site: &KubernetesSite) -> Result<()> {
     let mut files = site.proxy.files.lock();
     for version in [OLD, NEW] {
         for program in ["kubeadm", "kubelet", "kubectl"] {
@@ -97,7 +97,7 @@ fn fill_mirror(site: &Site) -> Result<()> {
     Ok(())
 }
 
-pub fn each_kind_of_traffic_takes_its_own_way(site: &Site) -> Result<()> {
+pub fn each_kind_of_traffic_takes_its_own_way(site: &KubernetesSite) -> Result<()> {
     let holder = site.machines[0].shell(&format!("ip -oneline address show to {SHARED}"))?;
     ensure!(holder.contains("eth1"), "the virtual IP is on {holder}");
     let pods =
@@ -118,7 +118,7 @@ pub fn each_kind_of_traffic_takes_its_own_way(site: &Site) -> Result<()> {
     Ok(())
 }
 
-pub fn a_second_run_applies_settings_or_names_the_difference(site: &Site) -> Result<()> {
+pub fn a_second_run_applies_settings_or_names_the_difference(site: &KubernetesSite) -> Result<()> {
     site.text("params set no-proxy images.example")?;
     site.set("kubernetes-router-id", "77")?;
     let before = site.edit(KUBEADM, |kinds| {
@@ -134,7 +134,7 @@ pub fn a_second_run_applies_settings_or_names_the_difference(site: &Site) -> Res
     site.finish(job)
 }
 
-pub fn status_fails_before_certificates_expire(site: &Site) -> Result<()> {
+pub fn status_fails_before_certificates_expire(site: &KubernetesSite) -> Result<()> {
     // Servers may have restarted when the virtual IP was away.
     site.kubectl("wait pods -n kube-system -l tier=control-plane --for condition=Ready")?;
     let story = site.story_of(site.run("kubernetes-status m2")?)?;
@@ -148,7 +148,7 @@ pub fn status_fails_before_certificates_expire(site: &Site) -> Result<()> {
     )
 }
 
-pub fn an_unsafe_upgrade_of_etcd_is_refused(site: &Site) -> Result<()> {
+pub fn an_unsafe_upgrade_of_etcd_is_refused(site: &KubernetesSite) -> Result<()> {
     // The lab keeps etcd at its version in these two places.
     site.edit(KUBEADM, |kinds| kinds["UpgradeConfiguration"] = json!({}))?;
     site.machines[0].shell(
@@ -159,7 +159,7 @@ pub fn an_unsafe_upgrade_of_etcd_is_refused(site: &Site) -> Result<()> {
     site.run_in_vain(&upgrade, "safe only from 3.5.26 on, but prod has 3.5.16")
 }
 
-pub fn a_dead_worker_leaves_for_good(site: &Site) -> Result<()> {
+pub fn a_dead_worker_leaves_for_good(site: &KubernetesSite) -> Result<()> {
     site.machines[1].pull_plug()?;
     let job = site.order("kubernetes-leave m2")?;
     eventually("the job to wait for the dead machine", || {

@@ -4,7 +4,7 @@ use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::payload;
 use serde_json::json;
 
-use super::site::{Site, eventually};
+use super::site::{KubernetesSite, eventually};
 
 const VALUES: &str = r#"
 kind: template
@@ -12,7 +12,7 @@ name: keystone-values
 contents: 'adminPassword: "@password:keystone-admin@"'
 "#;
 
-pub fn keystone_issues_tokens_before_and_after_a_drain(site: &Site) -> Result<()> {
+pub fn keystone_issues_tokens_before_and_after_a_drain(site: &KubernetesSite) -> Result<()> {
     deploy(site)?;
     let passwords = site.secret("kubernetes-passwords")?;
     let password = passwords
@@ -40,7 +40,7 @@ pub fn keystone_issues_tokens_before_and_after_a_drain(site: &Site) -> Result<()
     site.wait_until_whole()
 }
 
-fn deploy(site: &Site) -> Result<()> {
+fn deploy(site: &KubernetesSite) -> Result<()> {
     // A drain needs a second machine that may run it.
     for machine in &site.machines[2..] {
         machine.import_images(&payload::keystone_image()?)?;
@@ -63,11 +63,11 @@ fn deploy(site: &Site) -> Result<()> {
     Ok(())
 }
 
-fn node_of_pod(site: &Site) -> Result<String> {
+fn node_of_pod(site: &KubernetesSite) -> Result<String> {
     site.kubectl("get pods -n openstack -l app=keystone -o jsonpath={.items[*].spec.nodeName}")
 }
 
-fn wait_for_token(site: &Site, password: &str) -> Result<()> {
+fn wait_for_token(site: &KubernetesSite, password: &str) -> Result<()> {
     eventually("a token from Keystone", || {
         let answer = log_in(site, password)?;
         ensure!(answer.contains("X-Subject-Token: "), "{answer}");
@@ -76,7 +76,7 @@ fn wait_for_token(site: &Site, password: &str) -> Result<()> {
 }
 
 /// Asks the service for a token, from a machine that does not run it. Returns the answer with its headers.
-fn log_in(site: &Site, password: &str) -> Result<String> {
+fn log_in(site: &KubernetesSite, password: &str) -> Result<String> {
     let address =
         site.kubectl("get service keystone -n openstack -o jsonpath={.spec.clusterIP}")?;
     let user = json!({"name": "admin", "domain": {"id": "default"}, "password": password});

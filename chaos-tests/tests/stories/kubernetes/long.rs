@@ -10,7 +10,7 @@ use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::{ROUTER, payload, run};
 use serde_json::json;
 
-use super::site::{OLD, Site, eventually};
+use super::site::{KubernetesSite, OLD, eventually};
 
 const WORKER: &str = "m9";
 const ADDRESS: &str = "10.77.0.209";
@@ -24,14 +24,14 @@ const LIMIT: &str = "134217728";
 #[test]
 #[ignore = "needs the lab"]
 fn a_cluster_is_created_changed_repaired_and_upgraded() -> Result<()> {
-    super::tell(&Site::prepare(3, 4, 3)?, super::LIFE)
+    super::tell(&KubernetesSite::prepare(3, 4, 3)?, super::LIFE)
 }
 
 /// The lab's containers share the kernel of the host, and so its version of cgroups.
 #[test]
 #[ignore = "needs the lab"]
 fn an_emulated_debian_13_worker_with_cgroup_v2_joins_and_runs_a_pod() -> Result<()> {
-    let site = Site::prepare(1, 1, 1)?;
+    let site = KubernetesSite::prepare(1, 1, 1)?;
     site.upload_version(OLD)?;
     // The worker has only one NIC.
     site.set("kubernetes-address", "10.77.0.250")?;
@@ -42,7 +42,7 @@ fn an_emulated_debian_13_worker_with_cgroup_v2_joins_and_runs_a_pod() -> Result<
     join_and_run_pod(&site).with_context(|| site.logs() + &worker.tail())
 }
 
-fn join_and_run_pod(site: &Site) -> Result<()> {
+fn join_and_run_pod(site: &KubernetesSite) -> Result<()> {
     site.run(&format!("kubernetes-join {WORKER}"))?;
     site.wait_for_nodes(&["m1", WORKER])?;
     let os = site.kubectl(&format!(
@@ -74,7 +74,7 @@ fn join_and_run_pod(site: &Site) -> Result<()> {
 }
 
 /// Boots the worker, and waits until it has the agent.
-fn boot_worker(site: &Site) -> Result<Machine> {
+fn boot_worker(site: &KubernetesSite) -> Result<Machine> {
     site.cluster.apply(&format!(
         "kind: machine\nname: {WORKER}\nmacs: ['{MAC}']\nlabels: {{kubernetes: prod}}\n"
     ))?;
@@ -110,7 +110,7 @@ fn drive(image: &Path) -> String {
 }
 
 /// Makes the worker's `/opt/lab`: the servers that its images link to, and the script that it runs at boot.
-fn lab_disk(site: &Site) -> Result<PathBuf> {
+fn lab_disk(site: &KubernetesSite) -> Result<PathBuf> {
     let (folder, image) = (site.scratch("worker"), site.scratch("worker.img"));
     let programs = payload::kubernetes()?;
     fs::create_dir_all(folder.join(OLD))?;

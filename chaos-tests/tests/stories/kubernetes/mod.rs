@@ -19,12 +19,12 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Error, Result, ensure};
 use muster_chaos::lab::wait_until;
 
-use self::site::Site;
+use self::site::KubernetesSite;
 
 /// How long a failed chapter leaves its cluster standing, if `MUSTER_HOLD` asks for that.
 const HOLD: Duration = Duration::from_secs(3600);
 
-type Chapter = fn(&Site) -> Result<()>;
+type Chapter = fn(&KubernetesSite) -> Result<()>;
 
 macro_rules! chapters {
     ($($chapter:path,)*) => { &[$((stringify!($chapter), $chapter),)*] };
@@ -65,10 +65,10 @@ const LIFE: &[(&str, Chapter)] = chapters![
 #[test]
 #[ignore = "needs the lab"]
 fn a_first_cluster_is_created_in_spite_of_mistakes() -> Result<()> {
-    tell(&Site::prepare(1, 2, 1)?, FIRST_TRY)
+    tell(&KubernetesSite::prepare(1, 2, 1)?, FIRST_TRY)
 }
 
-fn tell(site: &Site, chapters: &[(&str, Chapter)]) -> Result<()> {
+fn tell(site: &KubernetesSite, chapters: &[(&str, Chapter)]) -> Result<()> {
     let mut failed = Vec::new();
     for (name, chapter) in chapters {
         let start = Instant::now();

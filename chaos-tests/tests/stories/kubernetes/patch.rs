@@ -5,9 +5,9 @@ use std::fs;
 use anyhow::{Result, ensure};
 use muster_chaos::lab::{content, payload};
 
-use super::site::{Site, eventually, fixture};
+use super::site::{KubernetesSite, eventually, fixture};
 
-pub fn machines_are_patched_one_at_a_time(site: &Site) -> Result<()> {
+pub fn machines_are_patched_one_at_a_time(site: &KubernetesSite) -> Result<()> {
     let offer = fs::read_to_string(fixture("offer-update.sh"))?;
     for machine in &site.machines {
         machine.shell(&offer)?;
@@ -51,7 +51,7 @@ pub fn machines_are_patched_one_at_a_time(site: &Site) -> Result<()> {
     site.wait_until_whole()
 }
 
-fn upload_runtime(site: &Site) -> Result<()> {
+fn upload_runtime(site: &KubernetesSite) -> Result<()> {
     let containerd = payload::kubernetes()?.join("containerd.tar.gz");
     content::upload(
         &site.cluster,

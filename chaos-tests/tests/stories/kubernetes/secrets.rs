@@ -1,12 +1,12 @@
 //! Who gets the keys of the cluster.
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::node::Node;
+use muster_chaos::lab::node::LabNode;
 
 use super::backup::PASSPHRASE;
-use super::site::Site;
+use super::site::KubernetesSite;
 
-pub fn the_kubeconfig_opens_the_cluster_and_is_recorded(site: &Site) -> Result<()> {
+pub fn the_kubeconfig_opens_the_cluster_and_is_recorded(site: &KubernetesSite) -> Result<()> {
     let entries = || {
         Ok::<_, anyhow::Error>(
             site.text("audit list --key profiles/kubernetes-prod")?
@@ -30,7 +30,7 @@ pub fn the_kubeconfig_opens_the_cluster_and_is_recorded(site: &Site) -> Result<(
     Ok(())
 }
 
-pub fn no_log_has_a_key_or_a_token(site: &Site) -> Result<()> {
+pub fn no_log_has_a_key_or_a_token(site: &KubernetesSite) -> Result<()> {
     let mut jobs = String::new();
     for job in site.jobs.borrow().iter() {
         jobs += &site.story_of(*job)?;
@@ -45,7 +45,7 @@ pub fn no_log_has_a_key_or_a_token(site: &Site) -> Result<()> {
     ensure!(key.is_none(), "a job shows the key {key:?}");
 
     let mut all = jobs + &site.muster("audit export")?.ok()?.stdout;
-    all.extend(site.cluster.nodes().iter().map(Node::log));
+    all.extend(site.cluster.nodes().iter().map(LabNode::log));
     for machine in &site.machines {
         all += &machine.shell("journalctl --no-pager --unit 'muster*'")?;
     }

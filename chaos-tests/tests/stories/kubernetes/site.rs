@@ -9,9 +9,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::kubernetes_machine::{KubernetesMachine, add_second_network};
-use muster_chaos::lab::node::Answer;
+use muster_chaos::lab::node::CliAnswer;
 use muster_chaos::lab::payload::{self, KUBERNETES_VERSIONS};
 use muster_chaos::lab::{content, run, wait_until};
 use muster_chaos::project;
@@ -29,18 +29,18 @@ pub const NEW: &str = KUBERNETES_VERSIONS[1];
 /// Long enough for Kubernetes on a busy host.
 const PATIENCE: Duration = Duration::from_secs(600);
 
-pub struct Site {
+pub struct KubernetesSite {
     pub machines: Vec<KubernetesMachine>,
-    pub cluster: Cluster,
+    pub cluster: LabCluster,
     pub proxy: Arc<Proxy>,
     /// The numbers of all jobs so far.
     pub jobs: RefCell<Vec<u64>>,
 }
 
-impl Site {
+impl KubernetesSite {
     /// Does all that the manual asks for before `kubernetes-create`, except for the uploads.
     pub fn prepare(nodes: u8, machines: u8, control_planes: u8) -> Result<Self> {
-        let cluster = Cluster::found(nodes)?;
+        let cluster = LabCluster::found(nodes)?;
         cluster.upload_agent()?;
         cluster.apply(content::SUBNET)?;
         add_second_network(cluster.lab())?;
@@ -110,7 +110,7 @@ impl Site {
     }
 
     /// Runs a command line whose arguments have no spaces.
-    pub fn muster(&self, line: &str) -> Result<Answer> {
+    pub fn muster(&self, line: &str) -> Result<CliAnswer> {
         self.cluster.cli(&Vec::from_iter(line.split(' ')))
     }
 
@@ -213,7 +213,7 @@ impl Site {
         Ok(logs + &self.text(&format!("jobs get {job}"))?)
     }
 
-    /// Fetches the kubeconfig that [`Site::kubectl`] uses.
+    /// Fetches the kubeconfig that [`KubernetesSite::kubectl`] uses.
     pub fn fetch_kubeconfig(&self) -> Result<String> {
         let kubeconfig = self.secret("kubernetes-admin")?;
         fs::write(self.scratch("prod.conf"), &kubeconfig)?;

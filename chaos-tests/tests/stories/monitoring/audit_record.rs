@@ -7,10 +7,10 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::dhcp::{Client, Port, load};
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
-use muster_chaos::lab::socket::Call;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port, load};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
+use muster_chaos::lab::socket::SocketCall;
 use muster_chaos::lab::{Lab, wait_until};
 use serde_json::{Value, json};
 
@@ -42,7 +42,7 @@ fn stays_whole(leases: u32, hundreds: u32, settings: Option<&str>) -> Result<()>
     let [backup, passphrase] =
         ["backup", "passphrase"].map(|name| dir.path().join(name).display().to_string());
     fs::write(&passphrase, "correct horse\n")?;
-    let with_backup = |node: &Node, verb: &str| {
+    let with_backup = |node: &LabNode, verb: &str| {
         let done: Value = node
             .cli(&[verb, &backup, "--passphrase-file", &passphrase])?
             .json()?;
@@ -50,7 +50,7 @@ fn stays_whole(leases: u32, hundreds: u32, settings: Option<&str>) -> Result<()>
         Ok(())
     };
 
-    let cluster = Cluster::found_with(4, &old)?;
+    let cluster = LabCluster::found_with(4, &old)?;
     let head = with_logs(&cluster, || {
         cluster.apply(SITE)?;
         for node in cluster.nodes() {
@@ -109,7 +109,7 @@ fn stays_whole(leases: u32, hundreds: u32, settings: Option<&str>) -> Result<()>
     })?;
     drop(cluster);
 
-    let mut cluster = Cluster::empty(Lab::new()?);
+    let mut cluster = LabCluster::empty(Lab::new()?);
     let founder = cluster.prepare_founder()?;
     with_backup(cluster.node(founder), "restore")?;
     cluster.node(founder).start()?;
@@ -129,7 +129,7 @@ fn stays_whole(leases: u32, hundreds: u32, settings: Option<&str>) -> Result<()>
 }
 
 /// The first node cannot be removed while the others cannot store the files.
-fn the_only_copy_stays(cluster: &Cluster) -> Result<()> {
+fn the_only_copy_stays(cluster: &LabCluster) -> Result<()> {
     let (first, mut blocked) = (cluster.node(0), BTreeSet::new());
     for node in &cluster.nodes()[1..] {
         node.stop(TIMEOUT)?;
@@ -156,7 +156,7 @@ fn the_only_copy_stays(cluster: &Cluster) -> Result<()> {
     cluster.running().try_for_each(wait_files)
 }
 
-fn remove_as_alice(follower: &Node) -> Result<()> {
+fn remove_as_alice(follower: &LabNode) -> Result<()> {
     let (ca, url) = (
         follower.data_dir().join("ca.pem"),
         format!("https://{}:8092/api/v1/nodes/n4", follower.address()),
@@ -173,14 +173,14 @@ fn remove_as_alice(follower: &Node) -> Result<()> {
     crate::curl(follower.host(), &call).map(drop)
 }
 
-fn take_and_release(cluster: &Cluster, leases: u32) -> Result<()> {
+fn take_and_release(cluster: &LabCluster, leases: u32) -> Result<()> {
     let relay = cluster.lab().host("relay", Some([10, 77, 0, 2].into()))?;
     // A second, slow node could bind an address again after its release, which would be one more lease.
     let port = Port::relay(&relay, &[cluster.node(1).address()], Vec::new())?;
     for round in 0..leases / AT_ONCE {
         // 10,000 machines take turns.
-        let clients: Vec<Client> = (0..AT_ONCE)
-            .map(|n| Client::numbered(7, (round * AT_ONCE + n) % 10_000))
+        let clients: Vec<LabDhcpClient> = (0..AT_ONCE)
+            .map(|n| LabDhcpClient::numbered(7, (round * AT_ONCE + n) % 10_000))
             .collect();
         let given = load::acquire(&port, &clients, 32, |_| false)?.given;
         ensure!(
@@ -197,7 +197,10 @@ fn take_and_release(cluster: &Cluster, leases: u32) -> Result<()> {
             .wait_applied(applied.into_iter().max().unwrap_or_default(), TIMEOUT)?;
         let release = || {
             given.iter().try_for_each(|it| {
-                port.send(&Client::new(it.mac).release(it.address, it.server.context("no server")?))
+                port.send(
+                    &LabDhcpClient::new(it.mac)
+                        .release(it.address, it.server.context("no server")?),
+                )
             })
         };
         release_until("all addresses to be released", release, || {
@@ -208,15 +211,15 @@ fn take_and_release(cluster: &Cluster, leases: u32) -> Result<()> {
 }
 
 /// Adds `count` entries to the record, provided that each call has another `version`.
-fn write_profiles(node: &Node, count: u32, version: u32) -> Result<()> {
+fn write_profiles(node: &LabNode, count: u32, version: u32) -> Result<()> {
     let profiles = (0..count).map(
         |n| json!({"kind": "profile", "name": format!("p{n}"), "params": {"version": version}}),
     );
-    let call = Call {
+    let call = SocketCall {
         method: "POST",
         path: "/api/v1/apply",
         body: Some(Value::from_iter(profiles).to_string()),
-        ..Call::default()
+        ..SocketCall::default()
     };
     let answer = call
         .ask(&node.socket(), TIMEOUT)
@@ -225,7 +228,7 @@ fn write_profiles(node: &Node, count: u32, version: u32) -> Result<()> {
     Ok(())
 }
 
-fn blobs(node: &Node) -> Result<Vec<PathBuf>> {
+fn blobs(node: &LabNode) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for fan in fs::read_dir(node.data_dir().join("artifacts"))? {
         for file in fs::read_dir(fan?.path())? {
@@ -235,14 +238,14 @@ fn blobs(node: &Node) -> Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-fn wait_files(node: &Node) -> Result<()> {
+fn wait_files(node: &LabNode) -> Result<()> {
     wait_until("a node to have the files of the journal", TIMEOUT, || {
         let is_sealed = node.metric("muster_journal_bytes{stream=\"leases\"}")? > 0.0;
         Ok((is_sealed && node.metric("muster_journal_files_missing")? == 0.0).then_some(()))
     })
 }
 
-fn check(node: &Node, head: &str, leases: u32) -> Result<()> {
+fn check(node: &LabNode, head: &str, leases: u32) -> Result<()> {
     wait_files(node)?;
     let report: Value = node.cli(&["audit", "verify", "--head", head])?.json()?;
     let (audit, tenures) = (&report["streams"][0], &report["streams"][3]);
@@ -253,7 +256,7 @@ fn check(node: &Node, head: &str, leases: u32) -> Result<()> {
     check_remover(node)
 }
 
-fn check_remover(node: &Node) -> Result<()> {
+fn check_remover(node: &LabNode) -> Result<()> {
     let found: Vec<Value> = node
         .cli(&[
             "audit", "list", "--kind", "nodes", "--key", "n4", "--action", "deleted",
@@ -277,13 +280,13 @@ fn a_record_of_thousands_of_entries_is_sealed_and_verified() -> Result<()> {
 const ROUNDS_MEASURED: u32 = 1000;
 
 /// The resident megabytes of a node's heap. That leaves out its program, which the kernel drops and reloads.
-fn heap_megabytes(node: &Node) -> Result<f64> {
+fn heap_megabytes(node: &LabNode) -> Result<f64> {
     Ok(f64::from(u32::try_from(node.memory_kib("RssAnon")?)?) * 1024.0 / 1e6)
 }
 
 /// Writes 200 entries in each round. Returns the megabytes by which the heap grew after the warm-up.
 fn memory_growth(warm_up: u32, rounds: u32) -> Result<f64> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let node = cluster.node(0);
         let megabytes_after = |versions: std::ops::Range<u32>| {

@@ -6,8 +6,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::clients::fleet::{self, Plan};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::fleet::{self, FleetPlan};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::prometheus::{self, CLUSTER, Prometheus};
 use muster_chaos::lab::{run, wait_until};
 use serde_json::Value;
@@ -36,9 +36,9 @@ fn alerts_are_sound_and_each_is_shown() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn dashboard_and_alerts_are_of_what_nodes_measure() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
-        let plan = Plan {
+        let plan = FleetPlan {
             machines: 4,
             spread: Duration::ZERO,
             kill_at: None,

@@ -8,8 +8,8 @@ use std::process::Child;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::{Host, wait_until};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::{LabHost, wait_until};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use serde_json::{Value, json};
 
@@ -22,7 +22,7 @@ struct Rsyslog(Child);
 
 impl Rsyslog {
     /// Starts it with the configuration in the manual, and its files in `dir`.
-    fn start(host: &Host, dir: &Path) -> Result<Self> {
+    fn start(host: &LabHost, dir: &Path) -> Result<Self> {
         let manual = include_str!("../../../../docs/guides/automation/syslog.md");
         let config = manual
             .split("```")
@@ -120,7 +120,7 @@ fn wait_logged(dir: &Path, events: &[Value]) -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn receivers_miss_nothing_when_the_leader_dies() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let (host, dir) = (
             cluster.lab().host("receivers", Some(RECEIVERS))?,

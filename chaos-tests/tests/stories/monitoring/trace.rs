@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
 use dhcproto::v4::MessageType;
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::clients::ethernet::mac_text;
 use muster_chaos::faults::network;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::collector::{Collector, ReceivedSpan};
-use muster_chaos::lab::node::Node;
-use muster_chaos::lab::{Host, content, wait_until};
+use muster_chaos::lab::node::LabNode;
+use muster_chaos::lab::{LabHost, content, wait_until};
 
 use crate::{TIMEOUT, curl, with_logs};
 
@@ -28,7 +28,7 @@ const STEPS: [(&str, &str); 7] = [
 #[test]
 #[ignore = "needs the lab"]
 fn a_boot_through_three_nodes_is_one_trace() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let host = cluster.lab().host("traces", Some([10, 77, 0, 70].into()))?;
         let collector = Collector::start(&host)?;
@@ -37,7 +37,7 @@ fn a_boot_through_three_nodes_is_one_trace() -> Result<()> {
             node.start_with(&["--otlp-endpoint", &collector.url()])?;
             cluster.wait_settled(TIMEOUT)?;
         }
-        let client = Client::numbered(1, 0).pxe();
+        let client = LabDhcpClient::numbered(1, 0).pxe();
         content::install(&cluster, &[("m1", &mac_text(client.mac), "blue")])?;
         let machine = cluster.lab().host("machine", None)?;
         let port = Port::direct(&machine)?;
@@ -69,7 +69,7 @@ fn a_boot_through_three_nodes_is_one_trace() -> Result<()> {
 }
 
 /// Waits until a node knows of `count` facts of the kind `fact`.
-fn wait_known(node: &Node, fact: &str, count: usize) -> Result<()> {
+fn wait_known(node: &LabNode, fact: &str, count: usize) -> Result<()> {
     let told = format!("\"fact\":\"{fact}\"");
     wait_until(&format!("{fact} to be known"), TIMEOUT, || {
         let (status, body) = node.get("/api/v1/machines/m1/timeline?consistency=local")?;
@@ -80,11 +80,11 @@ fn wait_known(node: &Node, fact: &str, count: usize) -> Result<()> {
 
 /// Simulates one more boot of a machine, from its ROM's DISCOVER to its callback.
 fn boot(
-    cluster: &Cluster,
+    cluster: &LabCluster,
     boots: usize,
-    machine: &Host,
+    machine: &LabHost,
     port: &Port,
-    client: &Client,
+    client: &LabDhcpClient,
 ) -> Result<()> {
     let hush: Vec<_> = (1..3)
         .map(|node| network::silence_dhcp(cluster.node(node).host()))
@@ -132,7 +132,7 @@ fn boot(
 }
 
 /// The trace that all these spans are part of. All nodes' logs have it as well.
-fn one_trace(cluster: &Cluster, spans: &[ReceivedSpan]) -> Result<String> {
+fn one_trace(cluster: &LabCluster, spans: &[ReceivedSpan]) -> Result<String> {
     let trace = &spans.first().context("no span")?.trace;
     let others = spans
         .iter()

@@ -1,11 +1,11 @@
 //! Diskless machines, played by a host that runs the real scripts of their boot. `emulated::images::diskless` boots them.
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::controllers::Controllers;
 use muster_chaos::lab::install_site::PACE;
-use muster_chaos::lab::node::Answer;
-use muster_chaos::lab::{Host, content, poll_every, run, wait_until};
+use muster_chaos::lab::node::CliAnswer;
+use muster_chaos::lab::{LabHost, content, poll_every, run, wait_until};
 use serde_json::Value;
 
 use super::{fails_with, has_done, import_mock_medium, machines, with_controllers};
@@ -31,13 +31,13 @@ sed 's,/etc/ssh,/tmp/root/etc/ssh,' root/etc/muster/diskless-boot | timeout 60 b
 cut -d ' ' -f 1,2 root/etc/ssh/*.pub"#;
 
 /// The machine `p0`.
-struct Server<'a> {
-    cluster: &'a Cluster,
+struct DisklessServer<'a> {
+    cluster: &'a LabCluster,
     controllers: &'a Controllers,
-    host: Host,
+    host: LabHost,
 }
 
-fn with_server(story: impl FnOnce(&Server<'_>) -> Result<()>) -> Result<()> {
+fn with_server(story: impl FnOnce(&DisklessServer<'_>) -> Result<()>) -> Result<()> {
     with_controllers(1, 1, |cluster, controllers| {
         let (address, mac) = (
             std::net::Ipv4Addr::from(ADDRESS),
@@ -46,7 +46,7 @@ fn with_server(story: impl FnOnce(&Server<'_>) -> Result<()>) -> Result<()> {
         let reservation = format!("kind: reservation\naddress: {address}\nmac: '{mac}'\n");
         cluster.apply(&[content::SUBNET, &controllers.machines(), &reservation].join("---\n"))?;
         let host = cluster.lab().host("p0", Some(address))?;
-        let server = Server {
+        let server = DisklessServer {
             cluster,
             controllers,
             host,
@@ -56,8 +56,8 @@ fn with_server(story: impl FnOnce(&Server<'_>) -> Result<()>) -> Result<()> {
     })
 }
 
-impl Server<'_> {
-    fn muster(&self, line: &str) -> Result<Answer> {
+impl DisklessServer<'_> {
+    fn muster(&self, line: &str) -> Result<CliAnswer> {
         self.cluster.cli(&Vec::from_iter(line.split(' ')))
     }
 
@@ -95,7 +95,7 @@ impl Server<'_> {
     }
 
     /// Runs a command that restarts the machine and waits for it. Returns its answer, and how the boot has ended.
-    fn boot_during(&self, line: &str) -> Result<(Answer, Result<String>)> {
+    fn boot_during(&self, line: &str) -> Result<(CliAnswer, Result<String>)> {
         self.controllers.get(0).done.clear();
         std::thread::scope(|scope| {
             let command = scope.spawn(|| self.muster(&format!("{line} --timeout 2m")));

@@ -4,7 +4,7 @@ use std::fs;
 use std::net::{Ipv4Addr, TcpStream, UdpSocket};
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::daemon::Daemon;
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::{Lab, content, machine_disk, payload, wait_until};
@@ -71,7 +71,7 @@ fn plug_in(lab: &Lab) -> Result<Machine> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_hook_starts_a_machine_into_its_install() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let _webhook = start_webhook(cluster.lab())?;
         content::installer(&cluster, &payload::small_image()?, &[])?;
@@ -99,7 +99,7 @@ fn a_hook_starts_a_machine_into_its_install() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn every_node_sends_the_packet_of_wakeonlan() -> Result<()> {
-    let cluster = Cluster::found(3)?;
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let host = cluster.lab().host("sleeper", Some(NEIGHBOUR))?;
         let socket = host.inside(|| Ok(UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 9))?))?;

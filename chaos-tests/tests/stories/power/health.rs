@@ -1,7 +1,7 @@
 //! Hardware health and firmware versions, from the leader's polls to the commands, the doctor and the metrics.
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::controllers::{Controllers, PASSWORD};
 use muster_chaos::lab::wait_until;
 
@@ -42,7 +42,7 @@ fn faults_and_firmware_are_found_and_an_unpolled_bmc_is_left_alone() -> Result<(
     })
 }
 
-fn polls_find_the_fault_and_the_versions(cluster: &Cluster) -> Result<()> {
+fn polls_find_the_fault_and_the_versions(cluster: &LabCluster) -> Result<()> {
     wait_for_metric(
         cluster,
         r#"muster_hardware_health_machines{status="critical""#,
@@ -61,7 +61,7 @@ fn polls_find_the_fault_and_the_versions(cluster: &Cluster) -> Result<()> {
 }
 
 fn versions_are_read_again_after_a_power_action(
-    cluster: &Cluster,
+    cluster: &LabCluster,
     controllers: &Controllers,
 ) -> Result<()> {
     controllers.get(1).hardware.bios_version = Some("2.1");
@@ -71,7 +71,7 @@ fn versions_are_read_again_after_a_power_action(
     prints(cluster, "firmware list p2 --cached", "1.9")
 }
 
-fn commands_ask_the_bmc(cluster: &Cluster, controllers: &Controllers) -> Result<()> {
+fn commands_ask_the_bmc(cluster: &LabCluster, controllers: &Controllers) -> Result<()> {
     controllers.get(2).hardware.status = Some("Warning");
     prints(cluster, "health p2", "warning")?;
     let partial = machines(cluster, "health gone p2 -o table")?;
@@ -94,18 +94,18 @@ fn commands_ask_the_bmc(cluster: &Cluster, controllers: &Controllers) -> Result<
     Ok(())
 }
 
-fn prints(cluster: &Cluster, line: &str, words: &str) -> Result<()> {
+fn prints(cluster: &LabCluster, line: &str, words: &str) -> Result<()> {
     let answer = machines(cluster, &format!("{line} -o table"))?.ok()?;
     ensure!(answer.stdout.contains(words), "no {words:?} in {answer:?}");
     Ok(())
 }
 
-fn wait_for_bios(cluster: &Cluster, version: &str) -> Result<()> {
+fn wait_for_bios(cluster: &LabCluster, version: &str) -> Result<()> {
     let labels = format!(r#"model="R1",component="bios",version="{version}""#);
     wait_for_metric(cluster, &format!("muster_firmware_machines{{{labels}"))
 }
 
-fn wait_for_metric(cluster: &Cluster, series: &str) -> Result<()> {
+fn wait_for_metric(cluster: &LabCluster, series: &str) -> Result<()> {
     wait_until(series, BOOT, || {
         Ok((cluster.node(0).metric(series)? > 0.5).then_some(()))
     })

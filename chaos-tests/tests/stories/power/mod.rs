@@ -15,9 +15,9 @@ mod unlock;
 mod virtual_media;
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::controllers::{Controllers, PASSWORD, USER};
-use muster_chaos::lab::node::Answer;
+use muster_chaos::lab::node::CliAnswer;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
@@ -27,8 +27,8 @@ const SSH_KEY: &str =
     "[ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG]";
 
 /// Founds a cluster with the bootenv `installer`. No machine of these stories boots it.
-fn found(nodes: u8) -> Result<Cluster> {
-    let cluster = Cluster::found(nodes)?;
+fn found(nodes: u8) -> Result<LabCluster> {
+    let cluster = LabCluster::found(nodes)?;
     let kernel = cluster.lab().dir().join("kernel");
     std::fs::write(&kernel, "kernel")?;
     content::upload(&cluster, &kernel, "kernel")?;
@@ -40,7 +40,7 @@ fn found(nodes: u8) -> Result<Cluster> {
 fn with_controllers(
     nodes: u8,
     count: usize,
-    story: impl FnOnce(&Cluster, &Controllers) -> Result<()>,
+    story: impl FnOnce(&LabCluster, &Controllers) -> Result<()>,
 ) -> Result<()> {
     let cluster = found(nodes)?;
     let controllers = Controllers::start(cluster.lab(), count)?;
@@ -48,7 +48,7 @@ fn with_controllers(
 }
 
 /// Imports a medium of mock files, with this text in its `about.txt`.
-fn import_mock_medium(cluster: &Cluster, name: &str, files: &[&str], about: &str) -> Result<()> {
+fn import_mock_medium(cluster: &LabCluster, name: &str, files: &[&str], about: &str) -> Result<()> {
     let folder = cluster.lab().dir().join(name);
     std::fs::create_dir(&folder)?;
     for file in ["vmlinuz", "initrd.img", "root.squashfs"]
@@ -69,7 +69,7 @@ fn import_mock_medium(cluster: &Cluster, name: &str, files: &[&str], about: &str
 }
 
 /// Runs a command line of `muster machines` whose arguments have no spaces. Its input is the password.
-pub fn machines(cluster: &Cluster, line: &str) -> Result<Answer> {
+pub fn machines(cluster: &LabCluster, line: &str) -> Result<CliAnswer> {
     let words = Vec::from_iter(["machines"].into_iter().chain(line.split(' ')));
     let node = cluster
         .running()
@@ -84,7 +84,7 @@ pub fn bmc_set(machine: &str, address: &str) -> String {
 }
 
 /// Waits until the order of a machine has ended, and returns it.
-fn ended(cluster: &Cluster, machine: &str) -> Result<Value> {
+fn ended(cluster: &LabCluster, machine: &str) -> Result<Value> {
     wait_until("a power order to end", BOOT, || {
         let power: Value =
             machines(cluster, &format!("power status {machine} --cached"))?.json()?;
@@ -94,7 +94,7 @@ fn ended(cluster: &Cluster, machine: &str) -> Result<Value> {
 }
 
 /// Checks that a command has failed, and has said why.
-fn fails_with(answer: &Answer, words: &str) -> Result<()> {
+fn fails_with(answer: &CliAnswer, words: &str) -> Result<()> {
     ensure!(
         answer.code != 0 && answer.stderr.contains(words),
         "no failure with {words:?}: {answer:?}"

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::process::{Child, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::controllers::emulators::{Emulator, GUID, MAC as BMC_MAC};
 use muster_chaos::lab::controllers::{Controllers, Make, PASSWORD, USER};
 use muster_chaos::lab::machine::{Firmware, Machine};
@@ -20,7 +20,7 @@ use crate::{BOOT, MAC, TIMEOUT, curl, with_logs};
 const GAP: &str = "[muster: gap";
 
 /// Runs a story in which `ipmi_sim` is the BMC of `m1`.
-fn with_bmc(nodes: u8, story: impl FnOnce(&Cluster, &Emulator) -> Result<()>) -> Result<()> {
+fn with_bmc(nodes: u8, story: impl FnOnce(&LabCluster, &Emulator) -> Result<()>) -> Result<()> {
     let cluster = found(nodes)?;
     let emulator = Emulator::ipmi_sim(cluster.lab())?;
     with_logs(&cluster, || {
@@ -32,7 +32,7 @@ fn with_bmc(nodes: u8, story: impl FnOnce(&Cluster, &Emulator) -> Result<()>) ->
 }
 
 /// Connects through the first node, and types.
-fn press(cluster: &Cluster, keys: &str) -> Result<()> {
+fn press(cluster: &LabCluster, keys: &str) -> Result<()> {
     cluster
         .node(0)
         .cli_with(&["machines", "console", "m1"], keys)?
@@ -40,7 +40,7 @@ fn press(cluster: &Cluster, keys: &str) -> Result<()> {
         .map(drop)
 }
 
-fn wait_for_log(cluster: &Cluster, text: &str) -> Result<String> {
+fn wait_for_log(cluster: &LabCluster, text: &str) -> Result<String> {
     wait_until(&format!("{text:?} in the console's log"), TIMEOUT, || {
         let console: Value = machines(cluster, "console m1 --log")?.json()?;
         let log = console["log"].as_str().unwrap_or_default();
@@ -50,20 +50,20 @@ fn wait_for_log(cluster: &Cluster, text: &str) -> Result<String> {
 }
 
 /// Also checks that the console has never been open.
-fn wait_for_refusal(cluster: &Cluster, words: &str) -> Result<()> {
+fn wait_for_refusal(cluster: &LabCluster, words: &str) -> Result<()> {
     wait_until("the recording to be refused", BOOT, || {
         fails_with(&machines(cluster, "console m1 --log")?, words).map(Some)
     })
 }
 
-fn take_over(cluster: &Cluster) -> Result<()> {
+fn take_over(cluster: &LabCluster) -> Result<()> {
     cluster
         .cli(&["machines", "console", "m1", "--take-over"])?
         .ok()
         .map(drop)
 }
 
-fn record_an_install(cluster: &Cluster) -> Result<()> {
+fn record_an_install(cluster: &LabCluster) -> Result<()> {
     cluster
         .cli(&[
             "settings",
@@ -171,7 +171,7 @@ machine: m1
 ";
 
 /// Reads the boot script and reports an error, as an installer would.
-fn fail_the_install(cluster: &Cluster) -> Result<()> {
+fn fail_the_install(cluster: &LabCluster) -> Result<()> {
     let host = cluster
         .lab()
         .host("m1", Some(Ipv4Addr::new(10, 77, 0, 50)))?;
@@ -246,7 +246,7 @@ fn ipmitool_keeps_the_console_until_a_user_takes_it_over() -> Result<()> {
 
 /// Copies what the machine prints to the BMC's serial port, until the console's log has a text.
 fn relay_until(
-    cluster: &Cluster,
+    cluster: &LabCluster,
     output: &mut File,
     port: &mut TcpStream,
     text: &str,
@@ -299,7 +299,7 @@ struct SshServer {
 }
 
 impl SshServer {
-    fn start(cluster: &Cluster, emulator: &Emulator, model: &str, state: &str) -> Result<Self> {
+    fn start(cluster: &LabCluster, emulator: &Emulator, model: &str, state: &str) -> Result<Self> {
         let log = cluster.lab().dir().join("ssh-bmc.log");
         let child = emulator
             .host
@@ -380,13 +380,13 @@ cases! {
 }
 
 /// Further flags can follow the vendor.
-fn use_ssh(cluster: &Cluster, vendor: &str) -> Result<()> {
+fn use_ssh(cluster: &LabCluster, vendor: &str) -> Result<()> {
     let line = format!("bmc ssh m1 --password-file - --accept-host-key --vendor {vendor}");
     machines(cluster, &line)?.ok().map(drop)
 }
 
 /// The machine answers, and nothing of the BMC's shell is shown.
-fn echoes(cluster: &Cluster, word: &str) -> Result<()> {
+fn echoes(cluster: &LabCluster, word: &str) -> Result<()> {
     press(cluster, word)?;
     let log = wait_for_log(cluster, &word.to_uppercase())?;
     ensure!(!log.contains("of the BMC"), "{log}");

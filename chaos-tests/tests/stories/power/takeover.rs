@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 use muster_chaos::faults::network;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::wait_until;
 
 use super::{ended, has_done, machines, with_controllers};
@@ -26,7 +26,7 @@ cases! {
     the_node_in_charge_is_cut_off_at_each_step: fails_at_each_step(|cluster| network::cut(cluster.node(2).host()));
 }
 
-fn fails_at_each_step<T>(fail: impl FnOnce(&Cluster) -> Result<T>) -> Result<()> {
+fn fails_at_each_step<T>(fail: impl FnOnce(&LabCluster) -> Result<T>) -> Result<()> {
     with_controllers(3, STEPS.len(), |cluster, controllers| {
         cluster.transfer(2)?;
         cluster.apply(&controllers.machines())?;

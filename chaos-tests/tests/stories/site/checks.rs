@@ -2,14 +2,14 @@
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::wait_until;
 use serde_json::Value;
 
 use super::floor::Floor;
 use crate::BOOT;
 
-pub fn all(cluster: &Cluster, floor: &Floor, job: &str) -> Result<()> {
+pub fn all(cluster: &LabCluster, floor: &Floor, job: &str) -> Result<()> {
     are_installed(cluster, floor.count())?;
     job_is_done(cluster, job, floor.count())?;
     // One comparison of a large site can take all the time that the check allows.
@@ -20,7 +20,7 @@ pub fn all(cluster: &Cluster, floor: &Floor, job: &str) -> Result<()> {
     (0..floor.count()).try_for_each(|number| did_all_once(floor, number))
 }
 
-fn are_installed(cluster: &Cluster, count: usize) -> Result<()> {
+fn are_installed(cluster: &LabCluster, count: usize) -> Result<()> {
     let machines: Vec<Value> = cluster.cli(&["machines", "list"])?.json()?;
     ensure!(machines.len() == count, "{} machines", machines.len());
     for machine in machines {
@@ -33,7 +33,7 @@ fn are_installed(cluster: &Cluster, count: usize) -> Result<()> {
     Ok(())
 }
 
-fn job_is_done(cluster: &Cluster, job: &str, count: usize) -> Result<()> {
+fn job_is_done(cluster: &LabCluster, job: &str, count: usize) -> Result<()> {
     cluster
         .cli(&["jobs", "wait", job, "--timeout", "5m"])?
         .ok()?;
@@ -47,7 +47,7 @@ fn job_is_done(cluster: &Cluster, job: &str, count: usize) -> Result<()> {
 }
 
 /// Each server uses an address that is leased to it. So no two use the same.
-fn have_own_addresses(cluster: &Cluster, floor: &Floor) -> Result<()> {
+fn have_own_addresses(cluster: &LabCluster, floor: &Floor) -> Result<()> {
     let leases = invariant::bound(cluster.node(0))?;
     for number in 0..floor.count() {
         let mac = floor.controllers.get(number).mac.clone();

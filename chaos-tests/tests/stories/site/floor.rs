@@ -8,14 +8,14 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::controllers::Controllers;
-use muster_chaos::lab::node::Node;
+use muster_chaos::lab::node::LabNode;
 use nix::sys::resource::{Resource, getrlimit};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Semaphore;
 
-use super::server::Server;
+use super::server::FloorServer;
 use crate::routed_network::RoutedNetwork;
 
 /// How many unknown servers are on at a time. A large site lets each pause for 100 s between its reports, so fewer
@@ -51,7 +51,7 @@ pub enum Stage {
 
 /// What has happened to one server.
 #[derive(Clone, Debug, Default)]
-pub struct Record {
+pub struct ServerHistory {
     pub stage: Stage,
     /// The address of its last system.
     pub address: Option<Ipv4Addr>,
@@ -70,19 +70,19 @@ pub struct Floor {
     pub handshakes: Vec<Semaphore>,
     /// An unknown server needs a place here to be switched on.
     pub unknown: Semaphore,
-    records: Vec<Mutex<Record>>,
+    records: Vec<Mutex<ServerHistory>>,
     /// How far the last third of the servers may come.
     allowed: Mutex<Stage>,
 }
 
 impl Floor {
-    pub fn new(cluster: &Cluster, count: usize) -> Result<Arc<Self>> {
+    pub fn new(cluster: &LabCluster, count: usize) -> Result<Arc<Self>> {
         let (_, files) = getrlimit(Resource::RLIMIT_NOFILE)?;
         ensure!(
             files >= u64::try_from(count + SPARE_FILES)?,
             "each agent needs an open file; raise `ulimit -Hn`"
         );
-        let hosts = Vec::from_iter(cluster.nodes().iter().map(Node::host));
+        let hosts = Vec::from_iter(cluster.nodes().iter().map(LabNode::host));
         Ok(Arc::new(Self {
             network: RoutedNetwork::new(cluster)?,
             controllers: Controllers::start_routed(cluster.lab(), count, &hosts)?,
@@ -97,7 +97,7 @@ impl Floor {
     pub fn play(self: &Arc<Self>, story: impl FnOnce() -> Result<()>) -> Result<()> {
         self.network.play(|runtime| {
             for number in 0..self.count() {
-                runtime.spawn(Server::new(self, number).live());
+                runtime.spawn(FloorServer::new(self, number).live());
             }
             story()
         })
@@ -107,7 +107,7 @@ impl Floor {
         self.records.len()
     }
 
-    pub fn record(&self, number: usize) -> MutexGuard<'_, Record> {
+    pub fn record(&self, number: usize) -> MutexGuard<'_, ServerHistory> {
         self.records[number].lock()
     }
 

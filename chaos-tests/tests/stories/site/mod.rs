@@ -12,7 +12,7 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::controllers::{PASSWORD, USER};
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
@@ -69,7 +69,7 @@ mod long {
 }
 
 fn site(count: usize) -> Result<()> {
-    let cluster = Cluster::found(NODES)?;
+    let cluster = LabCluster::found(NODES)?;
     let floor = Floor::new(&cluster, count)?;
     let mut operator = Operator {
         cluster: &cluster,
@@ -86,7 +86,7 @@ fn site(count: usize) -> Result<()> {
 }
 
 struct Operator<'a> {
-    cluster: &'a Cluster,
+    cluster: &'a LabCluster,
     floor: &'a Floor,
     began: Instant,
     /// When each phase has ended.
@@ -269,7 +269,7 @@ impl Operator<'_> {
 }
 
 /// Orders the installs of a rack. The command may be repeated.
-fn install(cluster: &Cluster, rack: usize) -> Result<()> {
+fn install(cluster: &LabCluster, rack: usize) -> Result<()> {
     let line = format!(
         "machines install -l rack=r{rack} --bootenv image --power --at-once 100 --no-wait --yes"
     );

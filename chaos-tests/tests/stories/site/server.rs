@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use muster_chaos::clients::ethernet;
 use muster_chaos::clients::fleet::progress::System;
-use muster_chaos::clients::tls::Target;
+use muster_chaos::clients::tls::TlsTarget;
 use rustls::ClientConfig;
 use rustls::client::Resumption;
 use serde_json::{Value, json};
@@ -32,7 +32,7 @@ const BETWEEN_CALLS: Duration = Duration::from_millis(100);
 /// The first and the longest pause after an error.
 const AFTER_ERROR: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(20));
 
-pub struct Server {
+pub struct FloorServer {
     floor: Arc<Floor>,
     number: usize,
     mac: String,
@@ -41,7 +41,7 @@ pub struct Server {
     tls: Arc<ClientConfig>,
 }
 
-impl Server {
+impl FloorServer {
     pub fn new(floor: &Arc<Floor>, number: usize) -> Self {
         let mut tls = ClientConfig::clone(&floor.network.nodes[0].tls);
         tls.resumption = Resumption::in_memory_sessions(32);
@@ -211,7 +211,7 @@ impl Server {
         request: &str,
     ) -> Result<(Value, TcpStream)> {
         let index = (self.number + turn) % self.floor.network.nodes.len();
-        let node = Target {
+        let node = TlsTarget {
             from,
             tls: Arc::clone(&self.tls),
             ..self.floor.network.nodes[index].clone()

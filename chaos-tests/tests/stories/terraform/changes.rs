@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 
-use super::site::Site;
+use super::site::TerraformSite;
 
 const INSTANCES: &str = include_str!("../../../fixtures/terraform/instances.tf");
 const OBJECTS: &str = include_str!("../../../fixtures/terraform/objects.tf");
@@ -22,13 +22,13 @@ const RESOURCES: [(&str, &str, &str); 4] = [
 ];
 
 /// Lets OpenTofu forget a resource, and find it again.
-fn import_again(site: &Site, resource: &str, id: &str) -> Result<()> {
+fn import_again(site: &TerraformSite, resource: &str, id: &str) -> Result<()> {
     let script = format!("tofu state rm '{resource}'; tofu import '{resource}' {id}");
     site.desk.run(&script).map(drop)
 }
 
 /// Applies one instance, in a pool of all machines. Returns the name of its machine.
-fn create_instance(site: &Site, apply: &str) -> Result<String> {
+fn create_instance(site: &TerraformSite, apply: &str) -> Result<String> {
     site.offer_all()?;
     site.desk.init(INSTANCES)?;
     site.desk.run(apply)?;
@@ -38,7 +38,7 @@ fn create_instance(site: &Site, apply: &str) -> Result<String> {
 #[test]
 #[ignore = "needs the lab"]
 fn objects_are_imported_and_changes_by_others_show() -> Result<()> {
-    Site::run(1, |site| {
+    TerraformSite::run(1, |site| {
         let desk = &site.desk;
         desk.init(OBJECTS)?;
         desk.run("tofu apply")?;
@@ -85,7 +85,7 @@ fn objects_are_imported_and_changes_by_others_show() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_machine_with_a_reservation_gets_another_name() -> Result<()> {
-    Site::run(1, |site| {
+    TerraformSite::run(1, |site| {
         site.desk.init(RENAMED)?;
         site.desk.run("tofu apply -var name=one")?;
         let before = site.muster("machines get one")?;
@@ -103,7 +103,7 @@ fn a_machine_with_a_reservation_gets_another_name() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_destroy_spares_a_protected_machine_and_one_that_has_taken_the_name() -> Result<()> {
-    Site::run(1, |site| {
+    TerraformSite::run(1, |site| {
         let desk = &site.desk;
         desk.init(RENAMED)?;
         desk.write("terraform.tfvars", "name = \"db1\"\n")?;
@@ -130,7 +130,7 @@ fn a_destroy_spares_a_protected_machine_and_one_that_has_taken_the_name() -> Res
 #[test]
 #[ignore = "needs the lab"]
 fn an_instance_is_installed_again_only_if_the_plan_says_so() -> Result<()> {
-    Site::run(2, |site| {
+    TerraformSite::run(2, |site| {
         let desk = &site.desk;
         create_instance(site, "tofu apply")?;
         desk.run_in_vain("tofu apply -var bootenv=imgae", "imgae")?;
@@ -162,7 +162,7 @@ fn an_instance_is_installed_again_only_if_the_plan_says_so() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_locked_instance_is_not_destroyed() -> Result<()> {
-    Site::run(1, |site| {
+    TerraformSite::run(1, |site| {
         let desk = &site.desk;
         let name = create_instance(site, "tofu apply")?;
         site.muster(&format!("machines lock {name} --reason database"))?;
@@ -178,7 +178,7 @@ fn a_locked_instance_is_not_destroyed() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn no_log_has_the_user_data_or_the_token() -> Result<()> {
-    Site::run(1, |site| {
+    TerraformSite::run(1, |site| {
         let desk = &site.desk;
         let name = create_instance(site, "TF_LOG=trace tofu apply")?;
         let seed = site.history(&name)?.seed.unwrap_or_default();

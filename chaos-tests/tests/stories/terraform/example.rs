@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 
-use super::site::Site;
+use super::site::TerraformSite;
 use super::workstation::KEY;
 
 const PAGE: &str = concat!(
@@ -23,7 +23,7 @@ fn block(language: &str, words: &str) -> Result<&'static str> {
 }
 
 /// Does the part of the operator, which offers four of ten machines, and goes on as the robot.
-fn prepare(site: &Site) -> Result<()> {
+fn prepare(site: &TerraformSite) -> Result<()> {
     let desk = &site.desk;
     desk.run(block("bash", "machines offer")?)?;
     desk.write("role.yaml", block("yaml", "kind: role")?)?;
@@ -34,7 +34,7 @@ fn prepare(site: &Site) -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn the_configuration_of_the_manual_is_applied_and_destroyed() -> Result<()> {
-    Site::run(10, |site| {
+    TerraformSite::run(10, |site| {
         let desk = &site.desk;
         prepare(site)?;
         desk.write("main.tf", block("hcl", "muster_instance")?)?;
@@ -56,7 +56,7 @@ fn the_configuration_of_the_manual_is_applied_and_destroyed() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn the_commands_of_the_manual_claim_and_release() -> Result<()> {
-    Site::run(10, |site| {
+    TerraformSite::run(10, |site| {
         prepare(site)?;
         site.desk.run(block("bash", "machines claim ")?)?;
         site.check_all_free()?;

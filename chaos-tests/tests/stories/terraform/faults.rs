@@ -4,12 +4,12 @@ use anyhow::{Result, ensure};
 use muster_chaos::checks::invariant;
 
 use super::PATIENCE;
-use super::site::Site;
+use super::site::TerraformSite;
 
 /// As many instances as the variable `instances` says.
 const INSTANCES: &str = include_str!("../../../fixtures/terraform/instances.tf");
 
-fn prepare(site: &Site, instances: usize) -> Result<()> {
+fn prepare(site: &TerraformSite, instances: usize) -> Result<()> {
     site.offer_all()?;
     site.desk
         .write("terraform.tfvars", &format!("instances = {instances}\n"))?;
@@ -19,7 +19,7 @@ fn prepare(site: &Site, instances: usize) -> Result<()> {
 }
 
 /// How many machines are held, or 0 if no node says it.
-fn claimed(site: &Site) -> usize {
+fn claimed(site: &TerraformSite) -> usize {
     site.held().map_or(0, |held| held.len())
 }
 
@@ -28,7 +28,7 @@ fn claimed(site: &Site) -> usize {
 fn fifty_instances_come_at_once_while_the_leader_is_killed() -> Result<()> {
     const COUNT: usize = 50;
     // A claim that is made twice would find a machine.
-    Site::run(COUNT + 2, |site| {
+    TerraformSite::run(COUNT + 2, |site| {
         let (cluster, desk) = (&site.cluster, &site.desk);
         prepare(site, COUNT)?;
         // The provider uses this node too, because it is the first endpoint.
@@ -59,7 +59,7 @@ fn fifty_instances_come_at_once_while_the_leader_is_killed() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn an_apply_that_is_killed_and_run_again_leaks_no_machine() -> Result<()> {
-    Site::run(8, |site| {
+    TerraformSite::run(8, |site| {
         let desk = &site.desk;
         prepare(site, 5)?;
         let mut apply = desk.start("tofu apply -parallelism=3")?;

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-use super::site::Site;
+use super::site::TerraformSite;
 
 const GUARDED: &str = include_str!("../../../fixtures/terraform/guarded.tf");
 const OBJECTS: &str = include_str!("../../../fixtures/terraform/objects.tf");
@@ -11,7 +11,7 @@ const OBJECTS: &str = include_str!("../../../fixtures/terraform/objects.tf");
 const TAKEN: &str = "already has a claim";
 
 /// Applies the instance in a pool of all machines. Returns the name of its machine.
-fn create(site: &Site) -> Result<String> {
+fn create(site: &TerraformSite) -> Result<String> {
     site.offer_all()?;
     site.desk.init(GUARDED)?;
     site.desk.run("tofu apply")?;
@@ -19,7 +19,7 @@ fn create(site: &Site) -> Result<String> {
 }
 
 /// Makes the state one that has no id of the claim, as older providers wrote it.
-fn forget_claim_id(site: &Site) -> Result<()> {
+fn forget_claim_id(site: &TerraformSite) -> Result<()> {
     let mut state: Value = serde_json::from_str(&site.desk.read("terraform.tfstate")?)?;
     let attributes = state["resources"][0]["instances"][0]["attributes"].as_object_mut();
     attributes
@@ -31,7 +31,7 @@ fn forget_claim_id(site: &Site) -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_test_another_workspace_and_create_before_destroy_leave_the_machine_alone() -> Result<()> {
-    Site::run(2, |site| {
+    TerraformSite::run(2, |site| {
         let desk = &site.desk;
         let name = create(site)?;
         desk.write("main.tftest.hcl", "run \"creates\" {}\n")?;
@@ -55,7 +55,7 @@ fn a_test_another_workspace_and_create_before_destroy_leave_the_machine_alone() 
 #[test]
 #[ignore = "needs the lab"]
 fn an_old_state_does_not_release_a_later_claim_of_its_holder() -> Result<()> {
-    Site::run(1, |site| {
+    TerraformSite::run(1, |site| {
         let desk = &site.desk;
         create(site)?;
         desk.run("cp terraform.tfstate old.tfstate; tofu destroy")?;
@@ -75,7 +75,7 @@ fn an_old_state_does_not_release_a_later_claim_of_its_holder() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_state_without_the_id_of_its_claim_has_an_empty_plan_and_can_be_destroyed() -> Result<()> {
-    Site::run(1, |site| {
+    TerraformSite::run(1, |site| {
         let desk = &site.desk;
         site.offer_all()?;
         desk.init(GUARDED)?;
@@ -100,7 +100,7 @@ fn a_state_without_the_id_of_its_claim_has_an_empty_plan_and_can_be_destroyed() 
 #[test]
 #[ignore = "needs the lab"]
 fn harmless_changes_replace_nothing_and_typos_erase_nothing() -> Result<()> {
-    Site::run(1, |site| {
+    TerraformSite::run(1, |site| {
         let desk = &site.desk;
         let name = create(site)?;
         site.muster(&format!("machines label {name} tier=gold"))?;
@@ -138,7 +138,7 @@ fn harmless_changes_replace_nothing_and_typos_erase_nothing() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_machine_keeps_the_params_of_others_and_the_bootenv_of_its_release() -> Result<()> {
-    Site::run(1, |site| {
+    TerraformSite::run(1, |site| {
         let desk = &site.desk;
         desk.init(&OBJECTS.replace(
             "labels   =",
@@ -180,7 +180,7 @@ fn a_machine_keeps_the_params_of_others_and_the_bootenv_of_its_release() -> Resu
 #[test]
 #[ignore = "needs the lab"]
 fn the_destroy_of_a_colleague_fails_and_keeps_the_instance() -> Result<()> {
-    Site::run(1, |site| {
+    TerraformSite::run(1, |site| {
         let desk = &site.desk;
         create(site)?;
         desk.write(
@@ -201,7 +201,7 @@ fn the_destroy_of_a_colleague_fails_and_keeps_the_instance() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_ttl_changes_in_place_and_a_transferred_claim_survives_the_old_state() -> Result<()> {
-    Site::run(1, |site| {
+    TerraformSite::run(1, |site| {
         let desk = &site.desk;
         create(site)?;
         desk.write(

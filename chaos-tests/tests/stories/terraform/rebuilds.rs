@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 
-use super::site::Site;
+use super::site::TerraformSite;
 
 const REBUILT: &str = include_str!("../../../fixtures/terraform/rebuilt.tf");
 
@@ -18,8 +18,8 @@ const MISTAKES: [(&str, &str); 4] = [
 ];
 
 /// Runs a story with one instance, which fills its pool.
-fn with_instance(story: impl FnOnce(&Site) -> Result<()>) -> Result<()> {
-    Site::run(1, |site| {
+fn with_instance(story: impl FnOnce(&TerraformSite) -> Result<()>) -> Result<()> {
+    TerraformSite::run(1, |site| {
         site.offer_all()?;
         site.desk.init(REBUILT)?;
         site.desk.run("tofu apply")?;
@@ -27,13 +27,13 @@ fn with_instance(story: impl FnOnce(&Site) -> Result<()>) -> Result<()> {
     })
 }
 
-fn check_seed(site: &Site, words: &str) -> Result<()> {
+fn check_seed(site: &TerraformSite, words: &str) -> Result<()> {
     let seed = site.history("p0")?.seed.unwrap_or_default();
     ensure!(seed.contains(words), "p0 has: {seed}");
     Ok(())
 }
 
-fn check_mistakes_fail(site: &Site, plan: &str) -> Result<()> {
+fn check_mistakes_fail(site: &TerraformSite, plan: &str) -> Result<()> {
     for (variable, words) in MISTAKES {
         site.desk
             .run_in_vain(&format!("{plan} -var '{variable}'"), words)?;

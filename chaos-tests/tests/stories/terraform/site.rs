@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::clients::fleet::hall::{Hall, History};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -13,10 +13,10 @@ use super::workstation::Workstation;
 /// The key of the operators. Without one, the rescue system does not boot.
 const SITE_KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPnUhf33KMxPkoWPKNpIU0Zp1deg/fHn9IEpRwxeBP4B site@example.org";
 
-pub struct Site {
+pub struct TerraformSite {
     pub desk: Workstation,
     pub hall: Hall,
-    pub cluster: Cluster,
+    pub cluster: LabCluster,
 }
 
 /// A machine that was offered.
@@ -28,10 +28,10 @@ pub struct Pooled {
     why: Option<String>,
 }
 
-impl Site {
+impl TerraformSite {
     /// Runs a story with this many machines, of which none is offered yet.
     pub fn run(machines: usize, story: impl FnOnce(&Self) -> Result<()>) -> Result<()> {
-        let cluster = Cluster::found(3)?;
+        let cluster = LabCluster::found(3)?;
         let site = Self {
             desk: Workstation::new(&cluster)?,
             hall: Hall::new(&cluster, machines)?,

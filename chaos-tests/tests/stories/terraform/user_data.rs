@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 
-use super::site::Site;
+use super::site::TerraformSite;
 
 const INSTANCE: &str = include_str!("../../../fixtures/terraform/user-data.tf");
 const MULTIPART: &str = include_str!("../../../fixtures/user-data.mime");
@@ -10,7 +10,7 @@ const MULTIPART: &str = include_str!("../../../fixtures/user-data.mime");
 #[test]
 #[ignore = "needs the lab"]
 fn multipart_user_data_is_delivered_and_a_mistake_in_it_erases_nothing() -> Result<()> {
-    Site::run(1, |site| {
+    TerraformSite::run(1, |site| {
         let desk = &site.desk;
         site.offer_all()?;
         desk.write("parts", &MULTIPART.replace("users: [default]\n", ""))?;

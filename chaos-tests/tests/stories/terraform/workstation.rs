@@ -9,9 +9,9 @@ use std::process::Child;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::{self, Node};
-use muster_chaos::lab::{Host, payload};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::{self, LabNode};
+use muster_chaos::lab::{LabHost, payload};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use serde_json::Value;
@@ -37,7 +37,7 @@ const LOOK: Duration = Duration::from_millis(100);
 const LINES_SHOWN: usize = 80;
 
 pub struct Workstation {
-    host: Host,
+    host: LabHost,
     /// The home of the user, where all commands run.
     home: PathBuf,
     /// The URLs of all nodes, with the founder first.
@@ -47,11 +47,11 @@ pub struct Workstation {
 }
 
 /// A script that has been started. It is killed when this is dropped.
-pub struct Running(Child);
+pub struct WorkstationScript(Child);
 
 impl Workstation {
     /// Its user is an administrator.
-    pub fn new(cluster: &Cluster) -> Result<Self> {
+    pub fn new(cluster: &LabCluster) -> Result<Self> {
         let home = cluster.lab().dir().join("workstation");
         for folder in ["bin", ".ssh"] {
             fs::create_dir_all(home.join(folder))?;
@@ -66,7 +66,7 @@ impl Workstation {
         cluster.cli(&add)?.ok()?;
         let create = ["tokens", "create", "ops", "--name", "lab", "-o", "table"];
         let token = cluster.cli(&create)?.ok()?.stdout;
-        let url = |node: &Node| format!("https://{}:8092", node.address());
+        let url = |node: &LabNode| format!("https://{}:8092", node.address());
         Ok(Self {
             host: cluster.lab().host("desk", Some([10, 77, 0, 3].into()))?,
             home,
@@ -105,7 +105,7 @@ impl Workstation {
     }
 
     /// Starts a script for bash, which ends at the first command that fails.
-    pub fn start(&self, script: &str) -> Result<Running> {
+    pub fn start(&self, script: &str) -> Result<WorkstationScript> {
         self.last_script.replace(script.to_owned());
         let output = File::create(self.home.join("output"))?;
         let path = search_path(&self.home)?;
@@ -117,7 +117,7 @@ impl Workstation {
         bash.env("MUSTER_CA_FILE", self.home.join("ca.pem"));
         bash.env("MUSTER_TOKEN", self.token());
         bash.stdout(output.try_clone()?).stderr(output);
-        Ok(Running(bash.process_group(0).spawn()?))
+        Ok(WorkstationScript(bash.process_group(0).spawn()?))
     }
 
     /// Runs a script that must succeed, and returns what it has printed.
@@ -175,7 +175,7 @@ fn search_path(home: &Path) -> Result<String> {
     Ok(format!("{}/bin:{own}", home.display()))
 }
 
-impl Running {
+impl WorkstationScript {
     /// Waits for something that the script brings about. Fails at once if the script ends without it.
     pub fn wait_for(&mut self, what: &str, mut holds: impl FnMut() -> bool) -> Result<()> {
         let began = Instant::now();
@@ -216,7 +216,7 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for WorkstationScript {
     fn drop(&mut self) {
         // Most scripts have ended by themselves.
         self.kill().ok();

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{node, run, wait_until};
 
 use crate::TIMEOUT;
@@ -32,7 +32,7 @@ impl Binaries {
 }
 
 /// A node that has just started announces its version a moment later. Any other refusal is a failure.
-pub fn finalize(cluster: &Cluster) -> Result<()> {
+pub fn finalize(cluster: &LabCluster) -> Result<()> {
     let answer = wait_until("all nodes to announce their version", TIMEOUT, || {
         let answer = cluster.cli(&["cluster", "finalize"])?;
         Ok((!answer.stderr.contains("do not support schema")).then_some(answer))

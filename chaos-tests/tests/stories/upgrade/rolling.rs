@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::fleet::{self, Plan};
+use muster_chaos::clients::fleet::{self, FleetPlan};
 use muster_chaos::clients::one_address::OneAddress;
 use muster_chaos::clients::writers::Acknowledged;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
 use muster_chaos::lab::{Lab, content, service_address, wait_until};
 use serde_json::Value;
 
@@ -84,7 +84,7 @@ fn a_service_address_goes_from_version_to_version() -> Result<()> {
     /// The node that is not upgraded. It has the highest id, so it takes the address from those that drain.
     const OLD: usize = 2;
     let Binaries { old, new } = Binaries::both()?;
-    let cluster = Cluster::found_with(3, &old)?;
+    let cluster = LabCluster::found_with(3, &old)?;
     with_logs(&cluster, || {
         cluster.apply(content::SUBNET)?;
         service_address::set(&cluster)?;
@@ -125,7 +125,7 @@ fn backups_and_snapshots_go_from_version_to_version() -> Result<()> {
     let sealed =
         |verb: &str, file: &str| [verb, file, "--passphrase-file", &passphrase].map(str::to_owned);
 
-    let first = Cluster::found_with(1, &old)?;
+    let first = LabCluster::found_with(1, &old)?;
     first.apply("kind: profile\nname: kept\n")?;
     let backup = place("backup");
     call(first.node(0), &sealed("backup", &backup))?;
@@ -161,8 +161,8 @@ fn backups_and_snapshots_go_from_version_to_version() -> Result<()> {
 }
 
 /// Restores a cluster of one with this binary.
-fn restored(binary: &Path, restore: &[String]) -> Result<Cluster> {
-    let mut cluster = Cluster::empty(Lab::new()?);
+fn restored(binary: &Path, restore: &[String]) -> Result<LabCluster> {
+    let mut cluster = LabCluster::empty(Lab::new()?);
     let founder = cluster.prepare_founder()?;
     let node = cluster.node(founder);
     node.set_binary(binary);
@@ -172,19 +172,19 @@ fn restored(binary: &Path, restore: &[String]) -> Result<Cluster> {
     Ok(cluster)
 }
 
-fn call(node: &Node, arguments: &[impl AsRef<str>]) -> Result<()> {
+fn call(node: &LabNode, arguments: &[impl AsRef<str>]) -> Result<()> {
     let arguments: Vec<&str> = arguments.iter().map(AsRef::as_ref).collect();
     node.cli(&arguments)?.ok().map(drop)
 }
 
 fn upgrade(variant: Variant) -> Result<()> {
     let binaries = Binaries::both()?;
-    let cluster = Cluster::found_with(3, &binaries.old)?;
+    let cluster = LabCluster::found_with(3, &binaries.old)?;
     with_logs(&cluster, || {
         let old_schema = schema(cluster.node(0))?;
         let [first, second, third] = variant.order;
         cluster.transfer(if variant.leader_first { first } else { third })?;
-        let plan = Plan {
+        let plan = FleetPlan {
             machines: 60,
             spread: Duration::from_secs(30),
             kill_at: None,
@@ -219,7 +219,7 @@ fn upgrade(variant: Variant) -> Result<()> {
 }
 
 /// Takes a node down, starts it with another binary, and waits for the cluster.
-pub fn swap(cluster: &Cluster, node: usize, binary: &Path, how: Swap) -> Result<()> {
+pub fn swap(cluster: &LabCluster, node: usize, binary: &Path, how: Swap) -> Result<()> {
     let it = cluster.node(node);
     match how {
         Swap::Drained => {
@@ -240,7 +240,7 @@ pub fn swap(cluster: &Cluster, node: usize, binary: &Path, how: Swap) -> Result<
 
 /// Writes without a pause while something happens. A write that fails is tried once more, on another
 /// node, and has to succeed then.
-fn writing(cluster: &Cluster, happens: impl FnOnce() -> Result<()>) -> Result<Acknowledged> {
+fn writing(cluster: &LabCluster, happens: impl FnOnce() -> Result<()>) -> Result<Acknowledged> {
     let stop = AtomicBool::new(false);
     std::thread::scope(|scope| {
         let writes = scope.spawn(|| {
@@ -268,7 +268,7 @@ fn writing(cluster: &Cluster, happens: impl FnOnce() -> Result<()>) -> Result<Ac
     })
 }
 
-fn create(cluster: &Cluster, node: usize, name: &str) -> Result<()> {
+fn create(cluster: &LabCluster, node: usize, name: &str) -> Result<()> {
     let node = cluster.node(node % 3);
     let call = ["--timeout", "5s", "profiles", "apply", "-f", "-"];
     node.cli_with(&call, &format!("name: {name}\n"))?.ok()?;
@@ -276,7 +276,7 @@ fn create(cluster: &Cluster, node: usize, name: &str) -> Result<()> {
 }
 
 /// The schema by which a node works.
-fn schema(node: &Node) -> Result<u64> {
+fn schema(node: &LabNode) -> Result<u64> {
     let status = node.status()?;
     status
         .rest
@@ -287,7 +287,7 @@ fn schema(node: &Node) -> Result<u64> {
 
 /// The new schema holds once all nodes have the new version and an operator says so, and not before. From then on the
 /// old version does not start.
-fn raise(cluster: &Cluster, old_schema: u64, back: usize, binaries: &Binaries) -> Result<()> {
+fn raise(cluster: &LabCluster, old_schema: u64, back: usize, binaries: &Binaries) -> Result<()> {
     let schemas = || cluster.running().map(schema).collect::<Result<Vec<_>>>();
     let before = schemas()?;
     ensure!(before == [old_schema; 3], "{before:?} before `finalize`");

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::wait_until;
 
 use super::Binaries;
@@ -84,7 +84,7 @@ const CALLS: &[(&str, &str)] = &[
 fn either_version_calls_nodes_of_the_other() -> Result<()> {
     let Binaries { old, new } = Binaries::both()?;
     for (server, caller) in [(&old, &new), (&new, &old)] {
-        let cluster = Cluster::found_with(1, server)?;
+        let cluster = LabCluster::found_with(1, server)?;
         with_logs(&cluster, || all_work(&cluster, 0, caller))?;
     }
     Ok(())
@@ -95,7 +95,7 @@ fn either_version_calls_nodes_of_the_other() -> Result<()> {
 #[ignore = "needs the lab"]
 fn both_versions_work_in_one_cluster() -> Result<()> {
     let Binaries { old, new } = Binaries::both()?;
-    let cluster = Cluster::found_with(3, &old)?;
+    let cluster = LabCluster::found_with(3, &old)?;
     let upgraded = 2;
     with_logs(&cluster, || {
         swap(&cluster, upgraded, &new, Swap::Drained)?;
@@ -115,7 +115,7 @@ fn both_versions_work_in_one_cluster() -> Result<()> {
 #[ignore = "needs the lab"]
 fn a_new_node_joins_only_when_the_leader_has_its_version() -> Result<()> {
     let Binaries { old, new } = Binaries::both()?;
-    let mut cluster = Cluster::found_with(3, &old)?;
+    let mut cluster = LabCluster::found_with(3, &old)?;
     let joiner = cluster.prepare_joiner()?;
     with_logs(&cluster, || {
         swap(&cluster, 1, &new, Swap::Drained)?;
@@ -144,7 +144,7 @@ fn a_new_node_joins_only_when_the_leader_has_its_version() -> Result<()> {
     })
 }
 
-fn all_work(cluster: &Cluster, node: usize, caller: &Path) -> Result<()> {
+fn all_work(cluster: &LabCluster, node: usize, caller: &Path) -> Result<()> {
     let node = cluster.node(node);
     // The node keeps running; only the command line changes.
     node.set_binary(caller);

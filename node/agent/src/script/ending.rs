@@ -6,14 +6,14 @@ use std::io::Read as _;
 use std::path::Path;
 
 use muster_agent_protocol::mask::Mask;
-use muster_agent_protocol::messages::{Ending, OUTPUT_OCTETS_MAX, OUTPUTS_MAX};
+use muster_agent_protocol::messages::{OUTPUT_OCTETS_MAX, OUTPUTS_MAX, ScriptEnding};
 use nix::sys::statvfs::{FsFlags, statvfs};
 
 /// Where scripts write, besides their own folder.
 const USUAL_PLACES: [&str; 4] = ["/", "/var", "/tmp", "/boot"];
 
 /// The ending of a script, without its ticket and its log. `failure` is why it has failed.
-pub fn read(work: &Path, failure: Option<String>, mask: &Mask) -> Ending {
+pub fn read(work: &Path, failure: Option<String>, mask: &Mask) -> ScriptEnding {
     let done = failure.is_none();
     let failure = failure.map(|why| with_full_disk(why, work));
     let said = text(&work.join("message")).map(|it| mask.text(&it));
@@ -21,14 +21,14 @@ pub fn read(work: &Path, failure: Option<String>, mask: &Mask) -> Ending {
         .into_iter()
         .partition(|(_, it)| mask.finds(it));
     secrets.extend(outputs(&work.join("secrets")));
-    Ending {
+    ScriptEnding {
         done,
         reboot: asks_for(work, "reboot"),
         again: asks_for(work, "again"),
         message: Vec::from_iter(failure.into_iter().chain(said)).join(": "),
         outputs: plain,
         secrets,
-        ..Ending::default()
+        ..ScriptEnding::default()
     }
 }
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::io;
 use std::path::PathBuf;
 
-use muster_agent_protocol::messages::Ending;
+use muster_agent_protocol::messages::ScriptEnding;
 
 use crate::home::{self, Home};
 
@@ -44,13 +44,13 @@ impl Folders {
     }
 
     /// An ending that the disk does not take stays in memory.
-    pub fn keep(&self, ending: &Ending) -> io::Result<()> {
+    pub fn keep(&self, ending: &ScriptEnding) -> io::Result<()> {
         home::make_private(&self.on_disk)
             .and_then(|()| home::write(&self.on_disk.join(ENDING), ending))
             .or_else(|_| home::write(&self.shared.join(ENDING), ending))
     }
 
-    pub fn ending(&self) -> Option<Ending> {
+    pub fn ending(&self) -> Option<ScriptEnding> {
         home::read(&self.shared.join(ENDING))
             .or_else(|_| home::read(&self.on_disk.join(ENDING)))
             .ok()

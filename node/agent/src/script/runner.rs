@@ -14,7 +14,7 @@ use std::{env, thread};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use muster_agent_protocol::mask::Mask;
-use muster_agent_protocol::messages::{Ending, Proxy, Script, exit_message};
+use muster_agent_protocol::messages::{Proxy, Script, ScriptEnding, exit_message};
 use nix::fcntl::{Flock, FlockArg};
 use nix::sys::signal::Signal;
 use nix::sys::wait::WaitStatus;
@@ -23,7 +23,7 @@ use nix::unistd::Pid;
 use super::folders::Folders;
 use super::{descendants, ending, files, log};
 use crate::home::{self, Home};
-use crate::{Error, variable};
+use crate::{AgentError, variable};
 
 /// How long a script and its descendants have between TERM and KILL.
 const GRACE: Duration = Duration::from_secs(10);
@@ -53,7 +53,7 @@ enum Event {
     Alone,
 }
 
-pub fn run() -> Result<(), Error> {
+pub fn run() -> Result<(), AgentError> {
     let folders = Folders::of(&Home::open()?);
     let ticket = Flock::lock(File::open(folders.ticket())?, FlockArg::LockExclusive)
         .map_err(|(_, error)| error)?;
@@ -63,12 +63,12 @@ pub fn run() -> Result<(), Error> {
         .map(|(process, events)| Watch::new(&script, &folders, process, events));
     let mut ending = match &mut watch {
         Ok(watch) => watch.until_end(),
-        Err(error) => Ending {
+        Err(error) => ScriptEnding {
             message: format!(
                 "the script cannot be started in {}: {error}",
                 folders.work.display()
             ),
-            ..Ending::default()
+            ..ScriptEnding::default()
         },
     };
     if ending.done {
@@ -79,7 +79,7 @@ pub fn run() -> Result<(), Error> {
     }
     fs::remove_dir_all(&folders.work).ok();
     let (bytes, left_out) = log::bounded(&folders.shared).unwrap_or_default();
-    folders.keep(&Ending {
+    folders.keep(&ScriptEnding {
         ticket: script.ticket,
         log: BASE64_STANDARD.encode(bytes),
         left_out,
@@ -92,7 +92,7 @@ pub fn run() -> Result<(), Error> {
     Ok(())
 }
 
-fn start(script: &Script, work: &Path) -> Result<(Pid, Receiver<Event>), Error> {
+fn start(script: &Script, work: &Path) -> Result<(Pid, Receiver<Event>), AgentError> {
     fs::remove_dir_all(work).ok();
     for folder in ["outputs", "secrets", files::FOLDER] {
         home::make_private(&work.join(folder))?;
@@ -217,7 +217,7 @@ impl<'a> Watch<'a> {
         }
     }
 
-    fn until_end(&mut self) -> Ending {
+    fn until_end(&mut self) -> ScriptEnding {
         while !self.has_ended() {
             match self.events.recv_timeout(TICK) {
                 Ok(Event::Printed(bytes)) => {

@@ -4,7 +4,7 @@ use muster_model::listing;
 use muster_types::audit::{AuditEntry, FieldChange};
 
 use crate::output::{friendly, plain, shown};
-use crate::{Error, Printer};
+use crate::{CliError, Printer};
 
 /// The most characters of a changed value. `-o yaml` has all of them.
 const VALUE_MAX: usize = 40;
@@ -13,7 +13,7 @@ const LEAD: usize = 10;
 /// The most changed fields on a line.
 const FIELDS_MAX: usize = 8;
 
-pub fn print(printer: Printer, entries: &[AuditEntry]) -> Result<(), Error> {
+pub fn print(printer: Printer, entries: &[AuditEntry]) -> Result<(), CliError> {
     let header = [
         "AT", "ACTOR", "FROM", "ACTION", "KIND", "KEY", "RESULT", "DETAIL",
     ];

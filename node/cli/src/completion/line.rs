@@ -2,7 +2,7 @@
 
 /// A command line up to the cursor, without its quotes.
 #[derive(Default)]
-pub struct Line {
+pub struct CompletionLine {
     /// The finished words, beginning with the program.
     pub before: Vec<String>,
     /// The word at the cursor.
@@ -11,7 +11,7 @@ pub struct Line {
     quote: Option<char>,
 }
 
-impl Line {
+impl CompletionLine {
     /// Splits a line as a shell does.
     pub fn read(text: &str) -> Self {
         let mut line = Self::default();

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use futures::future::select_ok;
-use muster_client::{Call, Client, Error as ClientError};
+use muster_client::{ApiCall, ApiClient, ClientError};
 use muster_types::objects::{Match, Matches, SEARCH};
 use muster_types::resource::Resource;
 use muster_types::selector::quoted;
 
-use crate::Connection;
+use crate::CliConnection;
 use crate::connection::choice;
 
 /// How long a press of Tab may wait for the cluster.
@@ -18,7 +18,7 @@ const WAIT: Duration = Duration::from_millis(1500);
 const KEYS_MAX: usize = 1000;
 
 /// The keys with a prefix, or nothing if no node answers.
-pub fn keys(connection: &Connection, resource: Resource, prefix: &str) -> Option<Vec<String>> {
+pub fn keys(connection: &CliConnection, resource: Resource, prefix: &str) -> Option<Vec<String>> {
     let runtime = crate::runtime().ok()?;
     // All nodes at once: there is no time to wait for a dead one.
     let nodes = choice::resolve(connection).ok()?.client().ok()?.each();
@@ -49,9 +49,9 @@ pub fn keys(connection: &Connection, resource: Resource, prefix: &str) -> Option
     Some(keys)
 }
 
-async fn page(node: &Client, resource: Resource, prefix: &str) -> Result<Matches, ClientError> {
+async fn page(node: &ApiClient, resource: Resource, prefix: &str) -> Result<Matches, ClientError> {
     let (plural, key) = (resource.plural(), resource.key_field());
-    let search = Call::to(&SEARCH, &[plural])
+    let search = ApiCall::to(&SEARCH, &[plural])
         .query("where", format!("{key}~{}", quoted(&format!("{prefix}*"))))
         .query("fields", key)
         .query("limit", KEYS_MAX.to_string());

@@ -9,14 +9,14 @@ use muster_model::ObjectKind;
 use muster_types::resource::Resource;
 
 use super::names;
-use crate::Connection;
+use crate::CliConnection;
 use crate::context_store::{LOCAL, Store};
 use crate::fields::{fields, of_kind};
 use muster_content::Catalog;
 
 /// Where the values of an argument come from.
 #[derive(Clone, Copy)]
-enum Source {
+enum CompletionSource {
     Keys(Resource),
     Fields(ObjectKind),
     Contexts,
@@ -26,9 +26,15 @@ enum Source {
 }
 
 /// Adds completers to a command and all below it. `group` is the word after `muster`.
-pub fn attach(command: Command, group: Option<&str>, connection: Option<&Connection>) -> Command {
+pub fn attach(
+    command: Command,
+    group: Option<&str>,
+    connection: Option<&CliConnection>,
+) -> Command {
     let command = command.mut_args(|argument| {
-        let Some(source) = Source::of(group.unwrap_or_default(), argument.get_id().as_str()) else {
+        let Some(source) =
+            CompletionSource::of(group.unwrap_or_default(), argument.get_id().as_str())
+        else {
             return argument;
         };
         let connection = connection.cloned();
@@ -48,7 +54,7 @@ pub fn attach(command: Command, group: Option<&str>, connection: Option<&Connect
     })
 }
 
-impl Source {
+impl CompletionSource {
     fn of(group: &str, id: &str) -> Option<Self> {
         let keys = |name: &str| {
             Resource::all()
@@ -74,7 +80,7 @@ impl Source {
         }
     }
 
-    fn values(self, connection: Option<&Connection>, typed: &str) -> Option<Vec<String>> {
+    fn values(self, connection: Option<&CliConnection>, typed: &str) -> Option<Vec<String>> {
         match self {
             Self::Keys(resource) => names::keys(connection?, resource, typed),
             Self::Fields(kind) => field_paths(kind, typed),

@@ -2,10 +2,10 @@
 //! under its own authority.
 
 use clap::parser::ValueSource::{CommandLine, EnvVariable};
-use muster_client::Error as ClientError;
+use muster_client::ClientError;
 
-use crate::context_store::{LOCAL, Site, Store};
-use crate::{Connection, Error, trust};
+use crate::context_store::{LOCAL, Store, StoredContext};
+use crate::{CliConnection, CliError, trust};
 
 /// The arguments that name a node without a context.
 const TARGETS: [&str; 3] = ["endpoint", "socket", "data_dir"];
@@ -20,7 +20,7 @@ pub struct Chosen {
 
 /// Fills a connection from the context that applies, if one does. Flags win over variables, and among
 /// variables a node wins over a context.
-pub fn resolve(given: &Connection) -> Result<Connection, Error> {
+pub fn resolve(given: &CliConnection) -> Result<CliConnection, CliError> {
     let mut connection = given.clone();
     let target = TARGETS.iter().filter_map(|id| given.source(id)).max();
     let by_flag = |id| given.source(id) == Some(CommandLine);
@@ -35,7 +35,7 @@ pub fn resolve(given: &Connection) -> Result<Connection, Error> {
         (Some(_), false) => return Ok(connection),
         (Some(EnvVariable), true) => forget_environment(&mut connection),
         (Some(_), true) => {
-            return Err(Error::Usage(
+            return Err(CliError::Usage(
                 "--context cannot be combined with --endpoint, --socket or --data-dir; give only one of them".to_owned(),
             ));
         }
@@ -63,14 +63,14 @@ pub fn resolve(given: &Connection) -> Result<Connection, Error> {
 }
 
 /// Gives a connection the endpoints and the authority of a context.
-pub fn lead_to(connection: &mut Connection, store: &Store, name: &str, site: &Site) {
+pub fn lead_to(connection: &mut CliConnection, store: &Store, name: &str, site: &StoredContext) {
     connection.socket = None;
     connection.endpoint.clone_from(&site.endpoints);
     connection.ca_file = (!site.trusts_host).then(|| store.ca_file(name));
 }
 
 /// Drops the node that the environment names, and the credentials that are meant for that node.
-fn forget_environment(connection: &mut Connection) {
+fn forget_environment(connection: &mut CliConnection) {
     connection.endpoint.clear();
     connection.socket = None;
     if connection.source("token") == Some(EnvVariable) {
@@ -82,7 +82,7 @@ fn forget_environment(connection: &mut Connection) {
 }
 
 /// Warns if a variable keeps the next commands from using the context that has just become current.
-pub fn warn_if_overridden(connection: &Connection, current: &str) {
+pub fn warn_if_overridden(connection: &CliConnection, current: &str) {
     let targets = TARGETS
         .into_iter()
         .filter(|id| current != LOCAL || *id == "endpoint");
@@ -99,9 +99,9 @@ pub fn warn_if_overridden(connection: &Connection, current: &str) {
 
 impl Chosen {
     /// The text of an error whose usual advice is about flags that the user did not give.
-    pub fn explain(&self, error: &Error) -> Option<String> {
+    pub fn explain(&self, error: &CliError) -> Option<String> {
         let name = &self.name;
-        let Error::Api(error) = error else {
+        let CliError::Api(error) = error else {
             return None;
         };
         match error {

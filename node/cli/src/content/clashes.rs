@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
-use muster_client::Error as ClientError;
+use muster_client::ClientError;
 use muster_model::{Content, ObjectKind, Param};
 use muster_types::selector::quoted;
 use serde_json::Value;
 
 use crate::requests::pages;
 use crate::resource::search;
-use crate::{Context, Error, confirm};
-use muster_content::{Catalog, Catalogs, Names};
+use crate::{CliError, Context, confirm};
+use muster_content::{Catalog, Catalogs, PackNames};
 
 /// Nodes find these params only under their own names.
 const READ_BY_MUSTER: [&str; 9] = [
@@ -63,8 +63,8 @@ impl Choices {
     }
 
     /// These choices, with those that were made for the installed content.
-    pub fn names(&self, installed: &Catalog) -> Names {
-        let mut names = Names::of(installed);
+    pub fn names(&self, installed: &Catalog) -> PackNames {
+        let mut names = PackNames::of(installed);
         names.renamed.extend(self.rename.clone());
         names.site_params.extend(self.keep_param.clone());
         names
@@ -75,7 +75,7 @@ impl Choices {
 struct Taken(BTreeMap<(ObjectKind, String), Value>);
 
 impl Taken {
-    async fn read(context: &Context, installed: &Catalog) -> Result<Self, Error> {
+    async fn read(context: &Context, installed: &Catalog) -> Result<Self, CliError> {
         let mut taken = BTreeMap::new();
         for (kind, fields) in [
             (ObjectKind::Param, "name,secure"),
@@ -155,7 +155,7 @@ impl Taken {
     }
 
     /// Refuses to use a declaration of the site that would leave a secret unencrypted.
-    fn check_kept(&self, content: &Content, names: &Names) -> Result<(), Error> {
+    fn check_kept(&self, content: &Content, names: &PackNames) -> Result<(), CliError> {
         let secrets = content
             .declares
             .iter()
@@ -166,7 +166,7 @@ impl Taken {
             self.get(ObjectKind::Param, name)
                 .is_none_or(|it| it["secure"] != true)
         }) {
-            Some(name) => Err(Error::Conflict(format!(
+            Some(name) => Err(CliError::Conflict(format!(
                 "param `{name}` contains a secret, but the site has not declared it as secure; run \
                  `echo '{{name: {name}, secure: true}}' | muster params apply -f -` first"
             ))),
@@ -181,8 +181,8 @@ pub async fn avoid_site_names(
     context: &Context,
     catalogs: &Catalogs,
     wanted: &[&Content],
-    names: &mut Names,
-) -> Result<(), Error> {
+    names: &mut PackNames,
+) -> Result<(), CliError> {
     let taken = Taken::read(context, &catalogs.installed).await?;
     // Built-in content may have used a param before it declared it.
     let is_replaced = |pack: &&Content| {
@@ -254,7 +254,7 @@ fn ends_name(sign: char) -> bool {
 }
 
 /// Whether a machine or a profile that the user may read has this param.
-async fn has_values(context: &Context, param: &str) -> Result<bool, Error> {
+async fn has_values(context: &Context, param: &str) -> Result<bool, CliError> {
     let condition = format!("{}!=null", quoted(&format!("params.{param}")));
     for resource in ["profiles", "machines"] {
         let call = search(resource, Some(&condition))
@@ -275,9 +275,9 @@ pub async fn settle(
     context: &Context,
     installed: &Catalog,
     wanted: &[&Content],
-    mut names: Names,
+    mut names: PackNames,
     command: &str,
-) -> Result<Vec<Content>, Error> {
+) -> Result<Vec<Content>, CliError> {
     let taken = Taken::read(context, installed).await?;
     wanted
         .iter()
@@ -302,7 +302,7 @@ pub async fn settle(
             flags += &format!(" --rename {old}={new}");
         }
         if !confirm::can_ask() || !confirm::ask("Use these names?")? {
-            return Err(Error::Conflict(format!(
+            return Err(CliError::Conflict(format!(
                 "nothing was done; to use these names, run `{command}{flags}`"
             )));
         }
@@ -312,7 +312,7 @@ pub async fn settle(
 }
 
 /// A site may also use the name of a param without declaring it. The cluster notices that if the values do not fit.
-pub fn with_offer(error: ClientError, command: &str) -> Error {
+pub fn with_offer(error: ClientError, command: &str) -> CliError {
     let detail = error.to_string();
     let unfit = error.problem().unwrap_or_default().params;
     let flags: Vec<_> = unfit
@@ -323,7 +323,7 @@ pub fn with_offer(error: ClientError, command: &str) -> Error {
         return error.into();
     }
     let flags = flags.join(" ");
-    Error::Conflict(format!(
+    CliError::Conflict(format!(
         "{detail}\nmuster: if your params mean something else, run `{command} {flags}`"
     ))
 }

@@ -5,22 +5,22 @@ use std::{fs, io};
 
 use muster_model::{Content, Object, ObjectKind};
 
-use super::{Context, Error, Source};
+use super::{CliError, Context, PackSource};
 use crate::resource::{document, stored};
 use muster_content::MANIFEST;
 
-pub async fn run(context: &Context, name: &str, dir: &Path) -> Result<(), Error> {
-    let catalogs = super::catalogs(context, &Source::default()).await?;
+pub async fn run(context: &Context, name: &str, dir: &Path) -> Result<(), CliError> {
+    let catalogs = super::catalogs(context, &PackSource::default()).await?;
     let all = catalogs.all();
     let original = all.get(name).ok_or_else(|| catalogs.unknown(name))?;
     stored::check_fully_known(context, ObjectKind::Content, name).await?;
     let new = dir.file_name().and_then(|it| it.to_str());
     let new = new.filter(|new| all.get(new).is_none()).ok_or_else(|| {
-        Error::Usage(format!("the copy gets the name of its folder, so choose one that no content pack has, such as my-{name}"))
+        CliError::Usage(format!("the copy gets the name of its folder, so choose one that no content pack has, such as my-{name}"))
     })?;
     let shown = dir.display();
     write(dir, muster_content::copy(original, new, &all))
-        .map_err(|error| Error::Failed(format!("cannot create {shown}: {error}")))?;
+        .map_err(|error| CliError::Failed(format!("cannot create {shown}: {error}")))?;
     context.printer.done(&format!(
         "{name} is copied; change it, and run `muster content install -f {shown}`"
     ))

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::Content;
 use muster_types::ProblemReason;
 use muster_types::apply::{ContentOrder, ContentResult, INSTALL_CONTENT};
@@ -11,12 +11,12 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::clashes::{self, Choices};
-use super::{Catalogs, Source};
+use super::{Catalogs, PackSource};
 use crate::duration::duration;
 use crate::requests::{forced, tell, tell_of_trial};
 use crate::resource::consent::Consent;
 use crate::resource::{Mode, diff};
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 /// How long to wait before an upgrade is tried again that running installs hold up.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -28,7 +28,7 @@ pub struct InstallOptions {
     #[arg(value_name = "NAME")]
     names: Vec<String>,
     #[command(flatten)]
-    source: Source,
+    source: PackSource,
     #[command(flatten)]
     choices: Choices,
     /// Go on even if templates no longer render for some machines, or values do not fit their params.
@@ -73,9 +73,9 @@ impl InstallOptions {
         })
     }
 
-    fn call(&self, content: &[Content]) -> Call<ContentResult, ContentOrder> {
+    fn call(&self, content: &[Content]) -> ApiCall<ContentResult, ContentOrder> {
         let content = content.to_vec();
-        let call = Call::to(&INSTALL_CONTENT, &[]);
+        let call = ApiCall::to(&INSTALL_CONTENT, &[]);
         forced(call, self.force).body(&ContentOrder { content })
     }
 
@@ -85,7 +85,7 @@ impl InstallOptions {
         context: &Context,
         catalogs: &Catalogs,
         names: &[String],
-    ) -> Result<Vec<Content>, Error> {
+    ) -> Result<Vec<Content>, CliError> {
         let missing = catalogs.to_install(names)?;
         if missing.is_empty() {
             return Ok(Vec::new());
@@ -110,14 +110,16 @@ impl InstallOptions {
 
 /// None if the pack is not installed, or if the user cannot read it.
 pub async fn installed_version(context: &Context, name: &str) -> Option<String> {
-    let catalogs = super::catalogs(context, &Source::default()).await.ok()?;
+    let catalogs = super::catalogs(context, &PackSource::default())
+        .await
+        .ok()?;
     Some(catalogs.installed.get(name)?.version.clone())
 }
 
 /// Offers to upgrade the built-in packs that the pack of this name needs in a newer version. Without a terminal it names
 /// the command.
-pub async fn offer_upgrade(context: &Context, name: &str) -> Result<(), Error> {
-    let Ok(catalogs) = super::catalogs(context, &Source::default()).await else {
+pub async fn offer_upgrade(context: &Context, name: &str) -> Result<(), CliError> {
+    let Ok(catalogs) = super::catalogs(context, &PackSource::default()).await else {
         // The install of the pack says why.
         return Ok(());
     };
@@ -142,14 +144,18 @@ pub async fn offer_upgrade(context: &Context, name: &str) -> Result<(), Error> {
 }
 
 /// Installs the built-in content of this name, if there is such content and the cluster lacks it.
-pub async fn ensure(context: &Context, name: &str) -> Result<(), Error> {
+pub async fn ensure(context: &Context, name: &str) -> Result<(), CliError> {
     ensure_in(context, name, Mode::default()).await.map(drop)
 }
 
 /// As [`ensure`], or its dry run. Returns the content that was missing.
-pub async fn ensure_in(context: &Context, name: &str, mode: Mode) -> Result<Vec<Content>, Error> {
+pub async fn ensure_in(
+    context: &Context,
+    name: &str,
+    mode: Mode,
+) -> Result<Vec<Content>, CliError> {
     let mut done = add_built_in(context, name, mode).await;
-    if let Err(Error::Api(ClientError::Problem {
+    if let Err(CliError::Api(ClientError::Problem {
         status: 403,
         detail,
         ..
@@ -162,7 +168,7 @@ pub async fn ensure_in(context: &Context, name: &str, mode: Mode) -> Result<Vec<
     done
 }
 
-async fn add_built_in(context: &Context, name: &str, mode: Mode) -> Result<Vec<Content>, Error> {
+async fn add_built_in(context: &Context, name: &str, mode: Mode) -> Result<Vec<Content>, CliError> {
     let options = InstallOptions {
         names: vec![name.to_owned()],
         mode,
@@ -186,14 +192,14 @@ async fn add_built_in(context: &Context, name: &str, mode: Mode) -> Result<Vec<C
     Ok(added)
 }
 
-pub async fn install(context: &Context, options: &InstallOptions) -> Result<(), Error> {
+pub async fn install(context: &Context, options: &InstallOptions) -> Result<(), CliError> {
     let catalogs = super::catalogs(context, &options.source).await?;
     let names: Vec<String> = match options.names.as_slice() {
         [] => catalogs.own.iter().map(|it| it.name.clone()).collect(),
         names => names.to_vec(),
     };
     if names.is_empty() {
-        return Err(Error::Usage(
+        return Err(CliError::Usage(
             "give a name from `muster content list`, or a folder with -f".to_owned(),
         ));
     }
@@ -210,7 +216,7 @@ pub async fn install(context: &Context, options: &InstallOptions) -> Result<(), 
     };
     if let Some(Content { name, version, .. }) = there.iter().find(|it| differs(it)) {
         let upgrade = options.command("upgrade");
-        return Err(Error::Conflict(format!(
+        return Err(CliError::Conflict(format!(
             "content pack `{name}` {version} is installed, and differs from this one; run `{upgrade}`"
         )));
     }
@@ -233,7 +239,7 @@ fn row(catalogs: &Catalogs, content: &Content) -> Value {
     json!({"name": content.name, "before": before.map(|it| &it.version), "version": content.version, "result": result})
 }
 
-pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), Error> {
+pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), CliError> {
     let (install, printer) = (&options.install, context.printer);
     let catalogs = super::catalogs(context, &install.source).await?;
     let mut chosen = install.choices.names(&catalogs.installed);
@@ -291,19 +297,19 @@ pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), 
 
 /// Sends the upgrade, again and again while running installs hold it up.
 async fn between_installs(
-    send: impl AsyncFn() -> Result<ContentResult, Error>,
+    send: impl AsyncFn() -> Result<ContentResult, CliError>,
     wait: Option<Duration>,
-) -> Result<ContentResult, Error> {
+) -> Result<ContentResult, CliError> {
     let began = Instant::now();
     loop {
         match send().await {
-            Err(Error::Api(error)) if error.reason() == Some(ProblemReason::InstallRunning) => {
+            Err(CliError::Api(error)) if error.reason() == Some(ProblemReason::InstallRunning) => {
                 let detail = error.to_string();
                 match wait {
                     Some(wait) if began.elapsed() < wait => sleep(PAUSE).await,
-                    Some(_) => return Err(Error::TimedOut(detail)),
+                    Some(_) => return Err(CliError::TimedOut(detail)),
                     None => {
-                        return Err(Error::Conflict(format!(
+                        return Err(CliError::Conflict(format!(
                             "{detail}; with `--wait 1h` this command waits"
                         )));
                     }

@@ -3,12 +3,12 @@
 use muster_model::Content;
 use serde_json::json;
 
-use super::{Catalogs, Context, Error, Source};
+use super::{Catalogs, CliError, Context, PackSource};
 use crate::output::{aligned, with_header};
-use muster_content::Names;
+use muster_content::PackNames;
 use muster_content::age;
 
-pub async fn list(context: &Context, source: &Source) -> Result<(), Error> {
+pub async fn list(context: &Context, source: &PackSource) -> Result<(), CliError> {
     let catalogs = super::catalogs(context, source).await?;
     let row = |Content {
                    name, description, ..
@@ -29,7 +29,7 @@ pub async fn list(context: &Context, source: &Source) -> Result<(), Error> {
 }
 
 fn status(catalogs: &Catalogs, name: &str) -> &'static str {
-    let differs = |old: &Content, new| *old != Names::of(&catalogs.installed).applied_to(new);
+    let differs = |old: &Content, new| *old != PackNames::of(&catalogs.installed).applied_to(new);
     match (catalogs.installed.get(name), catalogs.offered(name)) {
         (None, _) => "not installed",
         (Some(old), Some(new)) if age(new, old).is_ge() && differs(old, new) => "can be upgraded",
@@ -37,7 +37,7 @@ fn status(catalogs: &Catalogs, name: &str) -> &'static str {
     }
 }
 
-pub async fn one(context: &Context, name: &str, source: &Source) -> Result<(), Error> {
+pub async fn one(context: &Context, name: &str, source: &PackSource) -> Result<(), CliError> {
     let catalogs = super::catalogs(context, source).await?;
     let all = catalogs.all();
     let content = all.get(name).ok_or_else(|| catalogs.unknown(name))?;

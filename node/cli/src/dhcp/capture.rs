@@ -23,7 +23,7 @@ pub struct Wire {
 }
 
 /// A UDP packet from or to the port of DHCP servers.
-pub struct Packet<'a> {
+pub struct CapturedPacket<'a> {
     pub wire: Wire,
     pub source: Ipv4Addr,
     pub is_to_server: bool,
@@ -42,7 +42,10 @@ pub struct Losses {
 }
 
 /// Calls `found` for each whole packet. None if this is no capture.
-pub fn read(input: impl Read, mut found: impl FnMut(Packet<'_>)) -> io::Result<Option<Losses>> {
+pub fn read(
+    input: impl Read,
+    mut found: impl FnMut(CapturedPacket<'_>),
+) -> io::Result<Option<Losses>> {
     let (start, input) = peek(input)?;
     let (start, input) = match start.starts_with(&[0x1f, 0x8b]) {
         true => peek(MultiGzDecoder::new(input))?,
@@ -110,7 +113,7 @@ fn packet<'a>(
     interface: u32,
     frame: &'a [u8],
     losses: &mut Losses,
-) -> Option<Packet<'a>> {
+) -> Option<CapturedPacket<'a>> {
     let short = |at: usize| Some(u16::from_be_bytes(*frame.get(at..)?.first_chunk()?));
     let (mut kind, mut at, index) = match link {
         DataLink::ETHERNET => (short(12)?, 14, 0),
@@ -149,7 +152,7 @@ fn packet<'a>(
         vlans,
         is_mixed: link == DataLink::LINUX_SLL,
     };
-    Some(Packet {
+    Some(CapturedPacket {
         wire,
         source: ip.source_addr(),
         is_to_server,

@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 use muster_model::Octets;
 use muster_types::dhcp::Exchange;
 
-use super::capture::{Packet, Wire};
+use super::capture::{CapturedPacket, Wire};
 
 const DISCOVER: u8 = 1;
 const OFFER: u8 = 2;
@@ -158,7 +158,7 @@ impl Pairs {
         self.stages.values().any(|it| !it.answered.is_empty())
     }
 
-    pub fn add(&mut self, packet: Packet<'_>) {
+    pub fn add(&mut self, packet: CapturedPacket<'_>) {
         let Some(message) = Message::read(packet.payload) else {
             return;
         };
@@ -199,7 +199,7 @@ impl Pairs {
         );
     }
 
-    fn reply(&mut self, reply: &Message, packet: Packet<'_>) {
+    fn reply(&mut self, reply: &Message, packet: CapturedPacket<'_>) {
         let server = reply.server.unwrap_or(packet.source);
         self.servers.insert(server);
         if self

@@ -26,7 +26,7 @@ const PACKET_MAX: usize = 2048;
 
 /// Where a node serves.
 #[derive(Clone, Debug)]
-pub struct Server {
+pub struct DrilledNode {
     /// Its address.
     pub address: IpAddr,
     /// Port of the API.

@@ -11,8 +11,8 @@ use tokio_util::sync::CancellationToken;
 use super::client::{Dhcp, Prober, Turns, Web};
 use super::millis;
 use super::report::Attempt;
-use super::site::Site;
-use crate::{Connection, Error};
+use super::site::DrillSite;
+use crate::{CliConnection, CliError};
 use muster_types::cluster::SYNTHETIC;
 
 /// Pause between two attempts at a service.
@@ -22,11 +22,11 @@ const PACE: Duration = Duration::from_millis(100);
 const LOOK: Duration = Duration::from_millis(20);
 
 /// The HTTP client for the API. It trusts the same authority as the command itself.
-pub fn https(connection: &Connection) -> Result<reqwest::Client, Error> {
+pub fn https(connection: &CliConnection) -> Result<reqwest::Client, CliError> {
     let here = connection.data_dir.join("ca.pem");
     let file = connection.ca_file.as_ref().unwrap_or(&here);
     let failed = |error: &dyn std::fmt::Display| {
-        Error::Usage(format!(
+        CliError::Usage(format!(
             "cannot use the certificate in {}: {error}; name the cluster's ca.pem with --ca-file",
             file.display()
         ))
@@ -47,7 +47,7 @@ pub struct Measuring {
 /// Starts to measure all services. Also returns the services that cannot be measured, with the
 /// reasons.
 pub async fn begin(
-    site: &Site,
+    site: &DrillSite,
     https: &reqwest::Client,
     begun: Instant,
 ) -> (Measuring, BTreeMap<String, String>) {

@@ -10,17 +10,17 @@ mod stored_reports;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use clap::{Args, Subcommand};
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::Timestamp;
-use muster_types::cluster::{DRILL_VOTERS_MIN, FAIL_NODE, Failure, GET_NODE};
+use muster_types::cluster::{DRILL_VOTERS_MIN, DrillFailure, FAIL_NODE, GET_NODE};
 use serde_json::json;
 
-use super::{Connection, Context, Error};
+use super::{CliConnection, CliError, Context};
 use crate::requests::warn;
 use crate::resource::node_removal;
 use measure::Leaders;
-use report::{Report, Span, service};
-use site::Site;
+use report::{DrillReport, Span, service};
+use site::DrillSite;
 
 /// How long the drill measures before and after the failure, unless the failure is shorter.
 const QUIET: Duration = Duration::from_secs(10);
@@ -82,26 +82,26 @@ fn drill_minutes(text: &str) -> Result<f64, String> {
 
 pub async fn run(
     context: &Context,
-    connection: &Connection,
+    connection: &CliConnection,
     command: DrillCommand,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     match command {
         DrillCommand::LeaderKill { options, force } => {
-            let site = Site::look(context, &options).await?;
+            let site = DrillSite::look(context, &options).await?;
             let leader = site.leader.clone();
             let leader = leader.ok_or_else(|| {
-                Error::Failed("there is no leader; see `muster cluster status`".to_owned())
+                CliError::Failed("there is no leader; see `muster cluster status`".to_owned())
             })?;
             let drill = Drill {
                 kind: "leader-kill",
                 node: leader,
-                failure: Failure::Kill { force },
+                failure: DrillFailure::Kill { force },
                 options,
             };
             drill.run(context, connection, site).await
         }
         DrillCommand::NodeLoss { node, options } => {
-            let site = Site::look(context, &options).await?;
+            let site = DrillSite::look(context, &options).await?;
             let follower = || {
                 site.names
                     .iter()
@@ -109,16 +109,16 @@ pub async fn run(
             };
             let node = node.or_else(|| follower().cloned());
             let node = node.ok_or_else(|| {
-                Error::Failed(
+                CliError::Failed(
                     "only the leader serves machines; this drill needs a second node".to_owned(),
                 )
             })?;
             // People may give a name or an id, and learn at once if there is no such node.
-            let node = context.client.ask(Call::to(&GET_NODE, &[&node])).await?;
+            let node = context.client.ask(ApiCall::to(&GET_NODE, &[&node])).await?;
             let drill = Drill {
                 kind: "node-loss",
                 node: node.member.identity.name,
-                failure: Failure::Pause {
+                failure: DrillFailure::Pause {
                     millis: millis(length(&options)),
                 },
                 options,
@@ -141,7 +141,7 @@ fn millis(length: Duration) -> u64 {
     u64::try_from(length.as_millis()).unwrap_or(u64::MAX)
 }
 
-fn show(context: &Context, report: &Report) -> Result<(), Error> {
+fn show(context: &Context, report: &DrillReport) -> Result<(), CliError> {
     match context.printer.for_programs() {
         true => context.printer.object(&json!(report)),
         false => context.printer.text(&report.text()),
@@ -152,16 +152,16 @@ fn show(context: &Context, report: &Report) -> Result<(), Error> {
 struct Drill {
     kind: &'static str,
     node: String,
-    failure: Failure,
+    failure: DrillFailure,
     options: DrillOptions,
 }
 
 impl Drill {
     /// Refuses what the node would certainly refuse, and asks the user. The health of the nodes is left to the node that
     /// is to fail: one that is restarting after an earlier drill may be back by then.
-    fn check_and_confirm(&self, site: &Site) -> Result<(), Error> {
+    fn check_and_confirm(&self, site: &DrillSite) -> Result<(), CliError> {
         if site.member_count < DRILL_VOTERS_MIN {
-            return Err(Error::Conflict(format!(
+            return Err(CliError::Conflict(format!(
                 "a drill needs {DRILL_VOTERS_MIN} voters, and this cluster has only {}; add nodes or a witness first",
                 site.member_count
             )));
@@ -171,7 +171,9 @@ impl Drill {
             self.kind, self.node
         );
         if !self.options.yes && !super::confirm::ask(&question)? {
-            return Err(Error::Failed("cancelled; nothing was changed".to_owned()));
+            return Err(CliError::Failed(
+                "cancelled; nothing was changed".to_owned(),
+            ));
         }
         Ok(())
     }
@@ -179,9 +181,9 @@ impl Drill {
     async fn run(
         self,
         context: &Context,
-        connection: &Connection,
-        site: Site,
-    ) -> Result<(), Error> {
+        connection: &CliConnection,
+        site: DrillSite,
+    ) -> Result<(), CliError> {
         let impact = node_removal::impact(context, &self.node).await?;
         warn(&impact.map(|impact| impact.warnings).unwrap_or_default());
         self.check_and_confirm(&site)?;
@@ -203,7 +205,7 @@ impl Drill {
             nodes: site.at(|it| Some(it.api)),
             old: self.node.clone(),
         };
-        let order = Call::to(&FAIL_NODE, &[&self.node])
+        let order = ApiCall::to(&FAIL_NODE, &[&self.node])
             .body(&self.failure)
             .once();
         let from = millis(begun.elapsed());
@@ -228,7 +230,7 @@ impl Drill {
         tokio::time::sleep(quiet).await;
         let (services, length_ms) = measured.end().await;
         let failure_ms = Span { from, until };
-        let report = Report {
+        let report = DrillReport {
             name,
             drill: self.kind.to_owned(),
             node: self.node,
@@ -246,7 +248,7 @@ impl Drill {
         };
         show(context, &report)?;
         if ordered.is_err() && report.new_leader_ms.is_none() {
-            return Err(Error::Failed(
+            return Err(CliError::Failed(
                 "no node answered the request, so the node may not have failed; the report above is \
                  not saved"
                     .to_owned(),

@@ -58,7 +58,7 @@ pub struct Times {
 
 /// A service as a client saw it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Service {
+pub struct DrilledService {
     /// Attempts.
     pub attempts: usize,
     /// Those that failed.
@@ -78,7 +78,7 @@ pub struct Service {
 
 /// What a drill found.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Report {
+pub struct DrillReport {
     /// Name of the report.
     pub name: String,
     /// Kind of the drill, such as `leader-kill`.
@@ -98,16 +98,16 @@ pub struct Report {
     /// If the leader failed: the time from the order until a node named another leader.
     pub new_leader_ms: Option<u64>,
     /// The services by name.
-    pub services: BTreeMap<String, Service>,
+    pub services: BTreeMap<String, DrilledService>,
     /// What could not be measured, and why.
     pub not_measured: BTreeMap<String, String>,
 }
 
 /// Sums up the attempts at one service. The measurement ended at `end`.
-pub fn service(attempts: &[Attempt], failure: Span, end: u64) -> Service {
+pub fn service(attempts: &[Attempt], failure: Span, end: u64) -> DrilledService {
     let gap = longest_gap(attempts, end);
     let of = |phase: Phase| times(attempts.iter().filter(|it| failure.phase(it.from) == phase));
-    Service {
+    DrilledService {
         attempts: attempts.len(),
         failures: attempts.iter().filter(|it| !it.done).count(),
         longest_gap_ms: gap.map(|gap| gap.until.saturating_sub(gap.from)),
@@ -156,7 +156,7 @@ fn times<'a>(attempts: impl Iterator<Item = &'a Attempt>) -> Times {
     }
 }
 
-impl Report {
+impl DrillReport {
     /// For people.
     pub fn text(&self) -> String {
         let led = if self.led { " (the leader)" } else { "" };

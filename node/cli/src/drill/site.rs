@@ -3,41 +3,41 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use ipnet::Ipv4Net;
-use muster_client::Call;
-use muster_types::cluster::{DIAGNOSE, Diagnosis, GET_CLUSTER, LIST_NODES, Node};
+use muster_client::ApiCall;
+use muster_types::cluster::{DIAGNOSE, Diagnosis, GET_CLUSTER, LIST_NODES, NodeAnswer};
 use muster_types::objects::LIST_OBJECTS;
 use serde_json::Value;
 
 use super::DrillOptions;
-use super::client::Server;
+use super::client::DrilledNode;
 use crate::requests::pages_up_to;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// How many subnets are read.
 const SUBNETS_MAX: usize = 1000;
 
 /// The nodes of the cluster, and the link of the synthetic client.
-pub struct Site {
+pub struct DrillSite {
     /// The names of the nodes that serve machines. The loss of a witness would show nothing.
     pub names: Vec<String>,
     /// How many nodes there are, with witnesses and learners.
     pub member_count: usize,
     /// Name of the leader, if there is one.
     pub leader: Option<String>,
-    servers: Vec<Server>,
+    servers: Vec<DrilledNode>,
     /// An address on the client's link, or why there is none.
     pub link: Result<Ipv4Addr, String>,
 }
 
-impl Site {
+impl DrillSite {
     /// Asks a node for all of this.
-    pub async fn look(context: &Context, options: &DrillOptions) -> Result<Self, Error> {
+    pub async fn look(context: &Context, options: &DrillOptions) -> Result<Self, CliError> {
         let client = &context.client;
-        let nodes = client.ask(Call::to(&LIST_NODES, &[])).await?.items;
-        let leader = client.ask(Call::to(&GET_CLUSTER, &[])).await?.leader;
-        let diagnosis = client.ask(Call::to(&DIAGNOSE, &[])).await?;
+        let nodes = client.ask(ApiCall::to(&LIST_NODES, &[])).await?.items;
+        let leader = client.ask(ApiCall::to(&GET_CLUSTER, &[])).await?.leader;
+        let diagnosis = client.ask(ApiCall::to(&DIAGNOSE, &[])).await?;
         let identities = || nodes.iter().map(|node| &node.member.identity);
-        let subnets = Call::to(&LIST_OBJECTS, &["subnets"]);
+        let subnets = ApiCall::to(&LIST_OBJECTS, &["subnets"]);
         let subnets = pages_up_to(context, subnets, None, SUBNETS_MAX).await?;
         Ok(Self {
             names: identities()
@@ -57,7 +57,7 @@ impl Site {
     }
 
     /// The address of each node with one of its ports.
-    pub fn at(&self, port: impl Fn(&Server) -> Option<u16>) -> Vec<SocketAddr> {
+    pub fn at(&self, port: impl Fn(&DrilledNode) -> Option<u16>) -> Vec<SocketAddr> {
         let servers = self.servers.iter();
         servers
             .filter_map(|server| Some(SocketAddr::new(server.address, port(server)?)))
@@ -66,14 +66,14 @@ impl Site {
 }
 
 /// Where a node serves, according to its record and its own configuration.
-fn server(Node { member, .. }: &Node, diagnosis: &Diagnosis) -> Option<Server> {
+fn server(NodeAnswer { member, .. }: &NodeAnswer, diagnosis: &Diagnosis) -> Option<DrilledNode> {
     let mut told = diagnosis.nodes.iter().flatten();
     let told = told.find(|it| it.name == member.identity.name);
     let configured = |field: &str| told?.configuration.as_ref()?.get(field);
     let port = |value: Option<&Value>| u16::try_from(value?.as_u64()?).ok();
     let serves = member.identity.witness != Some(true);
     let dhcp = serves && configured("dhcp_interfaces").and_then(Value::as_str) != Some("none");
-    Some(Server {
+    Some(DrilledNode {
         address: member.identity.address.parse().ok()?,
         api: member.api_port,
         boot: serves.then_some(member.boot_port),

@@ -4,15 +4,15 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use backon::{ConstantBuilder, Retryable as _};
-use muster_client::{Call, Error as ClientError, Payload, outbound};
-use muster_types::cluster::{LIST_NODES, Node};
+use muster_client::{ApiCall, ClientError, Payload, outbound};
+use muster_types::cluster::{LIST_NODES, NodeAnswer};
 use muster_types::objects::{GET_OBJECT, LIST_OBJECTS};
 use muster_types::uploads::UPLOAD_ARTIFACT;
 use serde_json::{Value, json};
 
-use super::report::Report;
+use super::report::DrillReport;
 use crate::requests::pages_up_to;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// The path below which reports are stored.
 const PLACE: &str = "drills/";
@@ -31,21 +31,21 @@ fn path_of(name: &str) -> String {
 
 /// Announces the upload of a report. It is then accepted even if the login expires during the
 /// drill.
-pub async fn announce(context: &Context, name: &str) -> Result<(), Error> {
+pub async fn announce(context: &Context, name: &str) -> Result<(), CliError> {
     Ok(context.client.announce(&[(path_of(name), 0)]).await?)
 }
 
 /// Stores a report as an artifact.
-pub async fn save(context: &Context, report: &Report) -> Result<(), Error> {
+pub async fn save(context: &Context, report: &DrillReport) -> Result<(), CliError> {
     let path = path_of(&report.name);
-    let call: Call = Call::to(&UPLOAD_ARTIFACT, &[&path]).cast();
+    let call: ApiCall = ApiCall::to(&UPLOAD_ARTIFACT, &[&path]).cast();
     let call = call.payload(Payload::Json(json!(report)));
     let saved = (|| context.client.send(call.clone()))
         .retry(KEEPING)
         .when(|error| !matches!(error, ClientError::Problem { status: ..500, .. }))
         .await;
     saved.map_err(|_| {
-        Error::Failed("the report could not be saved; copy it from the output above".to_owned())
+        CliError::Failed("the report could not be saved; copy it from the output above".to_owned())
     })?;
     context.printer.done(&format!("saved as {}", report.name))
 }
@@ -56,8 +56,8 @@ fn name_of(artifact: &Value) -> Option<&str> {
 }
 
 /// Prints a line for each report.
-pub async fn list(context: &Context) -> Result<(), Error> {
-    let call = Call::to(&LIST_OBJECTS, &["artifacts"]);
+pub async fn list(context: &Context) -> Result<(), CliError> {
+    let call = ApiCall::to(&LIST_OBJECTS, &["artifacts"]);
     // All reports come after `drills.` in the order of the paths.
     let found = pages_up_to(context, call, Some("drills.".to_owned()), REPORTS_MAX).await?;
     let names: Vec<&str> = found.iter().filter_map(name_of).collect();
@@ -91,20 +91,24 @@ pub async fn list(context: &Context) -> Result<(), Error> {
 
 /// Reads a report from the first node that gives it. Artifacts are served on the port for boot
 /// files.
-pub async fn fetch(context: &Context, name: &str) -> Result<Report, Error> {
+pub async fn fetch(context: &Context, name: &str) -> Result<DrillReport, CliError> {
     let path = path_of(name);
     context
         .client
-        .json(Call::to(&GET_OBJECT, &["artifacts", &path]))
+        .json(ApiCall::to(&GET_OBJECT, &["artifacts", &path]))
         .await?;
-    let nodes = context.client.ask(Call::to(&LIST_NODES, &[])).await?.items;
-    let failed = |why: String| Error::Failed(format!("the report {name} cannot be read: {why}"));
+    let nodes = context
+        .client
+        .ask(ApiCall::to(&LIST_NODES, &[]))
+        .await?
+        .items;
+    let failed = |why: String| CliError::Failed(format!("the report {name} cannot be read: {why}"));
     let mut last = failed("no node has an address to ask".to_owned());
     // This is plain HTTP. It needs no certificate authorities, and this host may have none.
     let http = outbound::http().no_proxy().tls_certs_only([]);
     let http = http.build();
     let http = http.map_err(|error| failed(error.to_string()))?;
-    for Node { member, .. } in nodes {
+    for NodeAnswer { member, .. } in nodes {
         let Ok(address) = member.identity.address.parse() else {
             continue;
         };
@@ -114,7 +118,7 @@ pub async fn fetch(context: &Context, name: &str) -> Result<Report, Error> {
         );
         let asked = http.get(url).timeout(Duration::from_secs(3)).send().await;
         let answer = match asked.and_then(reqwest::Response::error_for_status) {
-            Ok(answer) => answer.json::<Report>().await,
+            Ok(answer) => answer.json::<DrillReport>().await,
             Err(error) => Err(error),
         };
         match answer {

@@ -1,7 +1,7 @@
 //! Finds values without quotes that people may have meant differently. They are accepted, with a
 //! warning.
 
-use muster_input::read::{Content, Node};
+use muster_input::read::{Content, InputNode};
 use serde_json::Value;
 
 /// Words that are text here, and what people may mean by them: they mean something else in older
@@ -30,13 +30,13 @@ pub type Warning = (String, String);
 
 /// Warnings about the ambiguous values of an object. The fields of the object must have been
 /// fitted to its kind. Then the only values left without quotes are those that may be of any type.
-pub fn warnings(object: &Node) -> Vec<Warning> {
+pub fn warnings(object: &InputNode) -> Vec<Warning> {
     let mut found = Vec::new();
     look("", object, &mut found);
     found
 }
 
-fn look(path: &str, node: &Node, found: &mut Vec<Warning>) {
+fn look(path: &str, node: &InputNode, found: &mut Vec<Warning>) {
     match &node.content {
         Content::Text(_) => {}
         Content::Plain { typed, value } => {

@@ -2,20 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_content::Catalog;
 use muster_input::params::{self, Fitted};
 use muster_model::ObjectKind;
 use muster_types::objects::LIST_OBJECTS;
 use serde_json::Value;
 
-use super::Written;
+use super::ObjectsInFiles;
 use crate::requests::pages;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
-impl Written {
+impl ObjectsInFiles {
     /// Only the files have the spelling of a value without quotes, and only the cluster knows whether it is a text.
-    pub(super) async fn fit_params(&mut self, context: &Context) -> Result<(), Error> {
+    pub(super) async fn fit_params(&mut self, context: &Context) -> Result<(), CliError> {
         let mut values = self
             .places
             .iter_mut()
@@ -30,7 +30,7 @@ impl Written {
             .filter_map(|it| Some((it.name.clone(), (it.schema.clone()?, Fitted::Respelled))))
             .collect();
         // To set a value, nobody needs a right on its declaration. Other failures show in the write.
-        let stored = pages(context, Call::to(&LIST_OBJECTS, &["params"]), None).await;
+        let stored = pages(context, ApiCall::to(&LIST_OBJECTS, &["params"]), None).await;
         let own = self.objects.iter().zip(&self.places);
         let own = own.filter(|(object, place)| {
             place.kind == Some(ObjectKind::Param) && object.get("schema").is_some()

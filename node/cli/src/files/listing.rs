@@ -14,7 +14,7 @@ use muster_model::ObjectKind;
 use muster_types::limits::BUNDLE_BYTES_MAX;
 use regex::Regex;
 
-use crate::Error;
+use crate::CliError;
 use crate::file_text::{self, is_stdin, unreadable};
 
 /// The file in a directory that says what to leave out.
@@ -28,7 +28,7 @@ pub type Contents = Vec<(String, Vec<u8>)>;
 
 /// The flags that choose files.
 #[derive(Clone, Debug, Default, Args)]
-pub struct Choice {
+pub struct FileChoice {
     /// Read this YAML or JSON file, all such files of this directory, or standard input (`-`). Repeat it for several.
     #[arg(short = 'f', long = "file", value_name = "FILE", required = true, num_args = 1..)]
     files: Vec<PathBuf>,
@@ -52,7 +52,7 @@ pub struct Listing {
     seen: BTreeSet<PathBuf>,
 }
 
-impl Choice {
+impl FileChoice {
     /// One file or directory.
     pub fn of(path: &Path) -> Self {
         Self {
@@ -67,7 +67,7 @@ impl Choice {
     }
 
     /// Finds the files. `kind` is that of objects that name none.
-    pub fn list(&self, kind: Option<ObjectKind>) -> Result<Listing, Error> {
+    pub fn list(&self, kind: Option<ObjectKind>) -> Result<Listing, CliError> {
         let mut listing = Listing::default();
         let (folders, files): (Vec<_>, Vec<_>) = self
             .files
@@ -94,7 +94,7 @@ impl Choice {
     }
 
     /// The patterns for a directory. Those of `--exclude` may also begin at the working directory.
-    fn excluded(&self, folder: &Path) -> Result<[Gitignore; 2], Error> {
+    fn excluded(&self, folder: &Path) -> Result<[Gitignore; 2], CliError> {
         let file = folder.join(IGNORE_FILE);
         let listed = match file.symlink_metadata() {
             Ok(_) => file_text::text(&file)?,
@@ -108,7 +108,7 @@ impl Choice {
                 .try_for_each(|line| builder.add_line(None, line).map(drop));
             let built = added.and_then(|()| builder.build());
             built.map_err(|error| {
-                Error::Usage(format!("{error}; correct --exclude or {}", file.display()))
+                CliError::Usage(format!("{error}; correct --exclude or {}", file.display()))
             })
         };
         Ok([
@@ -125,14 +125,14 @@ struct Walk {
 }
 
 #[derive(Default)]
-struct Found {
+struct FoundFiles {
     has_files: bool,
     /// The subdirectories that were not entered.
     skipped: Vec<PathBuf>,
 }
 
 /// What an entry of a directory is.
-enum Entry {
+enum DirectoryEntry {
     File,
     Folder,
     Unreadable(String),
@@ -152,8 +152,13 @@ fn is_absent_submodule(folder: &Path) -> bool {
 }
 
 impl Walk {
-    fn read(&self, folder: &Path, recursive: bool, listing: &mut Listing) -> Result<Found, Error> {
-        let mut found = Found::default();
+    fn read(
+        &self,
+        folder: &Path,
+        recursive: bool,
+        listing: &mut Listing,
+    ) -> Result<FoundFiles, CliError> {
+        let mut found = FoundFiles::default();
         if !listing.is_new(folder) {
             found.has_files = true;
             return Ok(found);
@@ -161,15 +166,15 @@ impl Walk {
         let entries = self.entries(folder);
         for (path, entry) in entries.map_err(|source| unreadable(folder, source))? {
             match entry {
-                Entry::File => {
+                DirectoryEntry::File => {
                     found.has_files = true;
                     listing.add(&path);
                 }
-                Entry::Folder if recursive => {
+                DirectoryEntry::Folder if recursive => {
                     found.has_files |= self.read(&path, true, listing)?.has_files;
                 }
-                Entry::Folder => found.skipped.push(path),
-                Entry::Unreadable(why) => listing.unread.push((path, why)),
+                DirectoryEntry::Folder => found.skipped.push(path),
+                DirectoryEntry::Unreadable(why) => listing.unread.push((path, why)),
             }
         }
         Ok(found)
@@ -182,16 +187,16 @@ impl Walk {
         }
         let entries = self.entries(folder).unwrap_or_else(|error| {
             let why = format!("this directory cannot be read: {error}");
-            vec![(folder.to_owned(), Entry::Unreadable(why))]
+            vec![(folder.to_owned(), DirectoryEntry::Unreadable(why))]
         });
         entries.into_iter().any(|(path, entry)| {
             let why = match entry {
-                Entry::Folder => return self.note_unread(&path, listing),
-                Entry::File if listing.has(&path) => return false,
-                Entry::File => {
+                DirectoryEntry::Folder => return self.note_unread(&path, listing),
+                DirectoryEntry::File if listing.has(&path) => return false,
+                DirectoryEntry::File => {
                     "files in subdirectories are not read; add -R to read them".to_owned()
                 }
-                Entry::Unreadable(why) => why,
+                DirectoryEntry::Unreadable(why) => why,
             };
             listing.unread.push((path, why));
             true
@@ -199,7 +204,7 @@ impl Walk {
     }
 
     /// What a directory has that may hold objects, in order.
-    fn entries(&self, folder: &Path) -> io::Result<Vec<(PathBuf, Entry)>> {
+    fn entries(&self, folder: &Path) -> io::Result<Vec<(PathBuf, DirectoryEntry)>> {
         let paths = std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path()));
         let paths = paths.collect::<io::Result<BTreeSet<_>>>()?.into_iter();
         Ok(paths
@@ -207,7 +212,7 @@ impl Walk {
             .collect())
     }
 
-    fn entry(&self, path: &Path) -> Option<Entry> {
+    fn entry(&self, path: &Path) -> Option<DirectoryEntry> {
         let name = path.file_name()?.to_string_lossy().to_lowercase();
         let is_hidden = name.starts_with('.');
         let has_ending = [".yaml", ".yml", ".json"]
@@ -224,18 +229,18 @@ impl Walk {
         }
         match target {
             Ok(it) if it.is_dir() && !is_hidden && is_absent_submodule(path) => {
-                Some(Entry::Unreadable(
+                Some(DirectoryEntry::Unreadable(
                     "this submodule is not checked out; run `git submodule update --init`"
                         .to_owned(),
                 ))
             }
-            Ok(it) if it.is_dir() => (!is_hidden).then_some(Entry::Folder),
+            Ok(it) if it.is_dir() => (!is_hidden).then_some(DirectoryEntry::Folder),
             Ok(_) if !has_ending => None,
-            Ok(it) if !it.is_file() => {
-                Some(Entry::Unreadable("this is not a regular file".to_owned()))
-            }
-            Ok(_) => (!is_hidden || self.has_objects(path)).then_some(Entry::File),
-            Err(error) => Some(Entry::Unreadable(match path.read_link() {
+            Ok(it) if !it.is_file() => Some(DirectoryEntry::Unreadable(
+                "this is not a regular file".to_owned(),
+            )),
+            Ok(_) => (!is_hidden || self.has_objects(path)).then_some(DirectoryEntry::File),
+            Err(error) => Some(DirectoryEntry::Unreadable(match path.read_link() {
                 Ok(to) => format!(
                     "this link leads to {}: {error}; fix or remove it",
                     to.display()
@@ -288,7 +293,7 @@ impl Listing {
     }
 
     /// Reads the files, and says what is not read.
-    pub fn contents(&self) -> Result<Contents, Error> {
+    pub fn contents(&self) -> Result<Contents, CliError> {
         let unread = self.unread.iter().take(NAMED_MAX);
         for (path, why) in unread {
             eprintln!(
@@ -300,7 +305,7 @@ impl Listing {
     }
 
     /// Reads the files. Refuses them if objects may be missing by mistake, because pruning would delete those.
-    pub fn complete_contents(&self) -> Result<Contents, Error> {
+    pub fn complete_contents(&self) -> Result<Contents, CliError> {
         let contents = self.read()?;
         let unread = self.unread.iter();
         let mut doubts: Vec<String> = unread
@@ -327,17 +332,17 @@ impl Listing {
         doubts.push(format!(
             "nothing was applied or pruned. If this is no part of the site, leave it out by --exclude or {IGNORE_FILE}"
         ));
-        Err(Error::Usage(super::lines(&doubts)))
+        Err(CliError::Usage(super::lines(&doubts)))
     }
 
-    fn read(&self) -> Result<Contents, Error> {
+    fn read(&self) -> Result<Contents, CliError> {
         let sizes = || self.files.iter().map(|file| (file_text::size(file), file));
         let sum: u64 = sizes().map(|(size, _)| size).sum();
         if let Some((size, largest)) = sizes().max()
             && size < sum
             && sum > BUNDLE_BYTES_MAX as u64
         {
-            return Err(Error::Usage(format!(
+            return Err(CliError::Usage(format!(
                 "the files have {} together, and the limit is {}; the largest is {} with {}",
                 BinaryBytes(sum),
                 BinaryBytes(BUNDLE_BYTES_MAX as u64),

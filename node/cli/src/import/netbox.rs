@@ -9,7 +9,7 @@ use muster_import::Imported;
 use muster_import::netbox::{self, Device, Inventory, Listed as _, Prefix, Translation};
 use muster_model::SubnetMode;
 
-use crate::{Error, file_text};
+use crate::{CliError, file_text};
 use api::{Filter, NetBox};
 
 /// The variable with the token, as NetBox's other clients name it.
@@ -72,7 +72,7 @@ enum Mode {
 
 impl NetBoxOptions {
     /// Reads NetBox. `dir` has the files of the last import.
-    pub async fn import(&self, url: &str, dir: &Path) -> Result<Imported, Error> {
+    pub async fn import(&self, url: &str, dir: &Path) -> Result<Imported, CliError> {
         let ca = self.netbox_ca_file.as_deref().map(file_text::text);
         let server = NetBox::new(url, self.token()?.as_deref(), ca.transpose()?.as_deref())?;
         let mode = match self.mode {
@@ -89,14 +89,14 @@ impl NetBoxOptions {
         Ok(netbox::import(&self.read(&server).await?, dir, how)?)
     }
 
-    fn token(&self) -> Result<Option<String>, Error> {
+    fn token(&self) -> Result<Option<String>, CliError> {
         match &self.netbox_token_file {
             Some(path) => file_text::secret(path).map(Some),
             None => Ok(std::env::var(TOKEN_VARIABLE).ok()),
         }
     }
 
-    async fn read(&self, server: &NetBox) -> Result<Inventory, Error> {
+    async fn read(&self, server: &NetBox) -> Result<Inventory, CliError> {
         let sites = filters("site", &self.site);
         let tags = filters("tag", &self.tag);
         let of_devices = [&*sites, &*tags, &*filters("role", &self.role)].concat();

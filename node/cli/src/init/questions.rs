@@ -10,7 +10,7 @@ use muster_input::params::ssh_keys;
 use muster_model::{LOCAL, Pool, Settings};
 use muster_types::setup::{DhcpMode, NodeNetwork, SiteAnswers};
 
-use crate::{Error, confirm, file_text};
+use crate::{CliError, confirm, file_text};
 
 /// The answer that leaves something out.
 const NONE: &str = "none";
@@ -58,14 +58,14 @@ impl AnswerFlags {
         prompt: Prompt,
         network: &NodeNetwork,
         site_keys: Vec<String>,
-    ) -> Result<SiteAnswers, Error> {
+    ) -> Result<SiteAnswers, CliError> {
         let mut answers = network.suggested.clone();
         answers.name = self.name.clone().unwrap_or(answers.name);
         answers.mode = self.choose_mode(prompt, network)?;
         if answers.mode == DhcpMode::Full {
             self.choose_addresses(prompt, &mut answers)?;
         } else if self.pool.is_some() || self.router.is_some() || self.dns.is_some() {
-            return Err(Error::Usage(
+            return Err(CliError::Usage(
                 "in proxy mode the other DHCP server decides about --pool, --router and --dns; leave them out".to_owned(),
             ));
         }
@@ -86,7 +86,7 @@ impl AnswerFlags {
         prompt: Prompt,
         network: &NodeNetwork,
         mode: DhcpMode,
-    ) -> Result<Option<String>, Error> {
+    ) -> Result<Option<String>, CliError> {
         if self.unknown.is_some() || !network.asks_about_unknown {
             return Ok(self.unknown.clone());
         }
@@ -100,7 +100,7 @@ impl AnswerFlags {
         prompt.ask(question, &suggested, local_or_hold).map(Some)
     }
 
-    fn choose_mode(&self, prompt: Prompt, network: &NodeNetwork) -> Result<DhcpMode, Error> {
+    fn choose_mode(&self, prompt: Prompt, network: &NodeNetwork) -> Result<DhcpMode, CliError> {
         if let Some(given) = self.mode {
             return Ok(given);
         }
@@ -118,7 +118,7 @@ impl AnswerFlags {
         Ok(DhcpMode::Full)
     }
 
-    fn choose_addresses(&self, prompt: Prompt, answers: &mut SiteAnswers) -> Result<(), Error> {
+    fn choose_addresses(&self, prompt: Prompt, answers: &mut SiteAnswers) -> Result<(), CliError> {
         answers.pool = Some(match self.pool {
             Some(given) => given,
             None => prompt.ask(
@@ -151,7 +151,7 @@ impl AnswerFlags {
         &self,
         prompt: Prompt,
         mut site_keys: Vec<String>,
-    ) -> Result<Vec<String>, Error> {
+    ) -> Result<Vec<String>, CliError> {
         let mut keys = match &self.ssh_key {
             Some(given) => public_keys(given)?,
             None if !site_keys.is_empty() => Vec::new(),
@@ -189,15 +189,15 @@ impl Prompt {
         question: &str,
         default: &str,
         parse: impl Fn(&str) -> Result<T, E>,
-    ) -> Result<T, Error> {
+    ) -> Result<T, CliError> {
         if self.takes_defaults {
-            return parse(default).map_err(|error| Error::Usage(error.to_string()));
+            return parse(default).map_err(|error| CliError::Usage(error.to_string()));
         }
         loop {
             eprint!("{question} [{default}] ");
             let mut line = String::new();
             if io::stdin().read_line(&mut line)? == 0 {
-                return Err(Error::Failed(
+                return Err(CliError::Failed(
                     "no answer was given, so nothing was applied".to_owned(),
                 ));
             }
@@ -209,13 +209,13 @@ impl Prompt {
         }
     }
 
-    pub fn yes_or_no(self, question: &str, default: bool) -> Result<bool, Error> {
+    pub fn yes_or_no(self, question: &str, default: bool) -> Result<bool, CliError> {
         self.ask(question, if default { "yes" } else { "no" }, yes_or_no)
     }
 }
 
-fn wrong_flag(flag: &str) -> impl Fn(AddrParseError) -> Error {
-    move |error| Error::Usage(format!("{flag}: {error}"))
+fn wrong_flag(flag: &str) -> impl Fn(AddrParseError) -> CliError {
+    move |error| CliError::Usage(format!("{flag}: {error}"))
 }
 
 fn listed(values: &[impl Display]) -> String {
@@ -263,13 +263,13 @@ fn addresses(text: &str) -> Result<Vec<Ipv4Addr>, AddrParseError> {
 }
 
 /// The keys in a file, or a key that was pasted.
-fn public_keys(answer: &str) -> Result<Vec<String>, Error> {
+fn public_keys(answer: &str) -> Result<Vec<String>, CliError> {
     if answer.eq_ignore_ascii_case(NONE) {
         return Ok(Vec::new());
     }
     ssh_keys::read(answer).or_else(|_| {
         let text = file_text::text(&expand_home(answer))?;
-        ssh_keys::read(&text).map_err(|error| Error::Usage(format!("{answer}: {error}")))
+        ssh_keys::read(&text).map_err(|error| CliError::Usage(format!("{answer}: {error}")))
     })
 }
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::{Agents, Arch};
 use muster_types::cluster::Nothing;
 use muster_types::jobs::{DISMISS_AGENT, GET_AGENT, INVITE_AGENT, Invitation};
@@ -16,7 +16,7 @@ use crate::requests::pages;
 use crate::resource::bulk::Many;
 use crate::resource::consent::Consent;
 use crate::resource::{Machines, Selector, each, search, stored, upload};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 const HOW_TO_NAME: &str = "run: muster agent upload";
 
@@ -54,7 +54,7 @@ pub struct AgentTargets {
 
 impl AgentTargets {
     /// Finds the machines, and asks if a selector has chosen them.
-    async fn confirmed(&self, context: &Context, verb: &str) -> Result<Vec<String>, Error> {
+    async fn confirmed(&self, context: &Context, verb: &str) -> Result<Vec<String>, CliError> {
         let consent = Consent {
             yes: self.yes,
             ..Consent::default()
@@ -66,7 +66,7 @@ impl AgentTargets {
     }
 }
 
-pub async fn run(context: &Context, verb: AgentVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: AgentVerb) -> Result<(), CliError> {
     match verb {
         AgentVerb::Upload { file, arch } => {
             let agent = AgentFile::find(file.as_deref(), arch, HOW_TO_NAME)?;
@@ -80,7 +80,7 @@ pub async fn run(context: &Context, verb: AgentVerb) -> Result<(), Error> {
             let agent = async |machine: &str| {
                 Ok(context
                     .client
-                    .json(Call::to(&GET_AGENT, &[machine]))
+                    .json(ApiCall::to(&GET_AGENT, &[machine]))
                     .await?)
             };
             each::show(context, &machines, agent, |agent| {
@@ -92,16 +92,16 @@ pub async fn run(context: &Context, verb: AgentVerb) -> Result<(), Error> {
     }
 }
 
-async fn dismiss(context: &Context, mut targets: AgentTargets) -> Result<(), Error> {
+async fn dismiss(context: &Context, mut targets: AgentTargets) -> Result<(), CliError> {
     targets.machines.selection.narrow(AGENT);
     for machine in &targets.confirmed(context, "dismiss the agent of").await? {
         context
             .client
-            .send(Call::to(&DISMISS_AGENT, &[machine]))
+            .send(ApiCall::to(&DISMISS_AGENT, &[machine]))
             .await?;
         if let Some(job) = context
             .client
-            .ask(Call::to(&GET_AGENT, &[machine]))
+            .ask(ApiCall::to(&GET_AGENT, &[machine]))
             .await?
             .job
         {
@@ -116,7 +116,7 @@ async fn dismiss(context: &Context, mut targets: AgentTargets) -> Result<(), Err
     Ok(())
 }
 
-async fn list(context: &Context, selector: &Selector) -> Result<(), Error> {
+async fn list(context: &Context, selector: &Selector) -> Result<(), CliError> {
     let condition = match selector.condition()? {
         Some(condition) => format!("{AGENT} and ({condition})"),
         None => AGENT.to_owned(),
@@ -133,7 +133,7 @@ async fn list(context: &Context, selector: &Selector) -> Result<(), Error> {
 }
 
 /// Prints the command for each machine.
-pub async fn enroll(context: &Context, targets: AgentTargets) -> Result<(), Error> {
+pub async fn enroll(context: &Context, targets: AgentTargets) -> Result<(), CliError> {
     let Some(machine) = targets.machines.only() else {
         return enroll_many(context, &targets.confirmed(context, "enroll").await?).await;
     };
@@ -145,7 +145,7 @@ pub async fn enroll(context: &Context, targets: AgentTargets) -> Result<(), Erro
 }
 
 /// Takes one machine after the other, because the first may upload the agent.
-async fn enroll_many(context: &Context, names: &[String]) -> Result<(), Error> {
+async fn enroll_many(context: &Context, names: &[String]) -> Result<(), CliError> {
     let (mut invited, mut failures) = (Vec::new(), Vec::new());
     for machine in names {
         match invite(context, machine).await {
@@ -163,14 +163,14 @@ async fn enroll_many(context: &Context, names: &[String]) -> Result<(), Error> {
     if context.printer.for_programs() {
         context.printer.object(&to_json(&invited))?;
     }
-    Error::unless_all_done(invited.len(), failures.len(), failures.join("\nmuster: "))
+    CliError::unless_all_done(invited.len(), failures.len(), failures.join("\nmuster: "))
 }
 
 fn print_invitation(
     context: &Context,
     machine: &str,
     invitation: &Invitation,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     eprintln!(
         "muster: run this on {machine}, as root; it works once, until {}",
         invitation.expires_at
@@ -179,12 +179,12 @@ fn print_invitation(
 }
 
 /// A cluster that has no agent yet gets the one that came with this program.
-async fn invite(context: &Context, machine: &str) -> Result<Invitation, Error> {
+async fn invite(context: &Context, machine: &str) -> Result<Invitation, CliError> {
     context
         .client
-        .send(Call::to(&GET_AGENT, &[machine]))
+        .send(ApiCall::to(&GET_AGENT, &[machine]))
         .await?;
-    let call = || Call::to(&INVITE_AGENT, &[machine]).body(&Nothing {});
+    let call = || ApiCall::to(&INVITE_AGENT, &[machine]).body(&Nothing {});
     let mut invited = context.client.ask(call()).await;
     // Only now, because to enroll a machine nobody needs a right on artifacts.
     if matches!(invited, Err(ClientError::Problem { status: 409, .. })) && provide(context).await? {
@@ -194,7 +194,7 @@ async fn invite(context: &Context, machine: &str) -> Result<Invitation, Error> {
 }
 
 /// Uploads the agents of this host that the cluster lacks, if the user may. Returns whether there was one.
-async fn provide(context: &Context) -> Result<bool, Error> {
+async fn provide(context: &Context) -> Result<bool, CliError> {
     let mut is_provided = false;
     for arch in Arch::ALL {
         let Ok(agent) = AgentFile::find(None, Some(arch), HOW_TO_NAME) else {
@@ -206,7 +206,7 @@ async fn provide(context: &Context) -> Result<bool, Error> {
             Err(error) => Err(error),
         };
         match sent {
-            Err(Error::Api(ClientError::Problem { status: 403, .. })) => continue,
+            Err(CliError::Api(ClientError::Problem { status: 403, .. })) => continue,
             sent => sent?,
         }
         is_provided = true;
@@ -214,7 +214,7 @@ async fn provide(context: &Context) -> Result<bool, Error> {
     Ok(is_provided)
 }
 
-async fn send(context: &Context, agent: &AgentFile) -> Result<(), Error> {
+async fn send(context: &Context, agent: &AgentFile) -> Result<(), CliError> {
     let path = Agents::program(agent.arch);
     let (size, sha256) = upload::measure(&agent.path, &path, None)?;
     upload::send(

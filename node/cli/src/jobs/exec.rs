@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::command::Steering;
 use muster_types::exec::{EXEC_JOB, NewCommand};
 use muster_types::jobs::{
@@ -21,7 +21,7 @@ use super::skipped::{self, SkipFlag};
 use super::{counts, get, is_open, machines};
 use crate::duration::{Timeout, duration};
 use crate::resource::{Machines, Mode, until};
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 /// After so many looks, a second apart, at a job in which nothing has changed, an agent that has not come is given up.
 const IDLE_LOOKS_MAX: u32 = 30;
@@ -53,7 +53,7 @@ pub struct ExecOptions {
 
 /// What came of the command on one machine.
 #[derive(Debug, Default, Serialize)]
-pub struct Outcome {
+pub struct ExecOutcome {
     /// The id of the job.
     pub job: u64,
     /// The name of the machine.
@@ -71,7 +71,7 @@ pub struct Outcome {
     pub skipped: Option<SkipReason>,
 }
 
-impl Outcome {
+impl ExecOutcome {
     fn of_skipped(job: u64, skipped: &SkippedMachine) -> Self {
         Self {
             job,
@@ -86,7 +86,7 @@ impl Outcome {
 /// Why machines were taken out of the job, by their names.
 type GivenUp = BTreeMap<String, String>;
 
-pub async fn run(context: &Context, options: ExecOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: ExecOptions) -> Result<(), CliError> {
     let secs = options.timeout.0.map(|it| it.as_millis().div_ceil(1000));
     let (targets, skip) = options.machines.for_job(context).await?;
     let order = NewCommand {
@@ -97,7 +97,7 @@ pub async fn run(context: &Context, options: ExecOptions) -> Result<(), Error> {
         timeout_secs: secs.map(|it| u32::try_from(it).unwrap_or(u32::MAX)),
         skip_unavailable: options.skip.skip_unavailable,
     };
-    let call = Call::to(&EXEC_JOB, &[]).body(&order);
+    let call = ApiCall::to(&EXEC_JOB, &[]).body(&order);
     let call = options.mode.of(call);
     let job = context.client.ask(call).await?;
     warn(&job);
@@ -108,7 +108,7 @@ pub async fn run(context: &Context, options: ExecOptions) -> Result<(), Error> {
     eprintln!("muster: job {id} is started; it goes on if you stop waiting");
     let given_up = follow(context, id, Timeout(options.wait_timeout)).await?;
     let all = machines(context, id, None).await?;
-    let outcomes: Vec<Outcome> = stream::iter(&all)
+    let outcomes: Vec<ExecOutcome> = stream::iter(&all)
         .map(|machine| outcome(context, id, machine, &given_up))
         .buffered(FETCHES_MAX)
         .try_collect()
@@ -116,7 +116,7 @@ pub async fn run(context: &Context, options: ExecOptions) -> Result<(), Error> {
     if context.printer.for_programs() || context.printer.is_sheet() {
         let mut items = Vec::from_iter(outcomes.iter().map(to_json));
         for machine in &job.skipped {
-            items.push(to_json(&Outcome::of_skipped(id, machine)));
+            items.push(to_json(&ExecOutcome::of_skipped(id, machine)));
         }
         let columns = ["machine", "done", "message", "output"];
         context.printer.list(items, &columns)?;
@@ -128,7 +128,7 @@ pub async fn run(context: &Context, options: ExecOptions) -> Result<(), Error> {
 }
 
 /// Waits until the job has ended. Takes the machines out of it that would keep it open.
-async fn follow(context: &Context, id: u64, timeout: Timeout) -> Result<GivenUp, Error> {
+async fn follow(context: &Context, id: u64, timeout: Timeout) -> Result<GivenUp, CliError> {
     let bar = crate::progress::with_bar(indicatif::ProgressBar::new_spinner());
     let given_up = RefCell::new(GivenUp::new());
     let last_counts = RefCell::new(BTreeMap::new());
@@ -159,7 +159,7 @@ async fn follow(context: &Context, id: u64, timeout: Timeout) -> Result<GivenUp,
 }
 
 /// Cancels the job for the machines that are in these phases.
-async fn take_out(context: &Context, id: u64, phases: &str) -> Result<GivenUp, Error> {
+async fn take_out(context: &Context, id: u64, phases: &str) -> Result<GivenUp, CliError> {
     let mut taken = GivenUp::new();
     for machine in machines(context, id, Some(("phase", phases))).await? {
         let why = match machine.phase {
@@ -176,7 +176,7 @@ async fn take_out(context: &Context, id: u64, phases: &str) -> Result<GivenUp, E
         action: Steering::Cancel,
         machines: taken.keys().cloned().collect(),
     };
-    let call = Call::to(&STEER_JOB, &[&id.to_string()]).body(&decision);
+    let call = ApiCall::to(&STEER_JOB, &[&id.to_string()]).body(&decision);
     match context.client.ask(call).await {
         Ok(_) => Ok(taken),
         // One of them has gone on meanwhile.
@@ -190,7 +190,7 @@ async fn outcome(
     job: u64,
     machine: &JobMachine,
     given_up: &GivenUp,
-) -> Result<Outcome, Error> {
+) -> Result<ExecOutcome, CliError> {
     let name = &machine.machine;
     let done = machine.phase == RunState::Done;
     let message = match given_up.get(name) {
@@ -203,7 +203,7 @@ async fn outcome(
         Some(attempt) => log(context, job, name, attempt).await?,
         None => String::new(),
     };
-    Ok(Outcome {
+    Ok(ExecOutcome {
         job,
         machine: name.clone(),
         done,
@@ -223,7 +223,7 @@ pub fn exit_code(result: &AttemptResult) -> Option<u8> {
 }
 
 /// All that is kept of what a script has printed.
-async fn log(context: &Context, job: u64, machine: &str, attempt: u64) -> Result<String, Error> {
+async fn log(context: &Context, job: u64, machine: &str, attempt: u64) -> Result<String, CliError> {
     let mut text = String::new();
     let mut offset = 0;
     loop {
@@ -232,7 +232,7 @@ async fn log(context: &Context, job: u64, machine: &str, attempt: u64) -> Result
             attempt: Some(attempt),
             offset: Some(offset),
         };
-        let call = Call::to(&GET_JOB_LOG, &[&job.to_string()]).with(&query);
+        let call = ApiCall::to(&GET_JOB_LOG, &[&job.to_string()]).with(&query);
         let piece = context.client.ask(call).await?;
         if piece.missing {
             text += "[this log is on no node that is live]\n";
@@ -248,7 +248,7 @@ async fn log(context: &Context, job: u64, machine: &str, attempt: u64) -> Result
 }
 
 /// Each output once, below the names of its machines. Failures come last, where they are seen.
-pub fn grouped(outcomes: &[Outcome]) -> String {
+pub fn grouped(outcomes: &[ExecOutcome]) -> String {
     let mut groups = BTreeMap::<(&str, &str), Vec<&str>>::new();
     for outcome in outcomes {
         let same = (outcome.message.as_str(), outcome.output.as_str());
@@ -274,13 +274,13 @@ pub fn grouped(outcomes: &[Outcome]) -> String {
 }
 
 /// An error that names the machines on which the command has failed.
-pub fn verdict(outcomes: &[Outcome]) -> Result<(), Error> {
+pub fn verdict(outcomes: &[ExecOutcome]) -> Result<(), CliError> {
     let failed = outcomes.iter().filter(|it| !it.done);
     let failed = Vec::from_iter(failed.map(|it| it.machine.clone()));
     let text = format!("the command has failed on {}", confirm::some_of(&failed));
     match failed.len() {
         0 => Ok(()),
-        count if count < outcomes.len() => Err(Error::PartlyDone(text)),
-        _ => Err(Error::Failed(text)),
+        count if count < outcomes.len() => Err(CliError::PartlyDone(text)),
+        _ => Err(CliError::Failed(text)),
     }
 }

@@ -7,7 +7,7 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::agent::LeftFile;
 use muster_types::jobs::{AttemptResult, GET_JOB_FILE, JobFile, JobFileQuery, JobMachine};
 use serde_json::json;
@@ -15,7 +15,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::{get, machines, step_name};
 use crate::backup::Partial;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// The most names in the line of `jobs get`.
 const NAMED_MAX: usize = 5;
@@ -32,7 +32,7 @@ pub struct FileOptions {
 }
 
 /// One file of a job.
-struct Found<'a> {
+struct FoundJobFile<'a> {
     machine: &'a str,
     result: &'a AttemptResult,
     file: &'a JobFile,
@@ -40,13 +40,13 @@ struct Found<'a> {
     is_latest: bool,
 }
 
-pub async fn run(context: &Context, options: FileOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: FileOptions) -> Result<(), CliError> {
     let job = get(context, &options.job).await?;
     let filter = options.machine.as_deref().map(|it| ("machine", it));
     let all = machines(context, job.id, filter).await?;
     let files = Vec::from_iter(all.iter().flat_map(files_of));
     if files.is_empty() && options.to.is_some() {
-        return Err(Error::Failed(format!(
+        return Err(CliError::Failed(format!(
             "there is no file to fetch; see `muster jobs get {}`",
             job.id
         )));
@@ -97,12 +97,12 @@ pub fn summary(job: u64, all: &[JobMachine]) -> String {
 }
 
 /// The files of a machine, the newest result first.
-fn files_of(machine: &JobMachine) -> Vec<Found<'_>> {
+fn files_of(machine: &JobMachine) -> Vec<FoundJobFile<'_>> {
     let mut names = BTreeSet::new();
     let mut files = Vec::new();
     for result in machine.results.iter().rev() {
         for file in &result.files {
-            files.push(Found {
+            files.push(FoundJobFile {
                 machine: &machine.machine,
                 result,
                 file,
@@ -113,13 +113,13 @@ fn files_of(machine: &JobMachine) -> Vec<Found<'_>> {
     files
 }
 
-impl Found<'_> {
+impl FoundJobFile<'_> {
     /// Where it goes, with its folder made. No name that a node says leads out of `dir`.
-    fn place_in(&self, dir: &Path) -> Result<PathBuf, Error> {
+    fn place_in(&self, dir: &Path) -> Result<PathBuf, CliError> {
         let name = &self.file.name;
         let last_part = Path::new(self.machine).file_name();
         if last_part.is_none_or(|it| it != self.machine) || !LeftFile::is_name(name) {
-            return Err(Error::Failed(format!(
+            return Err(CliError::Failed(format!(
                 "{name:?} of {:?} is no name for a file",
                 self.machine
             )));
@@ -129,7 +129,9 @@ impl Found<'_> {
             .recursive(true)
             .mode(0o700)
             .create(&folder);
-        made.map_err(|error| Error::Failed(format!("cannot make {}: {error}", folder.display())))?;
+        made.map_err(|error| {
+            CliError::Failed(format!("cannot make {}: {error}", folder.display()))
+        })?;
         Ok(match self.result.attempt.filter(|_| !self.is_latest) {
             Some(attempt) => folder.join(format!("{name}@{attempt}")),
             None => folder.join(name),
@@ -138,18 +140,23 @@ impl Found<'_> {
 }
 
 /// The file gets its name only when it is complete, checked and on the disk.
-async fn fetch(context: &Context, job: u64, found: &Found<'_>, path: &Path) -> Result<(), Error> {
+async fn fetch(
+    context: &Context,
+    job: u64,
+    found: &FoundJobFile<'_>,
+    path: &Path,
+) -> Result<(), CliError> {
     let query = JobFileQuery {
         machine: found.machine.to_owned(),
         name: found.file.name.clone(),
         attempt: found.result.attempt,
     };
-    let call = Call::to(&GET_JOB_FILE, &[&job.to_string()])
+    let call = ApiCall::to(&GET_JOB_FILE, &[&job.to_string()])
         .with(&query)
         .streamed();
     let mut response = context.client.send(call).await?;
     let failed = |what: &str| {
-        Error::Failed(format!(
+        CliError::Failed(format!(
             "`{}` of {} {what}; try again, or use another node",
             found.file.name, found.machine
         ))

@@ -4,13 +4,13 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use clap::Args;
-use muster_client::Call;
-use muster_types::jobs::{GET_JOB_LOG, Job, JobLogQuery, JobMachine, JobState};
+use muster_client::ApiCall;
+use muster_types::jobs::{GET_JOB_LOG, JobAnswer, JobLogQuery, JobMachine, JobState};
 use serde_json::json;
 
 use super::{get, is_open, machines, step_name, summary, wait};
 use crate::resource::until;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 #[derive(Debug, Args)]
 pub struct LogOptions {
@@ -37,7 +37,7 @@ pub async fn run(
         follow,
         exit_status,
     }: LogOptions,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     crate::progress::turn_off();
     let (id, printed) = (get(context, &job).await?.id, RefCell::new(Printed::new()));
     let filter = machine.as_deref().map(|it| ("machine", it));
@@ -78,10 +78,10 @@ fn delegate(machine: &JobMachine, attempt: u64) -> Option<&str> {
 /// Prints what is new of one attempt. Only what scripts have printed goes to the standard output.
 async fn print(
     context: &Context,
-    (job, machine, is_one_of_many): (&Job, &JobMachine, bool),
+    (job, machine, is_one_of_many): (&JobAnswer, &JobMachine, bool),
     (attempt, step): (u64, usize),
     printed: &RefCell<Printed>,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let name = &machine.machine;
     if !printed.borrow().contains_key(&attempt)
         && !context.printer.for_programs()
@@ -100,7 +100,7 @@ async fn print(
         };
         let piece = context
             .client
-            .ask(Call::to(&GET_JOB_LOG, &[&job.id.to_string()]).with(&query))
+            .ask(ApiCall::to(&GET_JOB_LOG, &[&job.id.to_string()]).with(&query))
             .await?;
         if piece.missing {
             eprintln!("muster: {name}: this log is on no node that is live");

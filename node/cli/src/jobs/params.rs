@@ -7,7 +7,7 @@ use clap::Args;
 use serde_json::Value;
 
 use crate::params::read_for_order;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// Params for one job or claim. Each flag can be repeated.
 #[derive(Debug, Args)]
@@ -32,10 +32,10 @@ fn pair(text: &str) -> Result<(String, String), &'static str> {
 
 impl Params {
     /// All values, by name. The node reads a text as the schema of its param wants it.
-    pub async fn read(self, context: &Context) -> Result<BTreeMap<String, Value>, Error> {
+    pub async fn read(self, context: &Context) -> Result<BTreeMap<String, Value>, CliError> {
         let from_input = self.param_files.iter().filter(|(_, file)| file == "-");
         if from_input.count() > 1 {
-            return Err(Error::Usage(
+            return Err(CliError::Usage(
                 "only one param can come from standard input".to_owned(),
             ));
         }
@@ -48,7 +48,7 @@ impl Params {
         let prompts = self.asked_params.into_iter().map(|name| (name, None));
         for (name, file) in files.chain(prompts) {
             if values.contains_key(&name) {
-                return Err(Error::Usage(format!("param `{name}` is given twice")));
+                return Err(CliError::Usage(format!("param `{name}` is given twice")));
             }
             let value = read_for_order(context, &name, file).await?;
             values.insert(name, value);

@@ -5,11 +5,11 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_content::Catalog;
 use muster_model::ObjectKind;
 use muster_types::ProblemReason;
-use muster_types::jobs::{Job, NewJob, ORDER_JOB};
+use muster_types::jobs::{JobAnswer, NewJob, ORDER_JOB};
 use muster_types::values::to_json;
 
 use super::params::Params;
@@ -18,7 +18,7 @@ use super::{step_name, steps, wait};
 use crate::duration::duration;
 use crate::resource::consent::{Consent, Review};
 use crate::resource::{Machines, Mode, plan};
-use crate::{Context, Error, confirm, content};
+use crate::{CliError, Context, confirm, content};
 
 const YES_HELP: &str = "Do not ask before steps that destroy data or take machines out of service. Without a terminal, only steps that destroy data need this";
 
@@ -54,7 +54,7 @@ pub struct RunOptions {
     consent: Consent,
 }
 
-pub async fn run(context: &Context, options: RunOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: RunOptions) -> Result<(), CliError> {
     let (machines, skip) = options.machines.for_job(context).await?;
     let mut order = NewJob {
         run: options.name,
@@ -95,12 +95,12 @@ pub async fn run(context: &Context, options: RunOptions) -> Result<(), Error> {
     skipped::verdict(options.skip, &job.skipped)
 }
 
-fn call(order: &NewJob) -> Call<Job, NewJob> {
-    Call::to(&ORDER_JOB, &[]).body(order)
+fn call(order: &NewJob) -> ApiCall<JobAnswer, NewJob> {
+    ApiCall::to(&ORDER_JOB, &[]).body(order)
 }
 
 /// The dry run of an order.
-async fn plan(context: &Context, order: &NewJob, mode: Mode) -> Result<Job, Error> {
+async fn plan(context: &Context, order: &NewJob, mode: Mode) -> Result<JobAnswer, CliError> {
     let answer = match context.client.ask(call(order).dry_run()).await {
         Err(error @ ClientError::Problem { status: 404, .. }) => {
             provide(context, &order.run, mode, error).await?;
@@ -113,7 +113,7 @@ async fn plan(context: &Context, order: &NewJob, mode: Mode) -> Result<Job, Erro
 
 /// Limits the order to what its dry run has shown. A skipped machine that becomes available must stay out, because
 /// nobody was asked about it or its disks.
-fn hold_to_plan(order: &mut NewJob, planned: &Job) {
+fn hold_to_plan(order: &mut NewJob, planned: &JobAnswer) {
     order.skip = planned
         .skipped
         .iter()
@@ -135,7 +135,7 @@ fn taking_part(order: &NewJob) -> Vec<String> {
 }
 
 /// Says what may be a mistake in an order, and which machines it skips.
-pub fn warn(job: &Job) {
+pub fn warn(job: &JobAnswer) {
     crate::requests::warn(&job.warnings);
     skipped::tell(&job.skipped);
 }
@@ -143,10 +143,10 @@ pub fn warn(job: &Job) {
 /// Prints the answer to a dry run.
 pub fn show_plan(
     context: &Context,
-    planned: &Job,
+    planned: &JobAnswer,
     mode: Mode,
     skip: SkipFlag,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     if context.printer.for_programs() {
         context.printer.object(&to_json(planned))?;
     } else {
@@ -163,7 +163,7 @@ async fn provide(
     name: &str,
     mode: Mode,
     missing: ClientError,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let catalog = Catalog::built_in()?;
     let found = catalog
         .iter()
@@ -173,10 +173,10 @@ async fn provide(
         return Err(missing.into());
     };
     match content::installed_version(context, pack).await {
-        Some(version) => Err(Error::NotFound(format!(
+        Some(version) => Err(CliError::NotFound(format!(
             "the installed content pack `{pack}` {version} has no `{name}`; run `muster content upgrade {pack}`"
         ))),
-        None if mode.dry_run => Err(Error::NotFound(format!(
+        None if mode.dry_run => Err(CliError::NotFound(format!(
             "`{name}` is not installed yet; the real run installs it, and so does `muster content install {pack}`"
         ))),
         None => content::ensure(context, pack).await,
@@ -184,7 +184,7 @@ async fn provide(
 }
 
 /// A script needs --yes to destroy data. For a reboot only a person is asked.
-fn review(job: &Job, machines: &[String]) -> Review {
+fn review(job: &JobAnswer, machines: &[String]) -> Review {
     let destroys = job.steps.iter().any(|step| step.destroys);
     if !destroys && !job.steps.iter().any(|step| step.disrupts) {
         return Review::default();
@@ -218,7 +218,7 @@ fn review(job: &Job, machines: &[String]) -> Review {
     }
 }
 
-fn preview(job: &Job) -> String {
+fn preview(job: &JobAnswer) -> String {
     let mut text = String::new();
     for machine in &job.preview {
         if !machine.disks.is_empty() {

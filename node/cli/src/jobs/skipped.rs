@@ -3,7 +3,7 @@
 use clap::Args;
 use muster_types::jobs::SkippedMachine;
 
-use crate::{Error, confirm};
+use crate::{CliError, confirm};
 
 #[derive(Clone, Copy, Debug, Args)]
 pub struct SkipFlag {
@@ -24,12 +24,12 @@ pub fn tell(skipped: &[SkippedMachine]) {
 }
 
 /// The result of a command in which nothing has failed. Without the flag, only a selector has skipped machines.
-pub fn verdict(flag: SkipFlag, skipped: &[SkippedMachine]) -> Result<(), Error> {
+pub fn verdict(flag: SkipFlag, skipped: &[SkippedMachine]) -> Result<(), CliError> {
     if !flag.skip_unavailable || skipped.is_empty() {
         return Ok(());
     }
     let names = Vec::from_iter(skipped.iter().map(|entry| entry.machine.clone()));
-    Err(Error::Skipped(format!(
+    Err(CliError::Skipped(format!(
         "skipped as unavailable: {}",
         confirm::some_of(&names)
     )))

@@ -1,6 +1,6 @@
 //! Says in words who does the steps of a job, and when.
 
-use muster_types::jobs::{AttemptOutcome, Job, JobMachine, JobStep};
+use muster_types::jobs::{AttemptOutcome, JobAnswer, JobMachine, JobStep};
 
 use super::step_name;
 use crate::output::with_header;
@@ -32,7 +32,7 @@ fn choices(step: &JobStep) -> Vec<String> {
 }
 
 /// The steps, and on how many machines each was done or skipped. None if all machines simply do all steps.
-pub fn table(job: &Job, machines: &[JobMachine]) -> Option<String> {
+pub fn table(job: &JobAnswer, machines: &[JobMachine]) -> Option<String> {
     if job.steps.iter().all(|it| rules(it).is_empty()) {
         return None;
     }

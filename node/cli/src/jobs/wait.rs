@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use clap::Args;
-use muster_types::jobs::{Job, JobState, SkippedMachine};
+use muster_types::jobs::{JobAnswer, JobState, SkippedMachine};
 
 use super::{counts, get, machines, show, summary};
 use crate::duration::Timeout;
 use crate::resource::until;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 #[derive(Debug, Args)]
 #[command(arg = Timeout::flag())]
@@ -22,7 +22,7 @@ pub struct WaitOptions {
 pub async fn run(
     context: &Context,
     WaitOptions { job, timeout }: WaitOptions,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let id = get(context, &job).await?.id;
     until_over(context, id, None, timeout.0).await
 }
@@ -34,9 +34,9 @@ pub async fn until_over(
     id: u64,
     skipped: Option<Vec<SkippedMachine>>,
     timeout: Option<Duration>,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let is_new = skipped.is_some();
-    let with_skipped = |job: Job| Job {
+    let with_skipped = |job: JobAnswer| JobAnswer {
         skipped: skipped.clone().unwrap_or(job.skipped),
         ..job
     };
@@ -66,7 +66,7 @@ pub async fn until_over(
     let over = Timeout(timeout).limit(over, &goes_on).await;
     bar.finish_and_clear();
     // A script needs the number of the job to go on waiting. Whoever has typed it has it already.
-    if matches!(over, Err(Error::TimedOut(_)))
+    if matches!(over, Err(CliError::TimedOut(_)))
         && is_new
         && context.printer.for_programs()
         && let Ok(job) = get(context, &id.to_string()).await
@@ -79,7 +79,7 @@ pub async fn until_over(
 }
 
 /// After a failure, machines that have a place still finish their group, or clean up.
-pub fn goes_on_by_itself(job: &Job) -> bool {
+pub fn goes_on_by_itself(job: &JobAnswer) -> bool {
     let is_at_work = job.counts.contains_key("ready") || job.counts.contains_key("running");
     match job.phase {
         JobState::Running => true,
@@ -88,7 +88,7 @@ pub fn goes_on_by_itself(job: &Job) -> bool {
     }
 }
 
-pub fn verdict(job: &Job) -> Result<(), Error> {
+pub fn verdict(job: &JobAnswer) -> Result<(), CliError> {
     let id = job.id;
     match job.phase {
         JobState::Done => Ok(()),
@@ -98,12 +98,14 @@ pub fn verdict(job: &Job) -> Result<(), Error> {
                 .keys()
                 .any(|it| it == "failed" || it == "interrupted") =>
         {
-            Err(Error::Failed(format!(
+            Err(CliError::Failed(format!(
                 "{}\nSee `muster jobs logs {id}`, then run `muster jobs retry {id}`, `skip` or `cancel`.",
                 summary(job)
             )))
         }
-        JobState::Failed if job.counts.contains_key("done") => Err(Error::PartlyDone(summary(job))),
-        _ => Err(Error::Failed(summary(job))),
+        JobState::Failed if job.counts.contains_key("done") => {
+            Err(CliError::PartlyDone(summary(job)))
+        }
+        _ => Err(CliError::Failed(summary(job))),
     }
 }

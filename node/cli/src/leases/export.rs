@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_import::lease_files::Format;
 use muster_model::Octets;
 use muster_model::command::OldLease;
@@ -12,7 +12,7 @@ use muster_types::limits::PAGE_MAX;
 use muster_types::query::Paging;
 use muster_types::values::Time;
 
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// dnsmasq refuses to start with more leases, unless `dhcp-lease-max` allows them.
 const DNSMASQ_LEASES_MAX: usize = 1000;
@@ -28,7 +28,7 @@ pub struct ExportOptions {
 pub async fn run(
     context: &Context,
     &ExportOptions { format }: &ExportOptions,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     // Nothing is printed before all is read, so that no server starts with a part of the leases.
     let (mut bound, mut held, mut left_out) = (Vec::new(), Vec::new(), Vec::new());
     let mut paging = Paging {
@@ -38,7 +38,7 @@ pub async fn run(
     loop {
         let page = context
             .client
-            .ask(Call::to(&LIST_LEASES, &[]).with(&paging))
+            .ask(ApiCall::to(&LIST_LEASES, &[]).with(&paging))
             .await?;
         for lease in page.items.iter().filter(|it| !it.binding.free) {
             match lease.binding.state {
@@ -88,7 +88,7 @@ fn exported(
     Lease {
         binding, stored, ..
     }: &Lease,
-) -> Result<OldLease, Error> {
+) -> Result<OldLease, CliError> {
     let secs = |Time(text): &Time| {
         let millis = u64::try_from(text.parse::<jiff::Timestamp>().ok()?.as_millisecond()).ok()?;
         Some(u32::try_from(millis.div_ceil(1000)).unwrap_or(OldLease::NEVER))
@@ -110,7 +110,7 @@ fn exported(
         })
     };
     lease().ok_or_else(|| {
-        Error::Failed(format!(
+        CliError::Failed(format!(
             "the lease of {} cannot be read; use the client of the node's version",
             binding.address
         ))

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_import::lease_files::Contents;
 use muster_model::command::OldLease;
 use muster_model::listing::shortened;
 use muster_types::leases::{IMPORT_LEASES, ImportResult, ImportedLease, OldLeases};
 use serde_json::json;
 
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// How many addresses of one cause, and how many faults, people are shown. JSON has all.
 const SHOWN_MAX: usize = 10;
@@ -29,7 +29,7 @@ pub struct ImportOptions {
     dry_run: bool,
 }
 
-pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), CliError> {
     let now = u32::try_from(jiff::Timestamp::now().as_second()).unwrap_or_default();
     let mut contents = Contents::read(&options.files, now)?;
     let mut leases = Vec::from_iter(std::mem::take(&mut contents.leases).into_values());
@@ -37,7 +37,7 @@ pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error
 
     let mut items = Vec::new();
     for leases in requests(&leases) {
-        let call = Call::to(&IMPORT_LEASES, &[]).body(&OldLeases { leases });
+        let call = ApiCall::to(&IMPORT_LEASES, &[]).body(&OldLeases { leases });
         let answer = context
             .client
             .ask(if options.dry_run {
@@ -81,7 +81,7 @@ pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error
         .count();
     match (left_out, contents.faults.len()) {
         (0, 0) => Ok(()),
-        (left_out, faults) => Err(Error::PartlyDone(format!(
+        (left_out, faults) => Err(CliError::PartlyDone(format!(
             "not all leases are kept (left out: {left_out}, unreadable: {faults}); fix the causes, and import again"
         ))),
     }

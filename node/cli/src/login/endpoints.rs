@@ -2,9 +2,9 @@
 
 use std::net::{Ipv6Addr, SocketAddr};
 
-use muster_client::{Call, Client, Error as ClientError};
+use muster_client::{ApiCall, ApiClient, ClientError};
 use muster_types::access::CHECK_RIGHT;
-use muster_types::cluster::{LIST_NODES, Node};
+use muster_types::cluster::{LIST_NODES, NodeAnswer};
 use reqwest::Url;
 
 use crate::trust::ask_for_authority;
@@ -15,7 +15,7 @@ const API_PORT: u16 = 8092;
 
 /// The endpoints to store after a login at the `given` ones. Fails if the client's credentials are not valid.
 pub async fn learn(
-    client: &Client,
+    client: &ApiClient,
     given: &[String],
     authority: Option<&Authority>,
     user: Option<&str>,
@@ -35,28 +35,31 @@ pub async fn learn(
 }
 
 /// The list of nodes, if the user may read it.
-async fn nodes(client: &Client, user: Option<&str>) -> Result<Option<Vec<Node>>, ClientError> {
+async fn nodes(
+    client: &ApiClient,
+    user: Option<&str>,
+) -> Result<Option<Vec<NodeAnswer>>, ClientError> {
     // Asks first, so that a login leaves no refusal in the audit record.
     if let Some(user) = user {
-        let can = Call::to(&CHECK_RIGHT, &[user])
+        let can = ApiCall::to(&CHECK_RIGHT, &[user])
             .query("verb", "read")
             .query("kind", "nodes");
         if client.ask(can.once()).await.is_ok_and(|it| !it.allowed) {
             return Ok(None);
         }
     }
-    match client.ask(Call::to(&LIST_NODES, &[])).await {
+    match client.ask(ApiCall::to(&LIST_NODES, &[])).await {
         Err(ClientError::Problem { status: 403, .. }) => Ok(None),
         answer => Ok(Some(answer?.items)),
     }
 }
 
-async fn authority_of_cluster(client: &Client) -> Option<Authority> {
+async fn authority_of_cluster(client: &ApiClient) -> Option<Authority> {
     let answer = client.send(ask_for_authority().once()).await.ok()?;
     Authority::parse(&answer.text().await.ok()?)
 }
 
-fn endpoint_of(node: &Node) -> Option<String> {
+fn endpoint_of(node: &NodeAnswer) -> Option<String> {
     let address = node.member.identity.address.parse().ok()?;
     endpoint(&SocketAddr::new(address, node.member.api_port).to_string()).ok()
 }

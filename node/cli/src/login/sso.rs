@@ -3,21 +3,21 @@
 mod browser;
 mod device;
 
-use muster_client::{Call, Client, Error as ClientError};
-use muster_types::access::{LIST_SIGN_ON_OFFERS, SIGN_ON, Session, SignOnOffer};
+use muster_client::{ApiCall, ApiClient, ClientError};
+use muster_types::access::{LIST_SIGN_ON_OFFERS, NewSession, SIGN_ON, SignOnOffer};
 use muster_types::nearest::advice;
 
 use super::not_a_node;
-use crate::Error;
+use crate::CliError;
 use muster_client::oidc::flow::{Flow, random};
 
 /// The provider that is `named`, or else that of the `last` sign-on, or else the only one.
 pub async fn choose(
-    client: &Client,
+    client: &ApiClient,
     named: Option<&str>,
     last: Option<&str>,
-) -> Result<SignOnOffer, Error> {
-    let listed = client.ask(Call::to(&LIST_SIGN_ON_OFFERS, &[])).await;
+) -> Result<SignOnOffer, CliError> {
+    let listed = client.ask(ApiCall::to(&LIST_SIGN_ON_OFFERS, &[])).await;
     let offers = listed.map_err(not_a_node)?.items;
     let names: Vec<&str> = offers.iter().map(|it| it.name.as_str()).collect();
     let found = offers
@@ -25,22 +25,22 @@ pub async fn choose(
         .find(|it| Some(it.name.as_str()) == named.or(last));
     match (found, named, offers.as_slice()) {
         (Some(offer), _, _) | (None, None, [offer]) => Ok(offer.clone()),
-        (None, _, []) => Err(Error::Failed(
+        (None, _, []) => Err(CliError::Failed(
             "this site has no provider; log in with --username, or ask an administrator to add one (`muster explain provider`)".to_owned(),
         )),
-        (None, Some(name), _) => Err(Error::Usage(format!("there is no provider `{name}`; {}", advice(name, &names)))),
-        (None, None, _) => Err(Error::Usage(format!("this site has several providers; give --sso with one of: {}", names.join(", ")))),
+        (None, Some(name), _) => Err(CliError::Usage(format!("there is no provider `{name}`; {}", advice(name, &names)))),
+        (None, None, _) => Err(CliError::Usage(format!("this site has several providers; give --sso with one of: {}", names.join(", ")))),
     }
 }
 
 /// Lets the person sign on, in a browser on this host or on another device.
 pub async fn sign_on(
-    client: &Client,
+    client: &ApiClient,
     offer: &SignOnOffer,
     on_device: bool,
-) -> Result<Session, Error> {
+) -> Result<NewSession, CliError> {
     let failed = |why: String| {
-        Error::Failed(format!(
+        CliError::Failed(format!(
             "cannot log in with provider `{}`: {why}",
             offer.name
         ))
@@ -56,7 +56,7 @@ pub async fn sign_on(
         false => browser::tokens(&flow).await,
     };
     let tokens = tokens.map_err(failed)?;
-    let granted = match client.ask(Call::to(&SIGN_ON, &[]).body(&tokens)).await {
+    let granted = match client.ask(ApiCall::to(&SIGN_ON, &[]).body(&tokens)).await {
         // The usual advice is about passwords and tokens.
         Err(ClientError::Problem {
             status: 401,

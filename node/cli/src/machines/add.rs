@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::Mac;
 use muster_types::Code;
 use muster_types::objects::{CREATE_OBJECT, ObjectBody};
 use serde_json::json;
 
 use crate::resource::Mode;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What `add` takes.
 #[derive(Debug, Args)]
@@ -40,7 +40,7 @@ fn label(text: &str) -> Result<(String, String), &'static str> {
     Ok((name.to_owned(), value.to_owned()))
 }
 
-pub async fn run(context: &Context, options: AddOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: AddOptions) -> Result<(), CliError> {
     let AddOptions {
         name,
         macs,
@@ -50,13 +50,13 @@ pub async fn run(context: &Context, options: AddOptions) -> Result<(), Error> {
     } = options;
     let labels: BTreeMap<String, String> = labels.into_iter().collect();
     let machine = json!({"name": name, "macs": macs, "profiles": profiles, "labels": labels});
-    let call = Call::to(&CREATE_OBJECT, &["machines"]).body(&ObjectBody(machine));
+    let call = ApiCall::to(&CREATE_OBJECT, &["machines"]).body(&ObjectBody(machine));
     let done = format!(
         "{name} is added; to install it, run `muster machines install {name} --bootenv OS`"
     );
     match mode.write_briefly(context, call, &done).await {
-        Err(Error::Api(ClientError::Problem { code, .. })) if code == Code::Exists.word() => {
-            Err(Error::Conflict(format!(
+        Err(CliError::Api(ClientError::Problem { code, .. })) if code == Code::Exists.word() => {
+            Err(CliError::Conflict(format!(
                 "machine `{name}` exists already; choose another name, or change it with `muster machines edit {name}`"
             )))
         }

@@ -1,7 +1,7 @@
 //! `muster machines bios`: reads BIOS settings, compares them with the wanted ones, and applies these.
 
 use clap::Subcommand;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::BIOS_PARAM;
 use muster_types::bulk::{BULK_BIOS_MACHINES, BiosAll};
 use muster_types::cluster::Nothing;
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::power::{ASK_WAIT, PowerTargets, with_bmc};
 use crate::resource::{Machines, MachinesOrAll, each};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What can be done with BIOS settings.
 #[derive(Debug, Subcommand)]
@@ -28,7 +28,7 @@ pub enum BiosCommand {
     Apply(PowerTargets),
 }
 
-pub async fn run(context: &Context, command: BiosCommand) -> Result<(), Error> {
+pub async fn run(context: &Context, command: BiosCommand) -> Result<(), CliError> {
     match command {
         BiosCommand::Get(machines) => {
             let settings = async |machine: &str| {
@@ -45,10 +45,10 @@ pub async fn run(context: &Context, command: BiosCommand) -> Result<(), Error> {
             diff(context, &with_bmc(context, selection.machines).await?).await
         }
         BiosCommand::Apply(targets) => {
-            let for_one = |machine: &str| Call::to(&APPLY_BIOS, &[machine]).body(&Nothing {});
+            let for_one = |machine: &str| ApiCall::to(&APPLY_BIOS, &[machine]).body(&Nothing {});
             let for_all = |at_once, batch| {
                 (
-                    Call::to(&BULK_BIOS_MACHINES, &[]),
+                    ApiCall::to(&BULK_BIOS_MACHINES, &[]),
                     BiosAll { at_once, batch },
                 )
             };
@@ -68,12 +68,12 @@ fn columns(context: &Context) -> &'static [&'static str] {
     }
 }
 
-async fn read(context: &Context, machine: &str) -> Result<Bios, Error> {
-    let call = Call::to(&GET_BIOS, &[machine]).patience(ASK_WAIT);
+async fn read(context: &Context, machine: &str) -> Result<Bios, CliError> {
+    let call = ApiCall::to(&GET_BIOS, &[machine]).patience(ASK_WAIT);
     Ok(context.client.ask(call).await?)
 }
 
-async fn diff(context: &Context, machines: &[String]) -> Result<(), Error> {
+async fn diff(context: &Context, machines: &[String]) -> Result<(), CliError> {
     let answers = each::read_all(machines, async |machine| read(context, machine).await).await?;
     let rows: Vec<Value> = answers
         .iter()
@@ -86,7 +86,11 @@ async fn diff(context: &Context, machines: &[String]) -> Result<(), Error> {
             .list(rows, &[&["machine"], columns(context)].concat())?;
     }
     each::check_all_read(machines, answers.len())?;
-    if differs { Err(Error::Differs) } else { Ok(()) }
+    if differs {
+        Err(CliError::Differs)
+    } else {
+        Ok(())
+    }
 }
 
 /// A row for each setting that differs. Warns of other pending values.

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::{BmcProtocol, Sha256};
 use muster_types::bulk::{BULK_PATCH, PatchAll};
 use muster_types::objects::{PATCH_OBJECT, PatchBody};
@@ -13,7 +13,7 @@ use serde_json::json;
 use super::changes::Targets;
 use super::power::ASK_WAIT;
 use crate::resource::Mode;
-use crate::{Context, Error, confirm, files};
+use crate::{CliError, Context, confirm, files};
 
 /// What can be done with the BMC of a machine.
 #[derive(Debug, Subcommand)]
@@ -86,7 +86,7 @@ fn digest(text: &str) -> Result<Sha256, muster_model::BadSha256> {
         .parse()
 }
 
-pub async fn run(context: &Context, verb: BmcVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: BmcVerb) -> Result<(), CliError> {
     match verb {
         BmcVerb::Set(options) => set(context, options).await,
         BmcVerb::Check(options) => super::bmc_check::run(context, options).await,
@@ -99,19 +99,19 @@ pub async fn run(context: &Context, verb: BmcVerb) -> Result<(), Error> {
     }
 }
 
-async fn unset(context: &Context, targets: &Targets) -> Result<(), Error> {
+async fn unset(context: &Context, targets: &Targets) -> Result<(), CliError> {
     let patch = json!({"bmc": null});
     let Some(machine) = targets.machines.only() else {
         return targets
             .many("forget the BMC of")
             .run(
                 context,
-                Call::to(&BULK_PATCH, &["machines"]),
+                ApiCall::to(&BULK_PATCH, &["machines"]),
                 PatchAll { patch },
             )
             .await;
     };
-    let call = Call::to(&PATCH_OBJECT, &["machines", machine]).body(&PatchBody(patch));
+    let call = ApiCall::to(&PATCH_OBJECT, &["machines", machine]).body(&PatchBody(patch));
     targets
         .consent
         .mode
@@ -119,7 +119,7 @@ async fn unset(context: &Context, targets: &Targets) -> Result<(), Error> {
         .await
 }
 
-async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
+async fn set(context: &Context, options: SetOptions) -> Result<(), CliError> {
     let SetOptions {
         machine,
         id,
@@ -144,7 +144,7 @@ async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
         accept_certificate,
     };
     let call = |bmc: &NewBmc| {
-        Call::to(&SET_BMC, &[&machine])
+        ApiCall::to(&SET_BMC, &[&machine])
             .body(bmc)
             .patience(2 * ASK_WAIT)
     };

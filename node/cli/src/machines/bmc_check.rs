@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::power::{BmcCheck, CHECK_BMC};
 use serde_json::{Value, json};
 
 use super::power::with_bmc;
 use crate::resource::{Machines, each};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// Longer than a node waits for a BMC.
 const CHECK_WAIT: Duration = Duration::from_secs(120);
@@ -24,12 +24,12 @@ pub struct CheckOptions {
     save: Option<PathBuf>,
 }
 
-pub async fn run(context: &Context, options: CheckOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: CheckOptions) -> Result<(), CliError> {
     let machines = with_bmc(context, options.machines).await?;
     let check = async |machine: &str| {
         Ok(context
             .client
-            .ask(Call::to(&CHECK_BMC, &[machine]).patience(CHECK_WAIT))
+            .ask(ApiCall::to(&CHECK_BMC, &[machine]).patience(CHECK_WAIT))
             .await?)
     };
     let checks: Vec<BmcCheck> = each::read_all(&machines, check)
@@ -52,7 +52,7 @@ fn rows(check: &BmcCheck) -> impl Iterator<Item = Value> {
 }
 
 /// The file has one recording, or a list of them for several machines.
-fn save(path: &Path, checks: &[BmcCheck]) -> Result<(), Error> {
+fn save(path: &Path, checks: &[BmcCheck]) -> Result<(), CliError> {
     let saved = match checks {
         [one] => one.recording.clone(),
         several => several
@@ -60,8 +60,9 @@ fn save(path: &Path, checks: &[BmcCheck]) -> Result<(), Error> {
             .map(|check| check.recording.clone())
             .collect(),
     };
-    std::fs::write(path, format!("{saved:#}\n"))
-        .map_err(|error| Error::PartlyDone(format!("cannot write {}: {error}", path.display())))?;
+    std::fs::write(path, format!("{saved:#}\n")).map_err(|error| {
+        CliError::PartlyDone(format!("cannot write {}: {error}", path.display()))
+    })?;
     eprintln!(
         "muster: saved {}; read it before you share it",
         path.display()

@@ -1,11 +1,11 @@
 //! `muster machines bmc set MACHINE ID --driver NAME`.
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::objects::{GET_OBJECT, PATCH_OBJECT, PatchBody};
 use serde_json::json;
 
 use crate::resource::Mode;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// Puts a power driver in place of the machine's BMC, and tries it.
 pub async fn set(
@@ -14,16 +14,16 @@ pub async fn set(
     id: &str,
     driver: &str,
     mode: Mode,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     // A mistyped name must not cost the password of a BMC.
     context
         .client
-        .ask(Call::to(&GET_OBJECT, &["drivers", driver]))
+        .ask(ApiCall::to(&GET_OBJECT, &["drivers", driver]))
         .await?;
     let bmc = json!({"driver": driver, "address": id, "user": null, "password": null, "protocol": null,
         "certificate": null, "ssh": null, "virtual_media": null});
     let call =
-        Call::to(&PATCH_OBJECT, &["machines", machine]).body(&PatchBody(json!({"bmc": bmc})));
+        ApiCall::to(&PATCH_OBJECT, &["machines", machine]).body(&PatchBody(json!({"bmc": bmc})));
     if mode.dry_run {
         return mode.write(context, call, "").await;
     }

@@ -1,20 +1,20 @@
 //! `muster machines bmc rotate-password` and `muster machines bmc password`.
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::bulk::{BULK_ROTATE_PASSWORD_MACHINES, RotatePasswordAll};
 use muster_types::cluster::Nothing;
 use muster_types::power::{GET_BMC_PASSWORD, PasswordState, ROTATE_BMC_PASSWORD};
 use muster_types::values::to_json;
 
 use super::power::PowerTargets;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 const COLUMNS: [&str; 5] = ["address", "user", "password", "state", "generated_at"];
 
-pub async fn rotate(context: &Context, targets: &PowerTargets) -> Result<(), Error> {
-    let for_one = |machine: &str| Call::to(&ROTATE_BMC_PASSWORD, &[machine]).body(&Nothing {});
+pub async fn rotate(context: &Context, targets: &PowerTargets) -> Result<(), CliError> {
+    let for_one = |machine: &str| ApiCall::to(&ROTATE_BMC_PASSWORD, &[machine]).body(&Nothing {});
     let for_all = |at_once, batch| {
-        let call = Call::to(&BULK_ROTATE_PASSWORD_MACHINES, &[]);
+        let call = ApiCall::to(&BULK_ROTATE_PASSWORD_MACHINES, &[]);
         (call, RotatePasswordAll { at_once, batch })
     };
     targets
@@ -22,8 +22,8 @@ pub async fn rotate(context: &Context, targets: &PowerTargets) -> Result<(), Err
         .await
 }
 
-pub async fn show(context: &Context, machine: &str, all: bool) -> Result<(), Error> {
-    let call = Call::to(&GET_BMC_PASSWORD, &[machine]);
+pub async fn show(context: &Context, machine: &str, all: bool) -> Result<(), CliError> {
+    let call = ApiCall::to(&GET_BMC_PASSWORD, &[machine]);
     let (found, json) = context.client.ask_with_json(call).await?;
     if all {
         return context

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD, Engine as _};
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::consoles::{GET_CONSOLE_HOST_KEY, HostKeyQuery};
 use muster_types::objects::{PATCH_OBJECT, PatchBody};
 use serde_json::{Value, json};
@@ -12,7 +12,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::power::ASK_WAIT;
 use crate::resource::Mode;
-use crate::{Context, Error, confirm, files};
+use crate::{CliError, Context, confirm, files};
 
 #[derive(Debug, Args)]
 pub struct SshOptions {
@@ -43,7 +43,7 @@ pub struct SshOptions {
     mode: Mode,
 }
 
-pub async fn run(context: &Context, options: SshOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: SshOptions) -> Result<(), CliError> {
     let password = files::secret(&options.password_file)?;
     let (ssh, how) = if options.off {
         (Value::Null, "IPMI".to_owned())
@@ -62,20 +62,20 @@ pub async fn run(context: &Context, options: SshOptions) -> Result<(), Error> {
     };
     let machine = options.machine.as_str();
     let patch = PatchBody(json!({"bmc": {"ssh": ssh, "password": password}}));
-    let call = Call::to(&PATCH_OBJECT, &["machines", machine]).body(&patch);
+    let call = ApiCall::to(&PATCH_OBJECT, &["machines", machine]).body(&patch);
     let done = format!("the console of {machine} uses {how}");
     options.mode.write_briefly(context, call, &done).await
 }
 
-async fn accepted_key(context: &Context, options: &SshOptions) -> Result<String, Error> {
+async fn accepted_key(context: &Context, options: &SshOptions) -> Result<String, CliError> {
     let query = HostKeyQuery {
         vendor: options.vendor.clone(),
         ssh_port: options.port.map(u64::from),
     };
-    let call = Call::to(&GET_CONSOLE_HOST_KEY, &[&options.machine]).with(&query);
+    let call = ApiCall::to(&GET_CONSOLE_HOST_KEY, &[&options.machine]).with(&query);
     let offered = context.client.ask(call.patience(ASK_WAIT)).await?;
     let key = offered.host_key.ok_or_else(|| {
-        Error::Failed("the BMC does not answer SSH; enable it, or give --port".to_owned())
+        CliError::Failed("the BMC does not answer SSH; enable it, or give --port".to_owned())
     })?;
     let shown = fingerprint(&key);
     let question = format!("The BMC has the host key {shown}.\nSend it the password?");
@@ -85,7 +85,7 @@ async fn accepted_key(context: &Context, options: &SshOptions) -> Result<String,
     {
         return Ok(key);
     }
-    Err(Error::Failed(format!(
+    Err(CliError::Failed(format!(
         "the BMC has the host key {shown}; if that is right, add --accept-host-key"
     )))
 }

@@ -3,7 +3,7 @@
 mod restart;
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::state::no_medium;
 use muster_model::{Bootenv, Content, Medium, ObjectKind};
 use muster_types::bulk::Outcome;
@@ -19,7 +19,7 @@ use crate::resource::bulk::Many;
 use crate::resource::consent::Consent;
 use crate::resource::outcomes::Outcomes;
 use crate::resource::{Machines, Mode, each, stored};
-use crate::{Context, Error, confirm, content};
+use crate::{CliError, Context, confirm, content};
 use muster_content::Catalog;
 
 /// The fields that `boot explain` shows on a terminal only with `-o wide`.
@@ -38,7 +38,7 @@ pub async fn provide(
     context: &Context,
     bootenv: &str,
     mode: Mode,
-) -> Result<Option<Foreseen>, Error> {
+) -> Result<Option<Foreseen>, CliError> {
     if stored::find(context, &["bootenvs", bootenv])
         .await?
         .is_some()
@@ -62,7 +62,7 @@ pub async fn provide(
 }
 
 /// Names the built-in bootenvs that somebody may mean by a name without a version, such as `ubuntu`.
-fn check_is_no_family(catalog: &Catalog, bootenv: &str) -> Result<(), Error> {
+fn check_is_no_family(catalog: &Catalog, bootenv: &str) -> Result<(), CliError> {
     let start = format!("{}-", bootenv.to_lowercase());
     let all = catalog
         .iter()
@@ -70,7 +70,7 @@ fn check_is_no_family(catalog: &Catalog, bootenv: &str) -> Result<(), Error> {
         .map(|built_in| built_in.name.as_str());
     match Vec::from_iter(all.filter(|name| name.starts_with(&start))).as_slice() {
         [] => Ok(()),
-        versions => Err(Error::NotFound(format!(
+        versions => Err(CliError::NotFound(format!(
             "bootenv `{bootenv}` does not exist; choose one of {}",
             versions.join(", ")
         ))),
@@ -85,22 +85,27 @@ pub struct Foreseen {
 
 impl Foreseen {
     /// Fails as the real run would, if the system of the bootenv has no medium.
-    pub async fn check_medium(&self, context: &Context) -> Result<(), Error> {
+    pub async fn check_medium(&self, context: &Context) -> Result<(), CliError> {
         let Some(system) = &self.bootenv.system else {
             return Ok(());
         };
         let media: Vec<Medium> = match stored::all(context, list_of(ObjectKind::Medium)).await {
-            Err(Error::Api(ClientError::Problem { status: 403, .. })) => return Ok(()),
+            Err(CliError::Api(ClientError::Problem { status: 403, .. })) => return Ok(()),
             media => media?,
         };
         match media.iter().any(|it| it.system.as_ref() == Some(system)) {
             true => Ok(()),
-            false => Err(Error::Failed(no_medium(system, None))),
+            false => Err(CliError::Failed(no_medium(system, None))),
         }
     }
 
     /// Ends the dry run: the content would be installed, and these machines would get the bootenv.
-    pub fn print(&self, context: &Context, machines: &[String], mode: Mode) -> Result<(), Error> {
+    pub fn print(
+        &self,
+        context: &Context,
+        machines: &[String],
+        mode: Mode,
+    ) -> Result<(), CliError> {
         let name = &self.bootenv.name;
         if context.printer.for_programs() {
             let content = self.content.iter().map(
@@ -132,14 +137,14 @@ impl Foreseen {
 }
 
 /// `muster boot explain`. People get the summary first, and the whole output is still YAML.
-pub async fn explain(context: &Context, machine: String) -> Result<(), Error> {
+pub async fn explain(context: &Context, machine: String) -> Result<(), CliError> {
     let query = BootQuery {
         mac: None,
         machine: Some(machine),
     };
     let mut plan = context
         .client
-        .json(Call::to(&EXPLAIN_BOOT, &[]).with(&query))
+        .json(ApiCall::to(&EXPLAIN_BOOT, &[]).with(&query))
         .await?;
     if !context.printer.for_programs()
         && let Some(summary) = plan
@@ -182,7 +187,7 @@ pub struct BootOptions {
 }
 
 /// `muster machines boot`.
-pub async fn run(context: &Context, options: &BootOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: &BootOptions) -> Result<(), CliError> {
     let BootOptions {
         machines,
         bootenv,
@@ -211,7 +216,7 @@ pub async fn run(context: &Context, options: &BootOptions) -> Result<(), Error> 
 }
 
 impl BootOptions {
-    async fn boot_many(&self, context: &Context) -> Result<(), Error> {
+    async fn boot_many(&self, context: &Context) -> Result<(), CliError> {
         let verb = match self.power {
             true => format!("boot {} now, without a shutdown, on", self.bootenv),
             false => format!("set the bootenv {} on", self.bootenv),
@@ -229,7 +234,7 @@ impl BootOptions {
     }
 
     /// Does what --power and --wait ask for. A person has agreed already.
-    async fn restart_and_wait(&self, context: &Context, names: &[String]) -> Result<(), Error> {
+    async fn restart_and_wait(&self, context: &Context, names: &[String]) -> Result<(), CliError> {
         if !self.power && !self.wait {
             return Ok(());
         }
@@ -262,9 +267,9 @@ impl BootOptions {
         restarted
     }
 
-    fn check_wait(&self, is_diskless: bool) -> Result<(), Error> {
+    fn check_wait(&self, is_diskless: bool) -> Result<(), CliError> {
         match self.wait && !is_diskless {
-            true => Err(Error::Usage(format!(
+            true => Err(CliError::Usage(format!(
                 "--wait needs a diskless OS, which reports that it is up, and `{}` is none; follow its boot with `muster machines boots`",
                 self.bootenv
             ))),
@@ -272,33 +277,33 @@ impl BootOptions {
         }
     }
 
-    async fn request(&self, context: &Context, machine: &str) -> Result<Call, Error> {
+    async fn request(&self, context: &Context, machine: &str) -> Result<ApiCall, CliError> {
         let known = context
             .client
-            .ask(Call::to(&GET_OBJECT, &["machines", machine]))
+            .ask(ApiCall::to(&GET_OBJECT, &["machines", machine]))
             .await?;
         if known
             .machine
             .install
             .is_some_and(|install| matches!(install.phase, Phase::Armed | Phase::Open))
         {
-            return Err(Error::Conflict(format!(
+            return Err(CliError::Conflict(format!(
                 "machine `{machine}` is being installed; run `muster machines cancel {machine}` first"
             )));
         }
-        let call = Call::to(&PATCH_OBJECT, &["machines", machine])
+        let call = ApiCall::to(&PATCH_OBJECT, &["machines", machine])
             .body(&PatchBody(json!({"bootenv": self.bootenv})));
         Ok(matching(forced(call, self.force), Some(known.stored.revision)).cast())
     }
 
     /// Refuses a bootenv that installs or cannot boot. See [`provide`] for the result.
-    async fn check_bootenv(&self, context: &Context) -> Result<Option<Foreseen>, Error> {
+    async fn check_bootenv(&self, context: &Context) -> Result<Option<Foreseen>, CliError> {
         let (machine, bootenv) = (self.machines.only().unwrap_or("MACHINE"), &self.bootenv);
         if Bootenv::is_built_in(bootenv) {
             return self.check_wait(false).map(|()| None);
         }
         let overwrites = || {
-            Error::Usage(format!(
+            CliError::Usage(format!(
                 "bootenv `{bootenv}` overwrites disks; run `muster machines install {machine} --bootenv {bootenv}`"
             ))
         };
@@ -312,7 +317,7 @@ impl BootOptions {
         }
         let wanted = context
             .client
-            .ask(Call::to(&GET_OBJECT, &["bootenvs", bootenv]))
+            .ask(ApiCall::to(&GET_OBJECT, &["bootenvs", bootenv]))
             .await?;
         if wanted.fields.get("installs") == Some(&true.into()) {
             return Err(overwrites());
@@ -324,12 +329,12 @@ impl BootOptions {
             .into_iter()
             .flatten()
             .next()
-            .map_or(Ok(None), |problem| Err(Error::Failed(problem)))
+            .map_or(Ok(None), |problem| Err(CliError::Failed(problem)))
     }
 }
 
 /// Programs have got their one answer already, so they get only the exit code and its reason.
-fn report_restarts(context: &Context, outcomes: Outcomes, mode: Mode) -> Result<(), Error> {
+fn report_restarts(context: &Context, outcomes: Outcomes, mode: Mode) -> Result<(), CliError> {
     match context.printer.for_programs() {
         true => outcomes.verdict(mode),
         false => outcomes.report(context, mode),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::bulk::{BULK_LABEL_MACHINES, LabelAll};
 use muster_types::machines::{
     CANCEL_INSTALL, LABEL_MACHINE, LOCK_MACHINE, LabelChanges, NewLock, UNLOCK_MACHINE,
@@ -12,7 +12,7 @@ use muster_types::machines::{
 use crate::resource::bulk::Many;
 use crate::resource::consent::Consent;
 use crate::resource::{Machines, Selection, Selector, each};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// The machines of a write, and whether it asks.
 #[derive(Debug, Args)]
@@ -35,9 +35,9 @@ impl Targets {
         mut self,
         context: &Context,
         (verb, condition): (&str, &str),
-        call: impl Fn(&str) -> Call,
+        call: impl Fn(&str) -> ApiCall,
         done: impl Fn(&str) -> String,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         if let Some(machine) = self.machines.only() {
             return self
                 .consent
@@ -56,8 +56,8 @@ impl Targets {
     }
 }
 
-pub async fn cancel(context: &Context, targets: Targets) -> Result<(), Error> {
-    let call = |machine: &str| Call::to(&CANCEL_INSTALL, &[machine]).cast();
+pub async fn cancel(context: &Context, targets: Targets) -> Result<(), CliError> {
+    let call = |machine: &str| ApiCall::to(&CANCEL_INSTALL, &[machine]).cast();
     let done = |machine: &str| format!("the install of {machine} is cancelled");
     targets
         .write(
@@ -69,9 +69,9 @@ pub async fn cancel(context: &Context, targets: Targets) -> Result<(), Error> {
         .await
 }
 
-pub async fn lock(context: &Context, targets: Targets, reason: String) -> Result<(), Error> {
+pub async fn lock(context: &Context, targets: Targets, reason: String) -> Result<(), CliError> {
     let lock = NewLock { reason };
-    let call = |machine: &str| Call::to(&LOCK_MACHINE, &[machine]).body(&lock).cast();
+    let call = |machine: &str| ApiCall::to(&LOCK_MACHINE, &[machine]).body(&lock).cast();
     let done = |machine: &str| {
         format!("{machine} is locked; `muster machines unlock {machine}` allows changes again")
     };
@@ -80,8 +80,8 @@ pub async fn lock(context: &Context, targets: Targets, reason: String) -> Result
         .await
 }
 
-pub async fn unlock(context: &Context, targets: Targets) -> Result<(), Error> {
-    let call = |machine: &str| Call::to(&UNLOCK_MACHINE, &[machine]).cast();
+pub async fn unlock(context: &Context, targets: Targets) -> Result<(), CliError> {
+    let call = |machine: &str| ApiCall::to(&UNLOCK_MACHINE, &[machine]).cast();
     targets
         .write(context, ("unlock", "locked"), call, |machine| {
             format!("{machine} is unlocked")
@@ -103,7 +103,7 @@ pub struct LabelOptions {
     consent: Consent,
 }
 
-pub async fn set_labels(context: &Context, options: LabelOptions) -> Result<(), Error> {
+pub async fn set_labels(context: &Context, options: LabelOptions) -> Result<(), CliError> {
     let LabelOptions {
         machine,
         labels: mut words,
@@ -121,25 +121,25 @@ pub async fn set_labels(context: &Context, options: LabelOptions) -> Result<(), 
     }
     let (selection, labels) = (Selection { keys, selector }, label_changes(&words)?);
     if let Some(machine) = selection.only() {
-        let call = Call::to(&LABEL_MACHINE, &[machine]).body(&labels);
+        let call = ApiCall::to(&LABEL_MACHINE, &[machine]).body(&labels);
         let done = format!("the labels of {machine} are changed");
         return consent.mode.write(context, call, &done).await;
     }
     Many::machines(&selection, "label", consent)
         .run(
             context,
-            Call::to(&BULK_LABEL_MACHINES, &[]),
+            ApiCall::to(&BULK_LABEL_MACHINES, &[]),
             LabelAll { labels },
         )
         .await
 }
 
-fn label_changes(words: &[String]) -> Result<LabelChanges, Error> {
+fn label_changes(words: &[String]) -> Result<LabelChanges, CliError> {
     let mut changes = BTreeMap::new();
     for word in words {
         let (name, value) = label(word)?;
         if changes.insert(name.clone(), value).is_some() {
-            return Err(Error::Usage(format!(
+            return Err(CliError::Usage(format!(
                 "label `{name}` is given twice; give it only once"
             )));
         }
@@ -148,11 +148,11 @@ fn label_changes(words: &[String]) -> Result<LabelChanges, Error> {
 }
 
 /// Reads `NAME=VALUE`, or `NAME-` for a label to remove.
-fn label(text: &str) -> Result<(String, Option<String>), Error> {
+fn label(text: &str) -> Result<(String, Option<String>), CliError> {
     match (text.split_once('='), text.strip_suffix('-')) {
         (Some((name, value)), _) => Ok((name.to_owned(), Some(value.to_owned()))),
         (None, Some(name)) => Ok((name.to_owned(), None)),
-        (None, None) => Err(Error::Usage(format!(
+        (None, None) => Err(CliError::Usage(format!(
             "`{text}`: write NAME=VALUE to set a label, or NAME- to remove it"
         ))),
     }

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_types::Code;
 use muster_types::claims::{
     CLAIM_MACHINES, Claim, ClaimedMachine, ClaimsQuery, LIST_CLAIMS, NewClaim,
 };
 use muster_types::machines::Phase;
-use muster_types::power::Progress;
+use muster_types::power::PowerProgress;
 use serde_json::{Value, json};
 
 use super::os_inputs::OsInputFiles;
@@ -17,7 +17,7 @@ use crate::duration::{Timeout, duration};
 use crate::jobs::params::Params;
 use crate::requests::{forced, items, read};
 use crate::resource::{Mode, Selector, until};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 const GO_ON: &str = "the same command goes on, and keeps the machines that the holder has";
 
@@ -73,7 +73,7 @@ pub struct ClaimInputs {
 
 impl ClaimInputs {
     /// A claim that has only these inputs.
-    pub async fn read(self, context: &Context) -> Result<NewClaim, Error> {
+    pub async fn read(self, context: &Context) -> Result<NewClaim, CliError> {
         let inputs = self.files.read()?;
         Ok(NewClaim {
             bootenv: self.bootenv,
@@ -85,9 +85,9 @@ impl ClaimInputs {
     }
 }
 
-type Order = Call<Claim, NewClaim>;
+type Order = ApiCall<Claim, NewClaim>;
 
-pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), CliError> {
     let mode = options.mode;
     let new = NewClaim {
         pool: options.pool,
@@ -99,7 +99,7 @@ pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), Error> 
         ttl_secs: options.ttl.map(|ttl| ttl.as_secs()),
         ..options.inputs.read(context).await?
     };
-    let order = forced(Call::to(&CLAIM_MACHINES, &[]).body(&new), options.force);
+    let order = forced(ApiCall::to(&CLAIM_MACHINES, &[]).body(&new), options.force);
     if mode.dry_run || !options.wait {
         let answer = context.client.json(mode.of(order)).await?;
         warn(&answer, options.power && !mode.dry_run)?;
@@ -117,7 +117,7 @@ pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), Error> 
 }
 
 /// Claims the machines as soon as the pool has them.
-async fn claim_when_free(context: &Context, order: &Order) -> Result<Value, Error> {
+async fn claim_when_free(context: &Context, order: &Order) -> Result<Value, CliError> {
     match send(context, order.clone()).await? {
         Ok(answer) => return Ok(answer),
         Err(why) => eprintln!("muster: waiting: {why}"),
@@ -133,7 +133,7 @@ async fn claim_when_free(context: &Context, order: &Order) -> Result<Value, Erro
 }
 
 /// The answer to an order, or why too few machines fit.
-async fn send(context: &Context, order: Order) -> Result<Result<Value, String>, Error> {
+async fn send(context: &Context, order: Order) -> Result<Result<Value, String>, CliError> {
     match context.client.json(order).await {
         Ok(answer) => Ok(Ok(answer)),
         Err(ClientError::Problem { code, detail, .. }) if code == Code::NoMachines.word() => {
@@ -150,15 +150,15 @@ pub async fn until_ready(
     pool: &str,
     goes_on: &str,
     counts: impl Fn(&ClaimedMachine) -> bool,
-) -> Result<Value, Error> {
+) -> Result<Value, CliError> {
     let query = ClaimsQuery {
         holder: Some(holder.to_owned()),
         pool: Some(pool.to_owned()),
     };
     until(goes_on, async || {
-        let call = Call::to(&LIST_CLAIMS, &[]).with(&query);
+        let call = ApiCall::to(&LIST_CLAIMS, &[]).with(&query);
         let Some(answer) = items(context.client.json(call).await?).pop() else {
-            return Err(Error::Failed(
+            return Err(CliError::Failed(
                 "somebody has released the machines".to_owned(),
             ));
         };
@@ -205,7 +205,7 @@ fn failure(machine: &ClaimedMachine) -> Option<String> {
             let order = machine
                 .power
                 .as_ref()
-                .filter(|it| it.phase == Progress::Failed)?;
+                .filter(|it| it.phase == PowerProgress::Failed)?;
             Some(format!(
                 "{name} was not powered on: {}",
                 order.why.as_deref().unwrap_or_default()
@@ -214,19 +214,19 @@ fn failure(machine: &ClaimedMachine) -> Option<String> {
     }
 }
 
-pub fn verdict(claim: &Claim) -> Result<(), Error> {
+pub fn verdict(claim: &Claim) -> Result<(), CliError> {
     let failures = Vec::from_iter(claim.machines.iter().filter_map(failure));
     if failures.is_empty() {
         return Ok(());
     }
-    Err(Error::PartlyDone(format!(
+    Err(CliError::PartlyDone(format!(
         "{}\nmuster: the machines stay claimed; `muster machines release --holder {}` gives them back",
         failures.join("\nmuster: "),
         claim.holder
     )))
 }
 
-fn warn(answer: &Value, has_ordered_power: bool) -> Result<(), Error> {
+fn warn(answer: &Value, has_ordered_power: bool) -> Result<(), CliError> {
     let claim: Claim = read(answer)?;
     crate::requests::warn(&claim.warnings);
     let unswitched = claim
@@ -243,7 +243,7 @@ fn warn(answer: &Value, has_ordered_power: bool) -> Result<(), Error> {
 }
 
 /// Programs get the whole claim, and people its machines.
-pub fn print(context: &Context, answer: &Value) -> Result<(), Error> {
+pub fn print(context: &Context, answer: &Value) -> Result<(), CliError> {
     if context.printer.for_programs() {
         return context.printer.object(answer);
     }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::claims::{ClaimExtension, ClaimTransfer, EXTEND_CLAIM, TRANSFER_CLAIMS};
 
 use super::pools;
@@ -12,7 +12,7 @@ use crate::duration::duration;
 use crate::requests::warn;
 use crate::resource::Mode;
 use crate::resource::consent::{Consent, Review};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What `extend` takes.
 #[derive(Debug, Args)]
@@ -49,7 +49,7 @@ pub struct TransferOptions {
     consent: Consent,
 }
 
-pub async fn extend(context: &Context, options: ExtendOptions) -> Result<(), Error> {
+pub async fn extend(context: &Context, options: ExtendOptions) -> Result<(), CliError> {
     let extension = ClaimExtension {
         pool: options.pool,
         holder: options.holder,
@@ -57,19 +57,19 @@ pub async fn extend(context: &Context, options: ExtendOptions) -> Result<(), Err
         never: options.never,
         claim: None,
     };
-    let call = Call::to(&EXTEND_CLAIM, &[]).body(&extension);
+    let call = ApiCall::to(&EXTEND_CLAIM, &[]).body(&extension);
     let (extended, answer) = context.client.ask_with_json(options.mode.of(call)).await?;
     warn(&extended.warnings);
     pools::print(context, answer, options.mode)
 }
 
-pub async fn transfer(context: &Context, options: TransferOptions) -> Result<(), Error> {
+pub async fn transfer(context: &Context, options: TransferOptions) -> Result<(), CliError> {
     let transfer = ClaimTransfer {
         holder: options.holder,
         user: options.to,
         ssh_keys: super::os_inputs::keys_in(&options.ssh_key_files)?,
     };
-    let call = Call::to(&TRANSFER_CLAIMS, &[]).body(&transfer);
+    let call = ApiCall::to(&TRANSFER_CLAIMS, &[]).body(&transfer);
     let effect = format!(
         "this will give the claims of {} to {}",
         transfer.holder, transfer.user

@@ -6,7 +6,7 @@ use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_types::consoles::{
     ConsoleInput, ConsoleQuery, GET_CONSOLE, SerialConsole, WRITE_CONSOLE,
 };
@@ -15,7 +15,7 @@ use muster_types::objects::GET_OBJECT;
 use muster_types::values::to_json;
 use uuid::Uuid;
 
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// How long keys from a pipe wait for the connection, and then for the screen to stand still.
 const CONNECT_WAIT: Duration = Duration::from_secs(45);
@@ -46,7 +46,7 @@ struct ConsoleClient<'a> {
 }
 
 impl ConsoleClient<'_> {
-    async fn watch(&self, known_version: Option<u64>) -> Result<SerialConsole, Error> {
+    async fn watch(&self, known_version: Option<u64>) -> Result<SerialConsole, CliError> {
         let query = ConsoleQuery {
             connect: true,
             known_version,
@@ -56,22 +56,22 @@ impl ConsoleClient<'_> {
     }
 
     /// It is not tried again, because late keys could do harm.
-    async fn send(&self, keys: String, take_over: bool) -> Result<(), Error> {
+    async fn send(&self, keys: String, take_over: bool) -> Result<(), CliError> {
         let input = ConsoleInput {
             client: self.id,
             sequence: rand::random::<u32>().into(),
             keys,
             take_over,
         };
-        let call = Call::to(&WRITE_CONSOLE, &[&self.key]).body(&input);
+        let call = ApiCall::to(&WRITE_CONSOLE, &[&self.key]).body(&input);
         self.context.client.send(call.once()).await?;
         Ok(())
     }
 }
 
 /// The UUID of a machine, which outlasts a rename. A user who cannot read it keeps the given name.
-async fn lasting_key(context: &Context, machine: &str) -> Result<String, Error> {
-    let call = Call::to(&GET_OBJECT, &["machines", machine]);
+async fn lasting_key(context: &Context, machine: &str) -> Result<String, CliError> {
+    let call = ApiCall::to(&GET_OBJECT, &["machines", machine]);
     match context.client.json(call).await {
         Ok(found) => Ok(found["uuid"].as_str().unwrap_or(machine).to_owned()),
         Err(ClientError::Problem { .. }) => Ok(machine.to_owned()),
@@ -83,12 +83,12 @@ async fn read(
     context: &Context,
     machine: &str,
     query: ConsoleQuery,
-) -> Result<SerialConsole, Error> {
-    let call = Call::to(&GET_CONSOLE, &[machine]).with(&query);
+) -> Result<SerialConsole, CliError> {
+    let call = ApiCall::to(&GET_CONSOLE, &[machine]).with(&query);
     Ok(context.client.ask(call).await?)
 }
 
-pub async fn run(context: &Context, options: ConsoleOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: ConsoleOptions) -> Result<(), CliError> {
     crate::progress::turn_off();
     let machine = options.machine.as_str();
     if options.log || options.screen {
@@ -100,7 +100,7 @@ pub async fn run(context: &Context, options: ConsoleOptions) -> Result<(), Error
         if console.screen.is_empty() {
             let hint = "the setting `record_consoles` records installs";
             let why = console.problem.as_deref().unwrap_or(hint);
-            return Err(Error::NotFound(format!(
+            return Err(CliError::NotFound(format!(
                 "no console output of `{machine}` is recorded; {why}"
             )));
         }
@@ -108,7 +108,7 @@ pub async fn run(context: &Context, options: ConsoleOptions) -> Result<(), Error
     }
     let is_interactive = io::stdin().is_terminal();
     if is_interactive && !io::stdout().is_terminal() {
-        return Err(Error::Usage(
+        return Err(CliError::Usage(
             "the console needs a terminal; use --log or --screen".to_owned(),
         ));
     }
@@ -137,14 +137,14 @@ pub async fn run(context: &Context, options: ConsoleOptions) -> Result<(), Error
 async fn type_from_pipe(
     client: &ConsoleClient<'_>,
     mut console: SerialConsole,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let keys = io::read_to_string(io::stdin())
-        .map_err(|error| Error::Usage(format!("cannot read the keys: {error}")))?;
+        .map_err(|error| CliError::Usage(format!("cannot read the keys: {error}")))?;
     let began = Instant::now();
     while !console.connected {
         if began.elapsed() > CONNECT_WAIT {
             let why = console.problem.as_deref().unwrap_or("the BMC is too slow");
-            return Err(Error::Failed(format!("cannot open the console: {why}")));
+            return Err(CliError::Failed(format!("cannot open the console: {why}")));
         }
         console = client.watch(Some(console.version)).await?;
     }
@@ -162,7 +162,7 @@ async fn type_from_pipe(
     }
 }
 
-fn print(context: &Context, console: &SerialConsole) -> Result<(), Error> {
+fn print(context: &Context, console: &SerialConsole) -> Result<(), CliError> {
     if context.printer.for_programs() {
         return context.printer.object(&to_json(console));
     }
@@ -174,11 +174,11 @@ fn print(context: &Context, console: &SerialConsole) -> Result<(), Error> {
 }
 
 /// The last report of a machine. After a failed install this prints the last screen, even if there is no report.
-pub async fn report(context: &Context, machine: &str) -> Result<serde_json::Value, Error> {
+pub async fn report(context: &Context, machine: &str) -> Result<serde_json::Value, CliError> {
     if !context.printer.for_programs()
         && let Ok(install) = context
             .client
-            .json(Call::to(&GET_INSTALL, &[machine]))
+            .json(ApiCall::to(&GET_INSTALL, &[machine]))
             .await
         && install["phase"] == "failed"
         && let Ok(console) = read(context, machine, ConsoleQuery::default()).await
@@ -189,6 +189,6 @@ pub async fn report(context: &Context, machine: &str) -> Result<serde_json::Valu
             console.screen_text()
         );
     }
-    let report = context.client.json(Call::to(&GET_REPORT, &[machine]));
+    let report = context.client.json(ApiCall::to(&GET_REPORT, &[machine]));
     Ok(report.await?)
 }

@@ -18,7 +18,7 @@ use crate::overview::{self, Overview};
 use crate::requests::{if_allowed, read};
 use crate::resource::Machines;
 use crate::resource::selection::REQUESTS_AT_ONCE;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// The fields that a [`Description`] has beside those of its overview.
 const FIELDS: &[&str] = &[
@@ -55,7 +55,7 @@ struct BmcLocation {
     driver: Option<String>,
 }
 
-pub async fn run(context: &Context, machines: &Machines) -> Result<(), Error> {
+pub async fn run(context: &Context, machines: &Machines) -> Result<(), CliError> {
     let names = machines.resolve(context, "machines").await?;
     let found = overview::fields_by(context, "name", &names, FIELDS).await?;
     let found: Vec<Value> = futures::stream::iter(found)
@@ -64,7 +64,7 @@ pub async fn run(context: &Context, machines: &Machines) -> Result<(), Error> {
         .try_collect()
         .await?;
     match (found.as_slice(), context.printer.for_programs()) {
-        ([], _) => Err(Error::NotFound("no machine matches".to_owned())),
+        ([], _) => Err(CliError::NotFound("no machine matches".to_owned())),
         ([one], true) if machines.only().is_some() => context.printer.object(one),
         (_, true) => context.printer.object(&found.into()),
         (_, false) => {
@@ -80,7 +80,7 @@ pub async fn run(context: &Context, machines: &Machines) -> Result<(), Error> {
     }
 }
 
-async fn with_last_steps(context: &Context, mut machine: Value) -> Result<Value, Error> {
+async fn with_last_steps(context: &Context, mut machine: Value) -> Result<Value, CliError> {
     let name = machine["name"].as_str().unwrap_or_default();
     let steps = if_allowed(timeline::steps(context, name).await)?.unwrap_or_default();
     machine["last_steps"] = to_json(&steps.rchunks(LAST_STEPS).next().unwrap_or_default());

@@ -4,7 +4,7 @@ mod marks;
 mod unknown;
 
 use clap::Subcommand;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::Hardware;
 use muster_types::cluster::Nothing;
 use muster_types::discovery::{
@@ -17,7 +17,7 @@ use serde_json::Value;
 use crate::output::{aligned, counted, shown, table};
 use crate::requests::{Sent, pages, read};
 use crate::resource::{Machines, Mode, each};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What can be done with machines that nobody knows.
 #[derive(Debug, Subcommand)]
@@ -72,9 +72,9 @@ impl DiscoveredMachines {
     async fn write(
         &self,
         context: &Context,
-        call: impl Fn(&str) -> Call,
+        call: impl Fn(&str) -> ApiCall,
         done: &str,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         match self.keys.as_slice() {
             [key] => {
                 self.mode
@@ -88,7 +88,7 @@ impl DiscoveredMachines {
     }
 }
 
-pub async fn run(context: &Context, verb: DiscoveryVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: DiscoveryVerb) -> Result<(), CliError> {
     match verb {
         DiscoveryVerb::Unknown => unknown::list(context).await,
         DiscoveryVerb::Discovered => list(context).await,
@@ -99,7 +99,7 @@ pub async fn run(context: &Context, verb: DiscoveryVerb) -> Result<(), Error> {
         } => accept(context, &machines, &Acceptance { name, same_as }).await,
         DiscoveryVerb::Ignore(machines) => {
             let call = |key: &str| {
-                Call::to(&IGNORE_DISCOVERED, &[key])
+                ApiCall::to(&IGNORE_DISCOVERED, &[key])
                     .body(&Nothing {})
                     .cast()
             };
@@ -108,7 +108,7 @@ pub async fn run(context: &Context, verb: DiscoveryVerb) -> Result<(), Error> {
                 .await
         }
         DiscoveryVerb::Forget(machines) => {
-            let call = |key: &str| Call::to(&FORGET_DISCOVERED, &[key]).cast();
+            let call = |key: &str| ApiCall::to(&FORGET_DISCOVERED, &[key]).cast();
             machines.write(context, call, "is forgotten").await
         }
         DiscoveryVerb::Marks => marks::count(context).await,
@@ -123,13 +123,13 @@ async fn accept(
     context: &Context,
     machines: &DiscoveredMachines,
     acceptance: &Acceptance,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     if machines.keys.len() > 1 && (acceptance.name.is_some() || acceptance.same_as.is_some()) {
-        return Err(Error::Usage(
+        return Err(CliError::Usage(
             "--name and --same-as are for one machine; give only one".to_owned(),
         ));
     }
-    let call = |key: &str| Call::to(&ACCEPT_DISCOVERED, &[key]).body(acceptance);
+    let call = |key: &str| ApiCall::to(&ACCEPT_DISCOVERED, &[key]).body(acceptance);
     if let [key] = machines.keys.as_slice()
         && !machines.mode.dry_run
         && !context.printer.for_programs()
@@ -147,8 +147,8 @@ async fn accept(
         .await
 }
 
-async fn list(context: &Context) -> Result<(), Error> {
-    let items = pages(context, Call::to(&LIST_DISCOVERED, &[]), None).await?;
+async fn list(context: &Context) -> Result<(), CliError> {
+    let items = pages(context, ApiCall::to(&LIST_DISCOVERED, &[]), None).await?;
     if !context.printer.is_table() {
         return context.printer.list(
             items,
@@ -195,16 +195,16 @@ pub fn size(hardware: &Hardware) -> String {
 }
 
 /// The hardware of a known or a discovered machine.
-async fn inventory(context: &Context, machine: &str) -> Result<Value, Error> {
+async fn inventory(context: &Context, machine: &str) -> Result<Value, CliError> {
     let json = match context
         .client
-        .json(Call::to(&GET_HARDWARE, &[machine]))
+        .json(ApiCall::to(&GET_HARDWARE, &[machine]))
         .await
     {
         Err(error @ ClientError::Problem { status: 404, .. }) => {
             let found = context
                 .client
-                .ask(Call::to(&GET_DISCOVERED, &[machine]))
+                .ask(ApiCall::to(&GET_DISCOVERED, &[machine]))
                 .await
                 .map_err(|_| error)?;
             to_json(&Inventory {
@@ -222,7 +222,7 @@ async fn hardware(
     context: &Context,
     machines: &Machines,
     since: Option<&str>,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let columns = ["at", "change", "part", "id", "about"];
     if let Some(since) = since {
         let time = |text: &str| text.parse::<jiff::Timestamp>().ok();

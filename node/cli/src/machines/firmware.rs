@@ -1,13 +1,13 @@
 //! `muster machines firmware`.
 
 use clap::Subcommand;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::fields::FIRMWARE;
 use muster_types::health::GET_MACHINE_FIRMWARE;
 
 use super::firmware_update;
 use super::health::{BmcSelection, rows_of};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What can be done with the firmware of machines.
 #[derive(Debug, Subcommand)]
@@ -20,15 +20,16 @@ pub enum FirmwareVerb {
     Update(Box<firmware_update::UpdateOptions>),
 }
 
-pub async fn run(context: &Context, verb: FirmwareVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: FirmwareVerb) -> Result<(), CliError> {
     match verb {
         FirmwareVerb::List(selection) => list(context, &selection).await,
         FirmwareVerb::Update(options) => firmware_update::run(context, *options).await,
     }
 }
 
-async fn list(context: &Context, selection: &BmcSelection) -> Result<(), Error> {
-    let call = |machine: &str| Call::to(&GET_MACHINE_FIRMWARE, &[machine]).with(&selection.query());
+async fn list(context: &Context, selection: &BmcSelection) -> Result<(), CliError> {
+    let call =
+        |machine: &str| ApiCall::to(&GET_MACHINE_FIRMWARE, &[machine]).with(&selection.query());
     let answers = selection.ask(context, FIRMWARE, call).await?;
     if selection.chosen.machines.keys.is_empty() || context.printer.for_programs() {
         context.printer.list(

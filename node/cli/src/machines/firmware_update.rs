@@ -1,13 +1,13 @@
 //! `muster machines firmware update`.
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::FirmwareUpdate;
 use muster_types::bulk::{BULK_FIRMWARE_MACHINES, FirmwareAll};
 use muster_types::power::UPDATE_FIRMWARE;
 
 use super::power::PowerTargets;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What `firmware update` takes.
 #[derive(Debug, Args)]
@@ -25,7 +25,7 @@ pub struct UpdateOptions {
     targets: PowerTargets,
 }
 
-pub async fn run(context: &Context, options: UpdateOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: UpdateOptions) -> Result<(), CliError> {
     let UpdateOptions {
         artifact,
         component,
@@ -37,14 +37,14 @@ pub async fn run(context: &Context, options: UpdateOptions) -> Result<(), Error>
         component,
         version: to,
     };
-    let for_one = |machine: &str| Call::to(&UPDATE_FIRMWARE, &[machine]).body(&update);
+    let for_one = |machine: &str| ApiCall::to(&UPDATE_FIRMWARE, &[machine]).body(&update);
     let for_all = |at_once, batch| {
         let order = FirmwareAll {
             update: update.clone(),
             at_once,
             batch,
         };
-        (Call::to(&BULK_FIRMWARE_MACHINES, &[]), order)
+        (ApiCall::to(&BULK_FIRMWARE_MACHINES, &[]), order)
     };
     targets
         .request(context, "flash and possibly restart", for_one, for_all)

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use futures::{StreamExt as _, TryStreamExt as _};
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_types::fields::HEALTH;
 use muster_types::health::{GET_BMC_EVENTS, GET_MACHINE_HEALTH, LOCATE_MACHINE, LocatorChange};
 use muster_types::power::PowerQuery;
@@ -16,7 +16,7 @@ use crate::requests::pages;
 use crate::resource::list::search;
 use crate::resource::write::Mode;
 use crate::resource::{Machines, MachinesOrAll, each};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// How long a node may take to log in to a BMC, read a long list and log out.
 const WAIT: Duration = Duration::from_secs(90);
@@ -66,8 +66,8 @@ impl BmcSelection {
         &self,
         context: &Context,
         field: &str,
-        call: impl Fn(&str) -> Call<A, B, Q>,
-    ) -> Result<Vec<Value>, Error> {
+        call: impl Fn(&str) -> ApiCall<A, B, Q>,
+    ) -> Result<Vec<Value>, CliError> {
         let mut names = self.chosen.machines.keys.clone();
         if names.is_empty() {
             let stored = self.stored(context, field).await?;
@@ -96,7 +96,7 @@ impl BmcSelection {
         Ok(answers.buffered(AT_ONCE).try_collect().await?)
     }
 
-    async fn stored(&self, context: &Context, field: &str) -> Result<Vec<Value>, Error> {
+    async fn stored(&self, context: &Context, field: &str) -> Result<Vec<Value>, CliError> {
         let condition = self
             .chosen
             .machines
@@ -113,7 +113,7 @@ impl BmcSelection {
     }
 
     /// It is an error if a BMC was asked and could not be read.
-    pub fn check(&self, answers: &[Value]) -> Result<(), Error> {
+    pub fn check(&self, answers: &[Value]) -> Result<(), CliError> {
         let problems = Vec::from_iter(answers.iter().filter_map(|answer| {
             Some(format!(
                 "{}: {}",
@@ -124,9 +124,9 @@ impl BmcSelection {
         if self.cached || problems.is_empty() {
             Ok(())
         } else if problems.len() == answers.len() {
-            Err(Error::Failed(problems.join("\n")))
+            Err(CliError::Failed(problems.join("\n")))
         } else {
-            Err(Error::PartlyDone(problems.join("\n")))
+            Err(CliError::PartlyDone(problems.join("\n")))
         }
     }
 }
@@ -144,10 +144,10 @@ pub fn rows_of(answers: &[Value], list: &str) -> Vec<Value> {
     rows
 }
 
-pub async fn run(context: &Context, options: HealthOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: HealthOptions) -> Result<(), CliError> {
     let HealthOptions { selection, events } = options;
     if events {
-        let call = |machine: &str| Call::to(&GET_BMC_EVENTS, &[machine]);
+        let call = |machine: &str| ApiCall::to(&GET_BMC_EVENTS, &[machine]);
         let logs = selection.ask(context, HEALTH, call).await?;
         context.printer.list(
             rows_of(&logs, "events"),
@@ -155,7 +155,8 @@ pub async fn run(context: &Context, options: HealthOptions) -> Result<(), Error>
         )?;
         return selection.check(&logs);
     }
-    let call = |machine: &str| Call::to(&GET_MACHINE_HEALTH, &[machine]).with(&selection.query());
+    let call =
+        |machine: &str| ApiCall::to(&GET_MACHINE_HEALTH, &[machine]).with(&selection.query());
     let answers = selection.ask(context, HEALTH, call).await?;
     context.printer.list(
         answers.clone(),
@@ -164,14 +165,14 @@ pub async fn run(context: &Context, options: HealthOptions) -> Result<(), Error>
     selection.check(&answers)
 }
 
-pub async fn locate(context: &Context, options: LocateOptions) -> Result<(), Error> {
+pub async fn locate(context: &Context, options: LocateOptions) -> Result<(), CliError> {
     let LocateOptions {
         machines,
         off,
         mode,
     } = options;
     let call = |machine: &str| {
-        Call::to(&LOCATE_MACHINE, &[machine])
+        ApiCall::to(&LOCATE_MACHINE, &[machine])
             .body(&LocatorChange { lit: !off })
             .patience(WAIT)
     };

@@ -6,14 +6,14 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::discovery::{IMPORT_MACHINES, Import, Imported, RowResult};
 use muster_types::limits::BODY_MAX;
 
 use crate::output::with_header;
 use crate::requests::{forced, tell, tell_of_trial};
 use crate::resource::Mode;
-use crate::{Context, Error, files};
+use crate::{CliError, Context, files};
 
 /// How long a node may take. It may have to ask every controller.
 const IMPORT_WAIT: Duration = Duration::from_secs(30 * 60);
@@ -52,7 +52,7 @@ fn column(text: &str) -> Result<(String, String), &'static str> {
     Ok((header.to_owned(), field.to_owned()))
 }
 
-pub async fn run(context: &Context, options: ImportOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: ImportOptions) -> Result<(), CliError> {
     let bytes = files::bytes(&options.file, FILE_MAX)?;
     let import = Import {
         file: STANDARD.encode(bytes),
@@ -65,7 +65,7 @@ pub async fn run(context: &Context, options: ImportOptions) -> Result<(), Error>
             .transpose()?,
         accept_certificate: options.accept_certificate,
     };
-    let call = Call::to(&IMPORT_MACHINES, &[])
+    let call = ApiCall::to(&IMPORT_MACHINES, &[])
         .body(&import)
         .patience(IMPORT_WAIT);
     let (imported, json) = context
@@ -89,8 +89,8 @@ pub async fn run(context: &Context, options: ImportOptions) -> Result<(), Error>
     );
     match skipped {
         0 => Ok(()),
-        all if all == imported.items.len() => Err(Error::Failed(problem)),
-        _ => Err(Error::PartlyDone(problem)),
+        all if all == imported.items.len() => Err(CliError::Failed(problem)),
+        _ => Err(CliError::PartlyDone(problem)),
     }
 }
 

@@ -6,7 +6,7 @@ mod summary;
 use std::collections::BTreeMap;
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::{Bootenv, Mac};
 use muster_types::bulk::{BULK_INSTALL_MACHINES, InstallAll, Outcome};
 use muster_types::machines::{INSTALL_MACHINE, Install, InstallOrder, Phase};
@@ -23,7 +23,7 @@ use crate::resource::Machines;
 use crate::resource::bulk::Many;
 use crate::resource::consent::Consent;
 use crate::resource::outcomes::Outcomes;
-use crate::{Context, Error, media, progress};
+use crate::{CliError, Context, media, progress};
 use follow::FollowedInstall;
 
 /// What `install` takes.
@@ -73,12 +73,12 @@ pub struct InstallOptions {
     timeout: Timeout,
 }
 
-pub async fn run(context: &Context, mut options: InstallOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, mut options: InstallOptions) -> Result<(), CliError> {
     let mode = options.consent.mode;
     options.power |= options.virtual_media;
     options.wait &= !mode.dry_run;
     if Bootenv::is_built_in(&options.bootenv) {
-        return Err(Error::NotFound(options.installs_nothing()));
+        return Err(CliError::NotFound(options.installs_nothing()));
     }
     options.inputs = options.input_files.read()?;
     options.check_names(context).await?;
@@ -93,10 +93,10 @@ pub async fn run(context: &Context, mut options: InstallOptions) -> Result<(), E
 }
 
 /// Whether a failed read of a machine might have shown an OS on another try.
-fn may_hide_os(error: &Error) -> bool {
+fn may_hide_os(error: &CliError) -> bool {
     match error {
-        Error::Api(ClientError::Problem { status, .. }) => !matches!(status, 403 | 404),
-        Error::NotFound(_) => false,
+        CliError::Api(ClientError::Problem { status, .. }) => !matches!(status, 403 | 404),
+        CliError::NotFound(_) => false,
         _ => true,
     }
 }
@@ -110,10 +110,10 @@ impl InstallOptions {
     }
 
     /// A mistyped name must not install content packs.
-    async fn check_names(&self, context: &Context) -> Result<(), Error> {
+    async fn check_names(&self, context: &Context) -> Result<(), CliError> {
         if !self.macs.is_empty() {
             let for_one = || {
-                Error::Usage(
+                CliError::Usage(
                     "--mac adds one machine; for several, run `muster machines import FILE` first"
                         .to_owned(),
                 )
@@ -124,10 +124,10 @@ impl InstallOptions {
             return Ok(());
         }
         match if_allowed(self.machines.resolve(context, "machines").await) {
-            Err(error @ Error::Api(ClientError::Problem { status: 404, .. }))
+            Err(error @ CliError::Api(ClientError::Problem { status: 404, .. }))
                 if self.machines.only().is_some() =>
             {
-                Err(Error::NotFound(format!(
+                Err(CliError::NotFound(format!(
                     "{error}\nmuster: to add it as a new machine, give --mac MAC"
                 )))
             }
@@ -135,7 +135,7 @@ impl InstallOptions {
         }
     }
 
-    fn request(&self, machine: &str) -> Call<Install, InstallOrder> {
+    fn request(&self, machine: &str) -> ApiCall<Install, InstallOrder> {
         let order = InstallOrder {
             bootenv: self.bootenv.clone(),
             attempts: self.attempts,
@@ -146,13 +146,13 @@ impl InstallOptions {
             user_data: self.inputs.user_data.clone(),
         };
         forced(
-            Call::to(&INSTALL_MACHINE, &[machine]).body(&order),
+            ApiCall::to(&INSTALL_MACHINE, &[machine]).body(&order),
             self.force,
         )
     }
 
     /// Asks if the install erases an OS, or cuts the power of a running machine.
-    async fn ask(&self, context: &Context, machine: &str) -> Result<(), Error> {
+    async fn ask(&self, context: &Context, machine: &str) -> Result<(), CliError> {
         let mut effects = Vec::new();
         if self.power && self.consent.asks() {
             effects.extend(power::effect_of_cut(context, machine).await?);
@@ -193,7 +193,7 @@ impl InstallOptions {
         self.power && !self.wait && !self.pace.no_wait && !self.consent.mode.dry_run
     }
 
-    async fn install_one(&self, context: &Context, machine: &str) -> Result<(), Error> {
+    async fn install_one(&self, context: &Context, machine: &str) -> Result<(), CliError> {
         let known = match overview::of_key(context, machine).await {
             Err(error) if error.is_outage() => return Err(error),
             // Only this read keeps a repeated --mac from erasing the machine.
@@ -222,7 +222,8 @@ impl InstallOptions {
             let ending = power::ending(&power::wait_for(context, machine).await?);
             eprintln!(
                 "muster: {}",
-                ending.map_err(|error| Error::PartlyDone(format!("{error}\nmuster: {stays}")))?
+                ending
+                    .map_err(|error| CliError::PartlyDone(format!("{error}\nmuster: {stays}")))?
             );
         }
         Ok(())
@@ -233,7 +234,7 @@ impl InstallOptions {
         context: &Context,
         machine: &str,
         known: &Overview,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         let install = if let Some(install) = self.under_way(known) {
             context.printer.done(&format!(
                 "{machine}: this install was requested {}",
@@ -290,7 +291,7 @@ impl InstallOptions {
         &self,
         context: &Context,
         mut installs: Vec<Install>,
-    ) -> (Vec<FollowedInstall>, Result<(), Error>) {
+    ) -> (Vec<FollowedInstall>, Result<(), CliError>) {
         installs.sort_by(|left, right| left.machine.cmp(&right.machine));
         let mut all = Vec::from_iter(installs.into_iter().map(FollowedInstall::new));
         let is_rack_on_terminal = all.len() > 1 && context.printer.is_brief();
@@ -301,14 +302,14 @@ impl InstallOptions {
             ended = in_time => ended,
             Ok(()) = tokio::signal::ctrl_c(), if is_rack_on_terminal => {
                 eprintln!("");
-                Err(Error::Interrupted(follow::GOES_ON.to_owned()))
+                Err(CliError::Interrupted(follow::GOES_ON.to_owned()))
             }
         };
         progress::set_counts(None);
         (all, ended)
     }
 
-    async fn install_many(&self, context: &Context) -> Result<(), Error> {
+    async fn install_many(&self, context: &Context) -> Result<(), CliError> {
         let batch = self.power.then(|| uuid::Uuid::new_v4().to_string());
         let order = InstallAll {
             bootenv: self.bootenv.clone(),
@@ -333,7 +334,7 @@ impl InstallOptions {
         let mut outcomes = many
             .send(
                 context,
-                forced(Call::to(&BULK_INSTALL_MACHINES, &[]), self.force),
+                forced(ApiCall::to(&BULK_INSTALL_MACHINES, &[]), self.force),
                 order,
             )
             .await?;
@@ -349,9 +350,13 @@ impl InstallOptions {
     }
 
     /// People get the outcomes of the requests first. Programs get them at the end, each with its install.
-    async fn wait_for_many(&self, context: &Context, mut outcomes: Outcomes) -> Result<(), Error> {
+    async fn wait_for_many(
+        &self,
+        context: &Context,
+        mut outcomes: Outcomes,
+    ) -> Result<(), CliError> {
         if outcomes.items.is_empty() {
-            return Err(Error::NotFound(
+            return Err(CliError::NotFound(
                 "there is no install to wait for".to_owned(),
             ));
         }
@@ -378,7 +383,7 @@ impl InstallOptions {
         &self,
         context: &Context,
         outcomes: &Outcomes,
-    ) -> Result<Vec<Install>, Error> {
+    ) -> Result<Vec<Install>, CliError> {
         let with_outcome =
             async |outcome| overview::by(context, "name", &outcomes.keys_with(&outcome)).await;
         let requested = with_outcome(Outcome::Done)
@@ -397,9 +402,9 @@ impl InstallOptions {
     }
 
     /// The dry run of an install whose bootenv the cluster does not have yet.
-    async fn foresee(&self, context: &Context, foreseen: &Foreseen) -> Result<(), Error> {
+    async fn foresee(&self, context: &Context, foreseen: &Foreseen) -> Result<(), CliError> {
         if !foreseen.bootenv.installs {
-            return Err(Error::Failed(self.installs_nothing()));
+            return Err(CliError::Failed(self.installs_nothing()));
         }
         if let Some(machine) = self.machines.only() {
             // A node checks permissions, locks and running installs before it misses the bootenv.

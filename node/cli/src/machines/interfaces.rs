@@ -1,18 +1,18 @@
 //! `muster machines interfaces`: the NICs, bonds, bridges and VLANs of a machine, with their addresses.
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::interfaces::{GET_MACHINE_INTERFACES, MachineInterfaces, NetworkInterface};
 
 use crate::output::with_header;
 use crate::requests::{read, warn};
 use crate::resource::{Machines, each};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 const HEADER: [&str; 5] = ["NAME", "TYPE", "MAC", "MEMBERS", "ADDRESSES"];
 
-pub async fn run(context: &Context, machines: &Machines) -> Result<(), Error> {
+pub async fn run(context: &Context, machines: &Machines) -> Result<(), CliError> {
     let ask = async |machine: &str| {
-        let call = Call::to(&GET_MACHINE_INTERFACES, &[machine]);
+        let call = ApiCall::to(&GET_MACHINE_INTERFACES, &[machine]);
         Ok(context.client.json(call).await?)
     };
     each::show(context, machines, ask, |answer| {
@@ -21,7 +21,7 @@ pub async fn run(context: &Context, machines: &Machines) -> Result<(), Error> {
     .await
 }
 
-fn print(context: &Context, found: &MachineInterfaces) -> Result<(), Error> {
+fn print(context: &Context, found: &MachineInterfaces) -> Result<(), CliError> {
     let primary = found.primary_address.as_deref();
     let rows = found.interfaces.iter();
     let rows = rows.map(|interface| row(interface, primary));

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::output::grouped;
 use crate::requests::{pages, read};
 use crate::resource::{Selector, search};
-use crate::{Context, Error, overview};
+use crate::{CliError, Context, overview};
 
 /// What `known-hosts` takes.
 #[derive(Debug, Args)]
@@ -45,7 +45,7 @@ impl KnownHost {
     }
 }
 
-pub async fn run(context: &Context, options: KnownHostsOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: KnownHostsOptions) -> Result<(), CliError> {
     let mut conditions = Vec::new();
     for key in &options.machines {
         let name = overview::of_key(context, key).await?.name;
@@ -79,12 +79,12 @@ pub async fn run(context: &Context, options: KnownHostsOptions) -> Result<(), Er
     match (lacking.is_empty(), options.machines.is_empty()) {
         (true, _) => {}
         (false, true) => eprintln!("muster: {remark}"),
-        (false, false) => return Err(Error::NotFound(remark)),
+        (false, false) => return Err(CliError::NotFound(remark)),
     }
     Ok(())
 }
 
-async fn find(context: &Context, condition: Option<&str>) -> Result<Vec<KnownHost>, Error> {
+async fn find(context: &Context, condition: Option<&str>) -> Result<Vec<KnownHost>, CliError> {
     let fields = format!("name,address,{ADDRESSES6},{HOST_KEYS}");
     let call = search("machines", condition).query("fields", fields);
     read(&pages(context, call, None).await?.into())

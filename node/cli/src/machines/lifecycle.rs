@@ -1,7 +1,7 @@
 //! `muster machines maintenance`, `retire`, `deleted` and `purge-secrets`.
 
 use clap::{Args, Subcommand};
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::lifecycle::{
     BULK_MAINTAIN_MACHINES, BULK_RETIRE_MACHINES, LIST_DELETED_SECRETS, MaintainAll,
     PURGE_DELETED_SECRETS, RetireAll, SecretPurge,
@@ -10,7 +10,7 @@ use muster_types::lifecycle::{
 use super::changes::Targets;
 use crate::requests::items;
 use crate::resource::consent::Consent;
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 /// What `maintenance` does.
 #[derive(Debug, Subcommand)]
@@ -51,7 +51,7 @@ pub struct PurgeOptions {
     consent: Consent,
 }
 
-pub async fn maintenance(context: &Context, verb: MaintenanceVerb) -> Result<(), Error> {
+pub async fn maintenance(context: &Context, verb: MaintenanceVerb) -> Result<(), CliError> {
     let (options, verb, end) = match verb {
         MaintenanceVerb::Start(options) => (options, "start the maintenance of", false),
         MaintenanceVerb::End(options) => (options, "end the maintenance of", true),
@@ -63,14 +63,14 @@ pub async fn maintenance(context: &Context, verb: MaintenanceVerb) -> Result<(),
     options
         .targets
         .many(verb)
-        .run(context, Call::to(&BULK_MAINTAIN_MACHINES, &[]), change)
+        .run(context, ApiCall::to(&BULK_MAINTAIN_MACHINES, &[]), change)
         .await
 }
 
 pub async fn retire(
     context: &Context,
     RetireOptions { service, undo }: RetireOptions,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let verb = if undo {
         "undo the retirement of"
     } else {
@@ -83,14 +83,14 @@ pub async fn retire(
     service
         .targets
         .many(verb)
-        .run(context, Call::to(&BULK_RETIRE_MACHINES, &[]), change)
+        .run(context, ApiCall::to(&BULK_RETIRE_MACHINES, &[]), change)
         .await
 }
 
-pub async fn deleted(context: &Context) -> Result<(), Error> {
+pub async fn deleted(context: &Context) -> Result<(), CliError> {
     let page = context
         .client
-        .json(Call::to(&LIST_DELETED_SECRETS, &[]))
+        .json(ApiCall::to(&LIST_DELETED_SECRETS, &[]))
         .await?;
     context.printer.list(
         items(page),
@@ -101,14 +101,14 @@ pub async fn deleted(context: &Context) -> Result<(), Error> {
 pub async fn purge_secrets(
     context: &Context,
     PurgeOptions { deleted, consent }: PurgeOptions,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let effect = format!(
         "this will delete the kept secrets of {} for good; they may be the only keys of a BMC or a disk",
         confirm::some_of(&deleted)
     );
     consent.require(effect)?;
     let mode = consent.mode;
-    let call = Call::to(&PURGE_DELETED_SECRETS, &[]).body(&SecretPurge { machines: deleted });
+    let call = ApiCall::to(&PURGE_DELETED_SECRETS, &[]).body(&SecretPurge { machines: deleted });
     let page = context.client.json(mode.of(call)).await?;
     context.printer.list(items(page), &["machine", "secrets"])?;
     mode.remind();

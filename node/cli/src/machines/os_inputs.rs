@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use muster_input::params::ssh_keys;
 
-use crate::{Error, file_text};
+use crate::{CliError, file_text};
 
 /// The flags.
 #[derive(Debug, Args)]
@@ -26,7 +26,7 @@ pub struct OsInputs {
 }
 
 impl OsInputFiles {
-    pub fn read(&self) -> Result<OsInputs, Error> {
+    pub fn read(&self) -> Result<OsInputs, CliError> {
         let user_data = self.user_data_file.as_deref().map(file_text::user_data);
         Ok(OsInputs {
             ssh_keys: keys_in(&self.ssh_key_files)?,
@@ -36,11 +36,11 @@ impl OsInputFiles {
 }
 
 /// The public keys in these files.
-pub fn keys_in(files: &[PathBuf]) -> Result<Vec<String>, Error> {
+pub fn keys_in(files: &[PathBuf]) -> Result<Vec<String>, CliError> {
     let mut keys = Vec::new();
     for file in files {
         let found = ssh_keys::read(&file_text::text(file)?);
-        keys.extend(found.map_err(|why| Error::Usage(format!("{}: {why}", file.display())))?);
+        keys.extend(found.map_err(|why| CliError::Usage(format!("{}: {why}", file.display())))?);
     }
     Ok(keys)
 }

@@ -1,7 +1,7 @@
 //! `muster machines offer`, `withdraw`, `claims` and `pools`.
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::MachinePool;
 use muster_types::claims::{
     ClaimsQuery, LIST_POOL_USAGE, LIST_POOLED, OFFER_MACHINES, Offer, WITHDRAW_MACHINES, Withdrawal,
@@ -13,7 +13,7 @@ use super::changes::Targets;
 use crate::requests::{items, warn};
 use crate::resource::consent::Review;
 use crate::resource::{Mode, stored};
-use crate::{Context, Error, confirm, content};
+use crate::{CliError, Context, confirm, content};
 
 /// The built-in content that has the default workflow of a release.
 const CONTENT: &str = "pools";
@@ -47,7 +47,7 @@ pub struct ClaimsOptions {
     holder: Option<String>,
 }
 
-pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), Error> {
+pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), CliError> {
     let OfferOptions {
         pool,
         targets: Targets {
@@ -65,7 +65,7 @@ pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), Error
         return Ok(());
     }
     let offer = Offer { pool, machines };
-    let call = Call::to(&OFFER_MACHINES, &[]).body(&offer);
+    let call = ApiCall::to(&OFFER_MACHINES, &[]).body(&offer);
     let effect = format!(
         "whoever may claim from pool {} can then read and erase the disks of {}",
         offer.pool,
@@ -120,12 +120,12 @@ async fn without_set_aside(
     context: &Context,
     pool: &str,
     mut machines: Vec<String>,
-) -> Result<Vec<String>, Error> {
+) -> Result<Vec<String>, CliError> {
     let query = ClaimsQuery {
         holder: None,
         pool: Some(pool.to_owned()),
     };
-    let call = Call::to(&LIST_POOLED, &[]).with(&query);
+    let call = ApiCall::to(&LIST_POOLED, &[]).with(&query);
     for pooled in context.client.ask(call).await?.page.items {
         let name = pooled.machine;
         if pooled.set_aside == Some(true) && machines.contains(&name) {
@@ -139,7 +139,7 @@ async fn without_set_aside(
 }
 
 /// Installs the built-in content with the default workflow, if the pool needs that and the cluster lacks it.
-async fn provide_workflow(context: &Context, pool: &str) -> Result<(), Error> {
+async fn provide_workflow(context: &Context, pool: &str) -> Result<(), CliError> {
     if lacks_default_workflow(context, pool).await? {
         content::ensure(context, CONTENT).await?;
     }
@@ -147,7 +147,7 @@ async fn provide_workflow(context: &Context, pool: &str) -> Result<(), Error> {
 }
 
 /// Whether a pool, which need not exist yet, uses the default workflow, and the site does not have that.
-async fn lacks_default_workflow(context: &Context, pool: &str) -> Result<bool, Error> {
+async fn lacks_default_workflow(context: &Context, pool: &str) -> Result<bool, CliError> {
     let pool = stored::find(context, &["pools", pool])
         .await?
         .unwrap_or_default();
@@ -161,25 +161,25 @@ async fn lacks_default_workflow(context: &Context, pool: &str) -> Result<bool, E
             .is_none())
 }
 
-pub async fn withdraw(context: &Context, mut targets: Targets) -> Result<(), Error> {
+pub async fn withdraw(context: &Context, mut targets: Targets) -> Result<(), CliError> {
     targets.machines = targets.machines.narrowed("claim and claim.phase != held");
     let mut machines = targets.machines.find_some(context, "machines").await?;
     targets.many("withdraw").ask(&mut machines, Vec::new())?;
     let mode = targets.consent.mode;
-    let call = Call::to(&WITHDRAW_MACHINES, &[]).body(&Withdrawal { machines });
+    let call = ApiCall::to(&WITHDRAW_MACHINES, &[]).body(&Withdrawal { machines });
     let answer = context.client.json(mode.of(call)).await?;
     print(context, answer, mode)
 }
 
-pub async fn claims(context: &Context, options: ClaimsOptions) -> Result<(), Error> {
+pub async fn claims(context: &Context, options: ClaimsOptions) -> Result<(), CliError> {
     let ClaimsOptions { pool, holder } = options;
     let query = ClaimsQuery { holder, pool };
-    let call = Call::to(&LIST_POOLED, &[]).with(&query);
+    let call = ApiCall::to(&LIST_POOLED, &[]).with(&query);
     let answer = context.client.json(call).await?;
     let is_empty = answer["items"].as_array().is_some_and(Vec::is_empty);
     if let Some(pool) = query.pool.filter(|_| is_empty) {
         // Its name may be misspelled. A user who may not read pools is not told.
-        let call = Call::to(&GET_OBJECT, &["pools", &pool]);
+        let call = ApiCall::to(&GET_OBJECT, &["pools", &pool]);
         if let Err(missing @ ClientError::Problem { status: 404, .. }) =
             context.client.json(call).await
         {
@@ -189,15 +189,15 @@ pub async fn claims(context: &Context, options: ClaimsOptions) -> Result<(), Err
     print(context, answer, Mode::default())
 }
 
-pub async fn usage(context: &Context) -> Result<(), Error> {
-    let call = Call::to(&LIST_POOL_USAGE, &[]);
+pub async fn usage(context: &Context) -> Result<(), CliError> {
+    let call = ApiCall::to(&LIST_POOL_USAGE, &[]);
     let answer = context.client.json(call).await?;
     let columns = ["pool", "free", "busy", "held", "releasing", "failed"];
     context.printer.list(items(answer), &columns)
 }
 
 /// Prints a page of the machines of pools.
-pub fn print(context: &Context, page: Value, mode: Mode) -> Result<(), Error> {
+pub fn print(context: &Context, page: Value, mode: Mode) -> Result<(), CliError> {
     let machines = items(page);
     let mut columns = COLUMNS.to_vec();
     if !machines

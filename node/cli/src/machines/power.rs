@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use futures::{StreamExt as _, TryStreamExt as _};
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::{Batch, PowerAction};
 use muster_types::bulk::{BULK_POWER_MACHINES, Bulk, BulkResult, PowerAll};
 use muster_types::power::{
-    CANCEL_POWER, CONFIRM_FLASH_ENDED, GET_POWER, NewPowerOrder, ORDER_POWER, Power, PowerQuery,
-    Progress, Switched,
+    CANCEL_POWER, CONFIRM_FLASH_ENDED, GET_POWER, NewPowerOrder, ORDER_POWER, Power, PowerProgress,
+    PowerQuery, Switched,
 };
 use muster_types::selector::quoted;
 use muster_types::values::to_json;
@@ -25,7 +25,7 @@ use crate::resource::list::search;
 use crate::resource::outcomes::Outcomes;
 use crate::resource::write::Mode;
 use crate::resource::{Machines, MachinesOrAll, until};
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 /// What a command says if it has no BMC to ask.
 pub const NONE_SELECTED: &str = "no machine with a BMC matches";
@@ -99,7 +99,7 @@ pub struct PowerTargets {
 
 impl PowerTargets {
     /// An action that destroys data needs a terminal or --yes, also for named machines.
-    pub fn require_yes(&self, verb: &str) -> Result<(), Error> {
+    pub fn require_yes(&self, verb: &str) -> Result<(), CliError> {
         let Targets { machines, consent } = &self.targets;
         match machines.keys.is_empty() || consent.asks() {
             true => Ok(()),
@@ -116,9 +116,9 @@ impl PowerTargets {
         &self,
         context: &Context,
         verb: &str,
-        for_one: impl Fn(&str) -> Call<Power, B>,
-        for_all: impl FnOnce(Option<u32>, Option<String>) -> (Call<BulkResult, Bulk<T>>, T),
-    ) -> Result<(), Error> {
+        for_one: impl Fn(&str) -> ApiCall<Power, B>,
+        for_all: impl FnOnce(Option<u32>, Option<String>) -> (ApiCall<BulkResult, Bulk<T>>, T),
+    ) -> Result<(), CliError> {
         let Targets { machines, consent } = &self.targets;
         if machines.keys.is_empty() {
             return self
@@ -166,8 +166,8 @@ impl PowerTargets {
         &self,
         context: &Context,
         many: &Many<'_>,
-        for_all: impl FnOnce(Option<u32>, Option<String>) -> (Call<BulkResult, Bulk<T>>, T),
-    ) -> Result<Outcomes, Error> {
+        for_all: impl FnOnce(Option<u32>, Option<String>) -> (ApiCall<BulkResult, Bulk<T>>, T),
+    ) -> Result<Outcomes, CliError> {
         let batch = uuid::Uuid::new_v4().to_string();
         let (call, order) = for_all(Some(self.pace.at_once), Some(batch.clone()));
         let mut outcomes = many.send(context, call, order).await?;
@@ -178,12 +178,12 @@ impl PowerTargets {
         Ok(outcomes)
     }
 
-    async fn switch(&self, context: &Context, action: PowerAction) -> Result<(), Error> {
+    async fn switch(&self, context: &Context, action: PowerAction) -> Result<(), CliError> {
         let for_one =
-            |machine: &str| Call::to(&ORDER_POWER, &[machine]).body(&NewPowerOrder { action });
+            |machine: &str| ApiCall::to(&ORDER_POWER, &[machine]).body(&NewPowerOrder { action });
         let for_all = |at_once, batch| {
             (
-                Call::to(&BULK_POWER_MACHINES, &[]),
+                ApiCall::to(&BULK_POWER_MACHINES, &[]),
                 PowerAll {
                     action,
                     at_once,
@@ -230,7 +230,7 @@ impl PowerTargets {
     }
 }
 
-pub async fn run(context: &Context, verb: PowerVerb) -> Result<(), Error> {
+pub async fn run(context: &Context, verb: PowerVerb) -> Result<(), CliError> {
     match verb {
         PowerVerb::On(targets) => targets.switch(context, PowerAction::On).await,
         PowerVerb::Off(targets) => targets.switch(context, PowerAction::Off).await,
@@ -250,11 +250,11 @@ pub async fn run(context: &Context, verb: PowerVerb) -> Result<(), Error> {
 /// Requests a power action, and waits for its end. `requested` is printed if the command does not wait.
 async fn request_one<B>(
     context: &Context,
-    call: Call<Power, B>,
+    call: ApiCall<Power, B>,
     pace: &Pace,
     mode: Mode,
     requested: &str,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     if mode.dry_run || pace.no_wait {
         return mode.write_briefly(context, call, requested).await;
     }
@@ -268,7 +268,7 @@ async fn request_one<B>(
 }
 
 /// What a person should know before the power of a machine is cut. None if it is off.
-pub async fn effect_of_cut(context: &Context, machine: &str) -> Result<Option<String>, Error> {
+pub async fn effect_of_cut(context: &Context, machine: &str) -> Result<Option<String>, CliError> {
     let power = ask(context, machine, true).await?;
     let verb = match (&power.state, &power.problem) {
         (Some(Switched::Off), None) => return Ok(None),
@@ -282,7 +282,7 @@ pub async fn effect_of_cut(context: &Context, machine: &str) -> Result<Option<St
 }
 
 pub async fn ask(context: &Context, machine: &str, fresh: bool) -> Result<Power, ClientError> {
-    let call = Call::to(&GET_POWER, &[machine]).with(&PowerQuery { fresh });
+    let call = ApiCall::to(&GET_POWER, &[machine]).with(&PowerQuery { fresh });
     context
         .client
         .ask(if fresh { call.patience(ASK_WAIT) } else { call })
@@ -290,7 +290,7 @@ pub async fn ask(context: &Context, machine: &str, fresh: bool) -> Result<Power,
 }
 
 /// The power of the machines that meet a condition, as it is stored.
-async fn stored(context: &Context, condition: &str) -> Result<Vec<Power>, Error> {
+async fn stored(context: &Context, condition: &str) -> Result<Vec<Power>, CliError> {
     let found = pages(
         context,
         search("machines", Some(condition)).query("fields", "power"),
@@ -301,10 +301,10 @@ async fn stored(context: &Context, condition: &str) -> Result<Vec<Power>, Error>
 }
 
 /// The named machines, or the selected ones that have a BMC. There is at least one.
-pub async fn with_bmc(context: &Context, machines: Machines) -> Result<Vec<String>, Error> {
+pub async fn with_bmc(context: &Context, machines: Machines) -> Result<Vec<String>, CliError> {
     let names = machines.narrowed("power").find(context, "machines").await?;
     if names.is_empty() {
-        return Err(Error::NotFound(NONE_SELECTED.to_owned()));
+        return Err(CliError::NotFound(NONE_SELECTED.to_owned()));
     }
     Ok(names)
 }
@@ -314,7 +314,7 @@ fn is_open(power: &Power) -> bool {
 }
 
 /// The power of a machine when its order has ended.
-pub async fn wait_for(context: &Context, machine: &str) -> Result<Power, Error> {
+pub async fn wait_for(context: &Context, machine: &str) -> Result<Power, CliError> {
     until(GOES_ON, async || {
         Ok(Some(ask(context, machine, false).await?).filter(|it| !is_open(it)))
     })
@@ -322,16 +322,16 @@ pub async fn wait_for(context: &Context, machine: &str) -> Result<Power, Error> 
 }
 
 /// How the order of a machine has ended. It is an error unless it is done.
-pub fn ending(power: &Power) -> Result<String, Error> {
+pub fn ending(power: &Power) -> Result<String, CliError> {
     let order = power.order.clone().unwrap_or_default();
     let (machine, why) = (&power.machine, order.why.unwrap_or_default());
     match order.phase {
-        Progress::Done => Ok(format!("{machine}: {why}")),
-        Progress::Unknown => Err(Error::Failed(format!(
+        PowerProgress::Done => Ok(format!("{machine}: {why}")),
+        PowerProgress::Unknown => Err(CliError::Failed(format!(
             "{machine}: the outcome of `{}` is unknown: {why}",
             order.action
         ))),
-        phase => Err(Error::Failed(format!(
+        phase => Err(CliError::Failed(format!(
             "{machine}: `{}` {phase}: {why}",
             order.action
         ))),
@@ -339,7 +339,7 @@ pub fn ending(power: &Power) -> Result<String, Error> {
 }
 
 /// Waits for the orders of a batch, and puts how each has ended in place of its outcome.
-pub async fn follow(context: &Context, batch: &str, sent: &mut Outcomes) -> Result<(), Error> {
+pub async fn follow(context: &Context, batch: &str, sent: &mut Outcomes) -> Result<(), CliError> {
     let of_batch = format!("power.order.batch={}", quoted(batch));
     let bar = crate::progress::with_bar(indicatif::ProgressBar::new(sent.items.len() as u64));
     until(GOES_ON, async || {
@@ -380,7 +380,7 @@ pub async fn follow(context: &Context, batch: &str, sent: &mut Outcomes) -> Resu
     Ok(())
 }
 
-async fn status(context: &Context, machines: Machines, fresh: bool) -> Result<(), Error> {
+async fn status(context: &Context, machines: Machines, fresh: bool) -> Result<(), CliError> {
     let machines = machines.narrowed("power");
     let all = match machines.selector.condition()? {
         Some(condition) if !fresh => stored(context, &condition).await?,
@@ -408,9 +408,9 @@ async fn status(context: &Context, machines: Machines, fresh: bool) -> Result<()
     let failed = Vec::from_iter(all.iter().filter(|it| fresh && it.problem.is_some()));
     match failed.as_slice() {
         [] => Ok(()),
-        [one] if all.len() == 1 => Err(Error::Failed(one.problem.clone().unwrap_or_default())),
-        _ if failed.len() == all.len() => Err(Error::Failed("no BMC can be used".to_owned())),
-        _ => Err(Error::PartlyDone(format!(
+        [one] if all.len() == 1 => Err(CliError::Failed(one.problem.clone().unwrap_or_default())),
+        _ if failed.len() == all.len() => Err(CliError::Failed("no BMC can be used".to_owned())),
+        _ => Err(CliError::PartlyDone(format!(
             "{} of {} BMCs cannot be used",
             failed.len(),
             all.len()
@@ -439,13 +439,13 @@ fn row(power: &Power) -> Vec<String> {
     ]
 }
 
-async fn cancel(context: &Context, machines: Machines, flash_ended: bool) -> Result<(), Error> {
-    let call = |machine: &str| Call::to(&CANCEL_POWER, &[machine]);
+async fn cancel(context: &Context, machines: Machines, flash_ended: bool) -> Result<(), CliError> {
+    let call = |machine: &str| ApiCall::to(&CANCEL_POWER, &[machine]);
     if flash_ended {
         for machine in &machines.keys {
             context
                 .client
-                .send(Call::to(&CONFIRM_FLASH_ENDED, &[machine]))
+                .send(ApiCall::to(&CONFIRM_FLASH_ENDED, &[machine]))
                 .await?;
             context
                 .printer

@@ -1,7 +1,7 @@
 //! `muster machines raid`: reads RAID volumes, compares them with the wanted ones, and applies these.
 
 use clap::Subcommand;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::RAID_PARAM;
 use muster_types::bulk::{BULK_RAID_MACHINES, RaidAll};
 use muster_types::power::{APPLY_RAID, GET_RAID, Raid, RaidRequest, RaidVolume, VolumeChange};
@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::power::{ASK_WAIT, PowerTargets, with_bmc};
 use crate::resource::{Machines, MachinesOrAll, each};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 const VOLUME_COLUMNS: [&str; 5] = ["controller", "name", "level", "drives", "wwn"];
 const DRIVE_COLUMNS: [&str; 7] = [
@@ -59,7 +59,7 @@ pub enum RaidCommand {
     },
 }
 
-pub async fn run(context: &Context, command: RaidCommand) -> Result<(), Error> {
+pub async fn run(context: &Context, command: RaidCommand) -> Result<(), CliError> {
     match command {
         RaidCommand::Get {
             machines,
@@ -90,12 +90,12 @@ pub async fn run(context: &Context, command: RaidCommand) -> Result<(), Error> {
     }
 }
 
-async fn read(context: &Context, machine: &str) -> Result<Raid, Error> {
-    let call = Call::to(&GET_RAID, &[machine]).patience(ASK_WAIT);
+async fn read(context: &Context, machine: &str) -> Result<Raid, CliError> {
+    let call = ApiCall::to(&GET_RAID, &[machine]).patience(ASK_WAIT);
     Ok(context.client.ask(call).await?)
 }
 
-async fn diff(context: &Context, machines: &[String]) -> Result<(), Error> {
+async fn diff(context: &Context, machines: &[String]) -> Result<(), CliError> {
     let answers = each::read_all(machines, async |machine| read(context, machine).await).await?;
     let (mut rows, mut has_problem) = (Vec::new(), false);
     for (_, raid) in &answers {
@@ -119,7 +119,7 @@ async fn diff(context: &Context, machines: &[String]) -> Result<(), Error> {
     }
     each::check_all_read(machines, answers.len())?;
     if differs || has_problem {
-        Err(Error::Differs)
+        Err(CliError::Differs)
     } else {
         Ok(())
     }
@@ -131,11 +131,11 @@ fn row(machine: &str, volume: &RaidVolume) -> Value {
     row
 }
 
-async fn apply(context: &Context, targets: &PowerTargets, erase: bool) -> Result<(), Error> {
-    let for_one = |machine: &str| Call::to(&APPLY_RAID, &[machine]).body(&RaidRequest { erase });
+async fn apply(context: &Context, targets: &PowerTargets, erase: bool) -> Result<(), CliError> {
+    let for_one = |machine: &str| ApiCall::to(&APPLY_RAID, &[machine]).body(&RaidRequest { erase });
     let for_all = |at_once, batch| {
         (
-            Call::to(&BULK_RAID_MACHINES, &[]),
+            ApiCall::to(&BULK_RAID_MACHINES, &[]),
             RaidAll {
                 erase,
                 at_once,

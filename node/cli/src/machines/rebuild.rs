@@ -1,7 +1,7 @@
 //! `muster machines rebuild`.
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::claims::{Claim, ClaimedMachine, REBUILD_CLAIM, Rebuild};
 use muster_types::lifecycle::PlannedEffect;
 
@@ -10,7 +10,7 @@ use crate::duration::Timeout;
 use crate::requests::{forced, read, warn};
 use crate::resource::consent::{Consent, Review};
 use crate::resource::{MachinesOrAll, plan};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 const GOES_ON: &str = "the cluster goes on with the installs; see `muster machines list`";
 
@@ -46,7 +46,7 @@ pub struct RebuildOptions {
     timeout: Timeout,
 }
 
-pub async fn run(context: &Context, options: RebuildOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: RebuildOptions) -> Result<(), CliError> {
     let (mode, inputs) = (options.consent.mode, options.inputs.read(context).await?);
     let mut rebuild = Rebuild {
         machines: super::release::claimed(context, options.only.machines, Some(&options.holder))
@@ -61,8 +61,12 @@ pub async fn run(context: &Context, options: RebuildOptions) -> Result<(), Error
         replace: options.replace,
         power: options.power,
     };
-    let call =
-        |rebuild: &Rebuild| forced(Call::to(&REBUILD_CLAIM, &[]).body(rebuild), options.force);
+    let call = |rebuild: &Rebuild| {
+        forced(
+            ApiCall::to(&REBUILD_CLAIM, &[]).body(rebuild),
+            options.force,
+        )
+    };
     let review = |claim: &Claim| Review {
         plan: claim.plan.clone(),
         warnings: claim.warnings.clone(),
@@ -115,7 +119,7 @@ fn installed_by(claim: &Claim) -> Vec<String> {
     installed.map(|planned| planned.machine.clone()).collect()
 }
 
-async fn wait(context: &Context, rebuilt: &Claim) -> Result<(), Error> {
+async fn wait(context: &Context, rebuilt: &Claim) -> Result<(), CliError> {
     let names = installed_by(rebuilt);
     let is_rebuilt = |machine: &ClaimedMachine| names.contains(&machine.name);
     let answer =

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::claims::{
     ClaimsQuery, LIST_POOLED, PoolState, PooledMachine, PooledMachinePage, RELEASE_MACHINES,
     Release,
@@ -15,7 +15,7 @@ use crate::duration::Timeout;
 use crate::requests::warn;
 use crate::resource::consent::{Consent, Review};
 use crate::resource::{Machines, plan, until};
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 const GOES_ON: &str = "the cluster goes on with the release; see `muster machines claims`";
 
@@ -37,7 +37,7 @@ pub struct ReleaseOptions {
     timeout: Timeout,
 }
 
-pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), CliError> {
     let mode = options.consent.mode;
     let is_selected = !options.machines.selector.is_empty();
     let release = Release {
@@ -45,7 +45,7 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error
         holder: options.holder,
         claim: None,
     };
-    let call = Call::to(&RELEASE_MACHINES, &[]).body(&release);
+    let call = ApiCall::to(&RELEASE_MACHINES, &[]).body(&release);
     if is_selected && !options.consent.asks() {
         options.consent.require(effect(&release.machines))?;
     }
@@ -80,7 +80,7 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error
     } else {
         failures(&page.items)
     };
-    Error::unless_all_done(
+    CliError::unless_all_done(
         page.items.len().saturating_sub(failures.len()),
         failures.len(),
         failures.join("\nmuster: "),
@@ -92,7 +92,7 @@ pub async fn claimed(
     context: &Context,
     mut machines: Machines,
     holder: Option<&str>,
-) -> Result<Vec<String>, Error> {
+) -> Result<Vec<String>, CliError> {
     if !machines.selector.is_empty() {
         machines = machines.narrowed("claim.phase = held");
         if let Some(holder) = holder {
@@ -104,7 +104,7 @@ pub async fn claimed(
         eprintln!("muster: skipping {name}: it is in maintenance");
     }
     if names.is_empty() && !machines.is_empty() {
-        return Err(Error::NotFound(
+        return Err(CliError::NotFound(
             "no machine is left; nothing was done".to_owned(),
         ));
     }
@@ -143,11 +143,11 @@ async fn until_ended(
     context: &Context,
     holder: Option<String>,
     released: &[PooledMachine],
-) -> Result<Vec<String>, Error> {
+) -> Result<Vec<String>, CliError> {
     let uuids = BTreeSet::from_iter(released.iter().map(|it| it.uuid.as_str()));
     let query = ClaimsQuery { holder, pool: None };
     until(GOES_ON, async || {
-        let call = Call::to(&LIST_POOLED, &[]).with(&query);
+        let call = ApiCall::to(&LIST_POOLED, &[]).with(&query);
         let mut machines = context.client.ask(call).await?.page.items;
         machines.retain(|it| uuids.contains(it.uuid.as_str()));
         let has_ended = machines.iter().all(|it| it.phase != PoolState::Releasing);

@@ -1,18 +1,18 @@
 //! `muster machines storage`: the plan for the disks of a machine, as `lsblk` would show it.
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::storage::{DiskAction, GET_MACHINE_STORAGE, MachineStorage, StorageDevice};
 
 use crate::output::with_header;
 use crate::requests::read;
 use crate::resource::{Machines, each};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 const HEADER: [&str; 7] = ["NAME", "TYPE", "SIZE", "FS", "MOUNT", "INSTALL", "DISK"];
 
-pub async fn run(context: &Context, machines: &Machines) -> Result<(), Error> {
+pub async fn run(context: &Context, machines: &Machines) -> Result<(), CliError> {
     let ask = async |machine: &str| {
-        let call = Call::to(&GET_MACHINE_STORAGE, &[machine]);
+        let call = ApiCall::to(&GET_MACHINE_STORAGE, &[machine]);
         Ok(context.client.json(call).await?)
     };
     each::show(context, machines, ask, |answer| {
@@ -21,7 +21,7 @@ pub async fn run(context: &Context, machines: &Machines) -> Result<(), Error> {
     .await
 }
 
-fn print(context: &Context, storage: &MachineStorage) -> Result<(), Error> {
+fn print(context: &Context, storage: &MachineStorage) -> Result<(), CliError> {
     let devices = &storage.devices;
     if !devices.is_empty() {
         let rows = devices

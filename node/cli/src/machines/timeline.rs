@@ -1,6 +1,6 @@
 //! `muster machines timeline` and `boots`: the steps of boots, in words.
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::machines::{Boot, BootStep, Fact, GET_TIMELINE, LIST_BOOTS};
 use muster_types::values::to_json;
 use serde_json::{Value, json};
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::output::friendly;
 use crate::requests::{items, pages, read};
 use crate::resource::{Machines, each};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// The columns of [`row`].
 pub const COLUMNS: &[&str] = &["at", "step", "detail", "node"];
@@ -17,7 +17,7 @@ const CSV_COLUMNS: &[&str] = &[
     "at", "node", "fact", "boots", "attempt", "address", "name", "path", "phase", "why", "times",
 ];
 
-pub async fn print(context: &Context, machines: &Machines) -> Result<(), Error> {
+pub async fn print(context: &Context, machines: &Machines) -> Result<(), CliError> {
     if context.printer.is_table() {
         let rows =
             async |machine: &str| Ok(steps(context, machine).await?.iter().map(row).collect());
@@ -27,15 +27,15 @@ pub async fn print(context: &Context, machines: &Machines) -> Result<(), Error> 
         Ok(items(
             context
                 .client
-                .json(Call::to(&GET_TIMELINE, &[machine]))
+                .json(ApiCall::to(&GET_TIMELINE, &[machine]))
                 .await?,
         ))
     };
     each::list(context, machines, CSV_COLUMNS, rows).await
 }
 
-pub async fn print_boots(context: &Context) -> Result<(), Error> {
-    let mut boots = pages(context, Call::to(&LIST_BOOTS, &[]), None).await?;
+pub async fn print_boots(context: &Context) -> Result<(), CliError> {
+    let mut boots = pages(context, ApiCall::to(&LIST_BOOTS, &[]), None).await?;
     let is_table = context.printer.is_table();
     for json in boots.iter_mut().filter(|_| !context.printer.for_programs()) {
         let mut boot: Boot = read(json)?;
@@ -54,10 +54,10 @@ pub async fn print_boots(context: &Context) -> Result<(), Error> {
 }
 
 /// The last steps of a machine, the oldest first.
-pub async fn steps(context: &Context, machine: &str) -> Result<Vec<BootStep>, Error> {
+pub async fn steps(context: &Context, machine: &str) -> Result<Vec<BootStep>, CliError> {
     Ok(context
         .client
-        .ask(Call::to(&GET_TIMELINE, &[machine]))
+        .ask(ApiCall::to(&GET_TIMELINE, &[machine]))
         .await?
         .items)
 }

@@ -13,10 +13,10 @@ use super::listed::Folder;
 use super::mirror::{Address, Mirror};
 use super::rules::{Apt, Fetch, Listed, Rules, Systems};
 use super::signature::Trust;
-use super::source::Source;
+use super::source::MediumSource;
 use super::store::{Destination, StoreOptions};
 use super::{build, host, keys, recognise, site, unwritable};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What `add` takes.
 #[derive(Debug, Args)]
@@ -42,15 +42,15 @@ pub struct AddOptions {
     #[command(flatten)]
     store: StoreOptions,
     #[command(flatten)]
-    build: build::Options,
+    build: build::MediaBuildOptions,
 }
 
-pub async fn run(context: &Context, options: &AddOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: &AddOptions) -> Result<(), CliError> {
     let system = &options.system;
     let systems = super::systems(context).await?;
     let rules = systems.rules_on(system, options.arch)?;
     let Some(fetch) = &rules.fetch else {
-        return Err(Error::Usage(format!(
+        return Err(CliError::Usage(format!(
             "`{system}` has no public mirror; get its ISO from the publisher, and run `muster media import FILE.iso`"
         )));
     };
@@ -74,7 +74,7 @@ pub async fn run(context: &Context, options: &AddOptions) -> Result<(), Error> {
 
 impl AddOptions {
     /// Refuses flags that would have no effect.
-    fn check_flags(&self, fetch: &Fetch) -> Result<(), Error> {
+    fn check_flags(&self, fetch: &Fetch) -> Result<(), CliError> {
         let problem = match fetch {
             Fetch::Build(_) if self.sha256.is_some() || !self.keyring.is_empty() => {
                 "is built from packages that apt checks; leave out --sha256 and --keyring"
@@ -84,7 +84,7 @@ impl AddOptions {
             }
             _ => return Ok(()),
         };
-        Err(Error::Usage(format!("`{}` {problem}", self.system)))
+        Err(CliError::Usage(format!("`{}` {problem}", self.system)))
     }
 }
 
@@ -99,7 +99,7 @@ struct Adding<'a> {
 }
 
 impl Adding<'_> {
-    async fn by_apt(self, apt: &Apt) -> Result<(), Error> {
+    async fn by_apt(self, apt: &Apt) -> Result<(), CliError> {
         let (system, proxy) = (&self.rules.system, self.options.proxy.as_deref());
         let trust = self.trust(system, "InRelease").await?;
         let mirror = match self.named_mirror(system) {
@@ -110,13 +110,13 @@ impl Adding<'_> {
         };
         let release = Release::checked(&mirror, &apt.suite, &trust).await?;
         let build = release.fetch(&self.cache, apt).await?;
-        let mut source = Source::new(None, build.files);
+        let mut source = MediumSource::new(None, build.files);
         let mut medium = self.describe(&mut source)?;
         medium.version = build.version.or(medium.version);
         medium.mirror = Some(mirror.address.to_string());
         match check::against(&mirror, apt, &medium).await {
             Fit::Outdated(why) => {
-                return Err(Error::Failed(format!(
+                return Err(CliError::Failed(format!(
                     "this installer would fail: {why}. Try again later, or use another mirror"
                 )));
             }
@@ -128,7 +128,7 @@ impl Adding<'_> {
         self.destination.store(medium, source, None).await
     }
 
-    async fn by_list(self, listed: &Listed) -> Result<(), Error> {
+    async fn by_list(self, listed: &Listed) -> Result<(), CliError> {
         let system = &self.rules.system;
         let mut name = listed.mirror.as_ref().unwrap_or(system);
         if self.named_mirror(name).is_none() && self.named_mirror(system).is_some() {
@@ -183,7 +183,7 @@ impl Adding<'_> {
         Ok(())
     }
 
-    async fn by_building(self, recipe: &super::rules::Recipe) -> Result<(), Error> {
+    async fn by_building(self, recipe: &super::rules::Recipe) -> Result<(), CliError> {
         let AddOptions {
             system,
             arch,
@@ -209,7 +209,7 @@ impl Adding<'_> {
         self.destination.store(medium, source, None).await
     }
 
-    fn describe(&self, source: &mut Source) -> Result<Medium, Error> {
+    fn describe(&self, source: &mut MediumSource) -> Result<Medium, CliError> {
         Ok(recognise::as_system(
             source,
             std::slice::from_ref(self.rules),
@@ -225,7 +225,7 @@ impl Adding<'_> {
     }
 
     /// The publisher's URL, which takes the place of the mirror `name`.
-    fn download_site(&self, name: &str, listed: &Listed) -> Result<String, Error> {
+    fn download_site(&self, name: &str, listed: &Listed) -> Result<String, CliError> {
         if let Some(url) = &self.rules.download_site {
             let shown = Address::parse(url)?;
             eprintln!("muster: the site has no mirror for {name}; using {shown}");
@@ -234,7 +234,7 @@ impl Adding<'_> {
         let system = &self.rules.system;
         let newest = Systems::built_in()?.rules_on(system, self.rules.arch);
         if newest.is_ok_and(|rules| rules.download_site.is_some()) {
-            return Err(Error::Usage(format!(
+            return Err(CliError::Usage(format!(
                 "the site's version of content pack `{system}` names no download site; run `muster content upgrade`, \
                  or `muster media mirror {name} URL`"
             )));
@@ -243,7 +243,7 @@ impl Adding<'_> {
     }
 
     /// The keys of `--keyring`, or else those of this host, the content and the site.
-    async fn trust(&self, mirror: &str, vouched: &'static str) -> Result<Trust, Error> {
+    async fn trust(&self, mirror: &str, vouched: &'static str) -> Result<Trust, CliError> {
         let mut all: Vec<_> = self
             .options
             .keyring
@@ -279,8 +279,8 @@ impl Adding<'_> {
     }
 }
 
-fn no_mirror(name: &str, folder: &str) -> Error {
-    Error::Usage(format!(
+fn no_mirror(name: &str, folder: &str) -> CliError {
+    CliError::Usage(format!(
         "the site has no mirror for `{name}`; run `muster media mirror {name} URL`, with the URL of the folder that \
          contains {folder}/"
     ))

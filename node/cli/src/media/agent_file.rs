@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use muster_model::Arch;
 
-use crate::Error;
+use crate::CliError;
 
 /// Where the packages have the agent.
 const PACKAGED: &str = "/usr/lib/muster";
@@ -26,19 +26,19 @@ impl AgentFile {
         given: Option<&Path>,
         wanted: Option<Arch>,
         how_to_name: &str,
-    ) -> Result<Self, Error> {
+    ) -> Result<Self, CliError> {
         let usual = wanted.unwrap_or_default();
         let path = given.map(Path::to_owned).or_else(|| installed(usual));
         let Some(path) = path.and_then(|path| path.canonicalize().ok()) else {
             let suffix = suffix(usual);
-            return Err(Error::Usage(format!(
+            return Err(CliError::Usage(format!(
                 "the agent is not there; get it from a release or run `make agent{suffix}` in a clone of Muster, then \
                  {how_to_name} target/bin/muster-agent{suffix}"
             )));
         };
         match arch_of(&path).filter(|arch| wanted.is_none_or(|wanted| wanted == *arch)) {
             Some(arch) => Ok(Self { path, arch }),
-            None => Err(Error::Usage(format!(
+            None => Err(CliError::Usage(format!(
                 "{} is no Linux program for {}",
                 path.display(),
                 wanted.map_or_else(|| "x86_64 or arm64".to_owned(), |arch| arch.to_string())

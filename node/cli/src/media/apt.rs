@@ -14,7 +14,7 @@ use super::rules::{Apt, Images};
 use super::signature::Trust;
 use super::sums::{self, Sums};
 use super::{unpack, unreadable};
-use crate::Error;
+use crate::CliError;
 
 /// The most bytes of an unpacked index. Debian's largest has an eighth of this.
 const INDEX_MAX: u64 = 512 << 20;
@@ -35,11 +35,11 @@ pub struct Release<'a> {
 
 impl<'a> Release<'a> {
     /// The release as its publisher has signed it.
-    pub async fn checked(mirror: &'a Mirror, suite: &str, trust: &Trust) -> Result<Self, Error> {
+    pub async fn checked(mirror: &'a Mirror, suite: &str, trust: &Trust) -> Result<Self, CliError> {
         let release = Self::read(mirror, suite, |url, bytes| trust.text(url, bytes, None)).await?;
         if ![release.field("Codename"), release.field("Suite")].contains(&Some(suite)) {
             let url = mirror.shown(&release.folder);
-            return Err(Error::Failed(format!(
+            return Err(CliError::Failed(format!(
                 "{url} has another release than {suite}; use another mirror"
             )));
         }
@@ -57,7 +57,7 @@ impl<'a> Release<'a> {
     async fn read(
         mirror: &'a Mirror,
         suite: &str,
-        text_of: impl Fn(&str, &[u8]) -> Result<String, Error>,
+        text_of: impl Fn(&str, &[u8]) -> Result<String, CliError>,
     ) -> Result<Self, FetchError> {
         let folder = format!("dists/{suite}");
         let path = format!("{folder}/InRelease");
@@ -156,8 +156,9 @@ impl<'a> Release<'a> {
             }
             file => File::open(file?).map(MultiGzDecoder::new).and_then(text),
         };
-        Ok(text
-            .map_err(|error| Error::Failed(format!("cannot unpack the index {path}: {error}")))?)
+        Ok(text.map_err(|error| {
+            CliError::Failed(format!("cannot unpack the index {path}: {error}"))
+        })?)
     }
 
     async fn unpacked(&self, cache: &Cache, apt: &Apt) -> Result<Build, FetchError> {
@@ -188,7 +189,7 @@ impl<'a> Release<'a> {
             let package = cache.fetch(self.mirror, path, sha256).await?;
             let done = unpack::package(&package, wanted);
             done.map_err(|error| {
-                Error::Failed(format!("cannot unpack the package {name}: {error}"))
+                CliError::Failed(format!("cannot unpack the package {name}: {error}"))
             })?;
         }
         Ok(Build {

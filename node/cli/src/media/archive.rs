@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use super::cache::Cache;
 use super::{FILES_MAX, unreadable, unwritable};
-use crate::Error;
+use crate::CliError;
 use crate::terminal::one_line;
 
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
@@ -46,7 +46,7 @@ pub struct Unpacked(TempDir);
 
 impl Unpacked {
     /// Unpacks an archive into the cache, where there is more room than in /tmp.
-    pub fn new(file: &Path) -> Result<Self, Error> {
+    pub fn new(file: &Path) -> Result<Self, CliError> {
         let cache = Cache::open()?;
         let folder = tempfile::tempdir_in(cache.dir()).map_err(unwritable(cache.dir()))?;
         let contents = contents(file).map_err(unreadable(file))?;
@@ -54,7 +54,7 @@ impl Unpacked {
             crate::reserve::guard(cache.dir()).around(contents),
             folder.path(),
         )
-        .map_err(|error| Error::Failed(format!("cannot unpack {}: {error}", file.display())))?;
+        .map_err(|error| CliError::Failed(format!("cannot unpack {}: {error}", file.display())))?;
         Ok(Self(folder))
     }
 

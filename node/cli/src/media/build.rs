@@ -13,7 +13,7 @@ use muster_content::media::rules::Recipe;
 use muster_model::Arch;
 
 use super::AgentFile;
-use crate::{Error, progress};
+use crate::{CliError, progress};
 
 macro_rules! scripts {
     ($($name:literal),*) => {
@@ -50,7 +50,7 @@ const REFUSED: i32 = 2;
 /// The flags of `media add` for media that are built.
 #[derive(Clone, Debug, Default, clap::Args)]
 #[group(id = "build")]
-pub struct Options {
+pub struct MediaBuildOptions {
     /// Your own disk image with cloud-init: qcow2, or raw, also compressed with gzip, xz or zstd.
     #[arg(long, value_name = "FILE")]
     disk: Option<PathBuf>,
@@ -70,7 +70,7 @@ pub struct Options {
     rebuild: bool,
 }
 
-impl Options {
+impl MediaBuildOptions {
     /// Whether one of the flags was given.
     pub fn any(&self) -> bool {
         self.disk.is_some()
@@ -104,24 +104,24 @@ impl Options {
 /// Fills the empty directory `out` with the files of a medium. The scripts show their progress on stderr.
 pub fn make(
     recipe: &Recipe,
-    options: &Options,
+    options: &MediaBuildOptions,
     arch: Arch,
     mirror: Option<&str>,
     proxy: Option<&str>,
     out: &Path,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     if *recipe == Recipe::Diskless && options.disk.is_some() {
-        return Err(Error::Usage(
+        return Err(CliError::Usage(
             "a disk image cannot run from memory; give a root archive or a container image with --root".to_owned(),
         ));
     }
     let takes_image = matches!(recipe, Recipe::Disk | Recipe::Diskless);
     if !takes_image && (options.disk.is_some() || options.root.is_some()) {
-        return Err(Error::Usage(
+        return Err(CliError::Usage(
             "this OS writes no image; leave out --disk and --root".to_owned(),
         ));
     }
-    let cannot_run = |error| Error::Failed(format!("cannot run the build scripts: {error}"));
+    let cannot_run = |error| CliError::Failed(format!("cannot run the build scripts: {error}"));
     let scripts = unpack().map_err(cannot_run)?;
     let mut command = Command::new("bash");
     command.arg(scripts.path().join("medium.sh"));
@@ -145,7 +145,7 @@ pub fn make(
             command.env("AGENT", agent.path);
         }
         (_, Some(_)) => {
-            return Err(Error::Usage(
+            return Err(CliError::Usage(
                 "only the discovery system has an agent; leave out --agent".to_owned(),
             ));
         }
@@ -161,8 +161,8 @@ pub fn make(
     let problem = "the installer image was not built; the reason is above".to_owned();
     match status.map_err(cannot_run)?.code() {
         Some(0) => Ok(()),
-        Some(REFUSED) => Err(Error::Usage(problem)),
-        _ => Err(Error::Failed(problem)),
+        Some(REFUSED) => Err(CliError::Usage(problem)),
+        _ => Err(CliError::Failed(problem)),
     }
 }
 
@@ -200,14 +200,14 @@ fn run_with_progress(mut command: Command) -> io::Result<ExitStatus> {
 }
 
 /// The user's root archive, or an image in a registry. skopeo would ask Docker Hub for one that names no registry.
-fn root_source(given: &Path) -> Result<PathBuf, Error> {
+fn root_source(given: &Path) -> Result<PathBuf, CliError> {
     let Some(reference) = given
         .to_str()
         .and_then(|text| text.strip_prefix("docker://"))
     else {
         return match given.exists() || !given.to_string_lossy().contains(':') {
             true => own_file("--root", given),
-            false => Err(Error::Usage(format!(
+            false => Err(CliError::Usage(format!(
                 "--root {}: there is no such file; give the path of an archive, or docker://REGISTRY/NAME:TAG",
                 given.display()
             ))),
@@ -222,12 +222,12 @@ fn root_source(given: &Path) -> Result<PathBuf, Error> {
         }
         _ => "name the registry too, as in docker://registry.example.org/os/compute:12",
     };
-    Err(Error::Usage(format!("--root: {problem}")))
+    Err(CliError::Usage(format!("--root: {problem}")))
 }
 
 /// The absolute path of the user's image, which no tool takes for a flag or a URL.
-fn own_file(flag: &str, file: &Path) -> Result<PathBuf, Error> {
-    let refused = |problem: &str| Error::Usage(format!("{flag} {}: {problem}", file.display()));
+fn own_file(flag: &str, file: &Path) -> Result<PathBuf, CliError> {
+    let refused = |problem: &str| CliError::Usage(format!("{flag} {}: {problem}", file.display()));
     if file.is_dir() {
         return Err(refused("this is a directory; name an image or an archive"));
     }

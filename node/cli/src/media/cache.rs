@@ -12,7 +12,7 @@ use rustix::fs::{FlockOperation, flock};
 use super::mirror::{FetchError, Mirror};
 use super::unwritable;
 use crate::resource::upload;
-use crate::{Error, reserve};
+use crate::{CliError, reserve};
 
 /// How long a file stays that nobody uses.
 const KEPT: Duration = Duration::from_secs(14 * 24 * 3600);
@@ -27,13 +27,13 @@ pub struct Cache(PathBuf);
 
 impl Cache {
     /// Opens the cache, and deletes old files.
-    pub fn open() -> Result<Self, Error> {
+    pub fn open() -> Result<Self, CliError> {
         let named = std::env::var_os("XDG_CACHE_HOME")
             .map(PathBuf::from)
             .filter(|it| it.is_absolute());
         let base = named.or_else(|| Some(std::env::home_dir()?.join(".cache")));
         let base = base.ok_or_else(|| {
-            Error::Usage("there is no folder for downloads; set XDG_CACHE_HOME".to_owned())
+            CliError::Usage("there is no folder for downloads; set XDG_CACHE_HOME".to_owned())
         })?;
         let dir = base.join("muster/downloads");
         let entries = fs::create_dir_all(&dir).and_then(|()| fs::read_dir(&dir));
@@ -128,11 +128,11 @@ struct Download<'a> {
 }
 
 impl Download<'_> {
-    fn length(&self) -> Result<u64, Error> {
+    fn length(&self) -> Result<u64, CliError> {
         Ok(self.file.metadata().map_err(unwritable(self.place))?.len())
     }
 
-    fn clear(&self) -> Result<(), Error> {
+    fn clear(&self) -> Result<(), CliError> {
         self.file.set_len(0).map_err(unwritable(self.place))
     }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use futures::future::join_all;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_input::outdated_advice;
 use muster_model::Medium;
 use muster_types::objects::{GET_OBJECT, PATCH_OBJECT, PatchBody};
@@ -17,7 +17,7 @@ use super::mirror::{FetchError, Mirror};
 use super::rules::{Apt, Fetch};
 use super::{call, host, site};
 use crate::resource::Mode;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// How long `media check` waits for a mirror, and how long the order of an install does.
 const CHECK_WAIT: Duration = Duration::from_secs(60);
@@ -45,7 +45,7 @@ pub enum Fit {
     Unknown(String),
 }
 
-pub async fn run(context: &Context, options: &CheckOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: &CheckOptions) -> Result<(), CliError> {
     let media = match &options.key {
         Some(name) => vec![site::medium(context, name).await?],
         None => site::media(context).await?,
@@ -65,27 +65,27 @@ pub async fn run(context: &Context, options: &CheckOptions) -> Result<(), Error>
     options.mode.remind();
     match problems.is_empty() {
         true => Ok(()),
-        false => Err(Error::Failed(problems.join("\nmuster: "))),
+        false => Err(CliError::Failed(problems.join("\nmuster: "))),
     }
 }
 
 /// Marks the outdated media of a bootenv, so that the node refuses the order that follows. A mirror that does not
 /// answer stops nothing: machines may reach it although this host does not.
-pub async fn before_install(context: &Context, bootenv: &str, mode: Mode) -> Result<(), Error> {
+pub async fn before_install(context: &Context, bootenv: &str, mode: Mode) -> Result<(), CliError> {
     // The order itself says what is wrong with the bootenv or the cluster.
-    let asked = Call::to(&GET_OBJECT, &["bootenvs", bootenv]).once();
+    let asked = ApiCall::to(&GET_OBJECT, &["bootenvs", bootenv]).once();
     let bootenv = context.client.json(asked).await.unwrap_or_default();
     let Some(system) = bootenv["system"].as_str() else {
         return Ok(());
     };
     match mark_outdated(context, system, mode).await {
         // The user may not read the media or their mirrors. The node still knows what the last check has found.
-        Err(Error::Api(ClientError::Problem { status: 403, .. })) => Ok(()),
+        Err(CliError::Api(ClientError::Problem { status: 403, .. })) => Ok(()),
         done => done,
     }
 }
 
-async fn mark_outdated(context: &Context, system: &str, mode: Mode) -> Result<(), Error> {
+async fn mark_outdated(context: &Context, system: &str, mode: Mode) -> Result<(), CliError> {
     let mut media = site::media(context).await?;
     media.retain(|it| it.system.as_deref() == Some(system));
     for (medium, fit) in media
@@ -113,7 +113,7 @@ async fn fits(
     media: &[Medium],
     proxy: Option<&str>,
     wait: Duration,
-) -> Result<Vec<Fit>, Error> {
+) -> Result<Vec<Fit>, CliError> {
     let systems = super::systems(context).await?;
     let mirrors = site::mirrors(context, &systems).await?;
     let fit = async |medium: &Medium| {
@@ -182,7 +182,7 @@ impl Fit {
     }
 
     /// Writes the result to the medium, unless somebody has replaced its files meanwhile.
-    async fn record(&self, context: &Context, medium: &Medium) -> Result<(), Error> {
+    async fn record(&self, context: &Context, medium: &Medium) -> Result<(), CliError> {
         let outdated = match self {
             Self::Current => None,
             Self::Outdated(why) => Some(why),

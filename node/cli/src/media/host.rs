@@ -5,10 +5,10 @@ use std::process::Command;
 use super::apt::Release;
 use super::mirror::{Address, FetchError, Mirror};
 use super::rules::Apt;
-use crate::Error;
+use crate::CliError;
 
 /// The first source of this host that is a mirror of this archive.
-pub async fn find(apt: &Apt, proxy: Option<&str>) -> Result<Option<Mirror>, Error> {
+pub async fn find(apt: &Apt, proxy: Option<&str>) -> Result<Option<Mirror>, CliError> {
     let mut failure = None;
     for address in sources(apt) {
         let mirror = as_apt_does(address, proxy)?;
@@ -25,7 +25,7 @@ pub async fn find(apt: &Apt, proxy: Option<&str>) -> Result<Option<Mirror>, Erro
 }
 
 /// The mirror at a URL. If this host has it as a source, it is reached in the same way.
-pub fn reach(apt: &Apt, url: &str, proxy: Option<&str>) -> Result<Mirror, Error> {
+pub fn reach(apt: &Apt, url: &str, proxy: Option<&str>) -> Result<Mirror, CliError> {
     let address = Address::parse(url)?;
     match sources(apt)
         .into_iter()
@@ -37,7 +37,7 @@ pub fn reach(apt: &Apt, url: &str, proxy: Option<&str>) -> Result<Mirror, Error>
     }
 }
 
-fn as_apt_does(address: Address, proxy: Option<&str>) -> Result<Mirror, Error> {
+fn as_apt_does(address: Address, proxy: Option<&str>) -> Result<Mirror, CliError> {
     let proxy = proxy.map(str::to_owned).or_else(|| proxy_for(&address));
     Mirror::new(address, proxy.as_deref())
 }

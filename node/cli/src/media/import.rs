@@ -6,11 +6,11 @@ use clap::Args;
 use muster_model::{Arch, BootFiles, Medium, Sha256};
 
 use super::rules::Systems;
-use super::source::Source;
+use super::source::MediumSource;
 use super::store::{Destination, StoreOptions};
 use super::{archive, recognise, unreadable};
 use crate::resource::upload;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What `import` takes.
 #[derive(Debug, Args)]
@@ -37,21 +37,21 @@ pub struct ImportOptions {
     store: StoreOptions,
 }
 
-pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), CliError> {
     let unpacked = options.unpack()?;
     let mut source = match &unpacked {
         Some(files) => super::open(&files.top())?,
         None => super::open(&options.file)?,
     };
     if options.sha256.is_some() && options.file.is_dir() {
-        return Err(Error::Usage(
+        return Err(CliError::Usage(
             "--sha256 works only for an ISO or an archive; leave it out".to_owned(),
         ));
     }
     let systems = super::systems(context).await?;
     let medium = options.describe(&mut source, &systems)?;
     if let Some(arch) = options.arch.filter(|arch| *arch != medium.arch) {
-        return Err(Error::Usage(format!(
+        return Err(CliError::Usage(format!(
             "this installer image is for {}, not for {arch}; leave out --arch",
             medium.arch
         )));
@@ -62,7 +62,7 @@ pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error
 }
 
 /// The medium, if the site knows its OS. Refuses one for whose architecture the site's content pack is too old.
-fn recognised(source: &mut Source, systems: &Systems) -> Result<Option<Medium>, Error> {
+fn recognised(source: &mut MediumSource, systems: &Systems) -> Result<Option<Medium>, CliError> {
     let medium = recognise::among(source, &systems.all_rules(super::warn))?;
     if medium.is_none()
         && let Some(newer) = recognise::among(source, &Systems::built_in()?.all_rules(drop))?
@@ -76,7 +76,7 @@ fn recognised(source: &mut Source, systems: &Systems) -> Result<Option<Medium>, 
 
 impl ImportOptions {
     /// The files of the archive, if the file is one.
-    fn unpack(&self) -> Result<Option<archive::Unpacked>, Error> {
+    fn unpack(&self) -> Result<Option<archive::Unpacked>, CliError> {
         if !archive::is_archive(&self.file) {
             return Ok(None);
         }
@@ -86,7 +86,7 @@ impl ImportOptions {
         archive::Unpacked::new(&self.file).map(Some)
     }
 
-    fn describe(&self, source: &mut Source, systems: &Systems) -> Result<Medium, Error> {
+    fn describe(&self, source: &mut MediumSource, systems: &Systems) -> Result<Medium, CliError> {
         let mut unknown = recognise::unknown(source);
         unknown.arch = self.arch.unwrap_or(unknown.arch);
         let Some(system) = &self.system else {
@@ -97,9 +97,9 @@ impl ImportOptions {
             None => systems.rules(system),
         };
         match (self.boot_files(source)?, rules) {
-            (None, Err(muster_content::Refusal::Usage(why))) => Err(Error::Usage(format!(
-                "{why}. For an OS of your own, add --kernel PATH"
-            ))),
+            (None, Err(muster_content::ContentRefusal::Usage(why))) => Err(CliError::Usage(
+                format!("{why}. For an OS of your own, add --kernel PATH"),
+            )),
             (None, rules) => Ok(recognise::as_system(source, &rules?)?),
             (Some(own), Ok(mut rules)) => {
                 for form in rules.iter_mut().flat_map(|it| &mut it.forms) {
@@ -120,7 +120,7 @@ impl ImportOptions {
     }
 
     /// The boot files that the user has named.
-    fn boot_files(&self, source: &Source) -> Result<Option<BootFiles>, Error> {
+    fn boot_files(&self, source: &MediumSource) -> Result<Option<BootFiles>, CliError> {
         let inside = |path: &String| path.trim_start_matches('/').to_owned();
         let boot = self.kernel.as_ref().map(|kernel| BootFiles {
             kernel: inside(kernel),
@@ -131,7 +131,7 @@ impl ImportOptions {
             .as_ref()
             .and_then(|boot| recognise::lacking(source, boot))
         {
-            Some(path) => Err(Error::Usage(format!(
+            Some(path) => Err(CliError::Usage(format!(
                 "{} has no file `{path}`; give a path inside it",
                 self.file.display()
             ))),
@@ -140,7 +140,7 @@ impl ImportOptions {
     }
 
     /// The name of the folder, or of the file without its ending.
-    fn stem(&self) -> Result<String, Error> {
+    fn stem(&self) -> Result<String, CliError> {
         let whole = self.file.canonicalize().map_err(unreadable(&self.file))?;
         if whole.is_dir() {
             return Ok(whole

@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::unreadable;
-use crate::Error;
+use crate::CliError;
 
 const BEGIN: &str = "-----BEGIN PGP PUBLIC KEY BLOCK-----";
 const END: &str = "-----END PGP PUBLIC KEY BLOCK-----";
@@ -18,7 +18,7 @@ const PUBLIC_KEY: [u8; 4] = [0x98, 0x99, 0x9a, 0xc6];
 const LINE_BYTES: usize = 48;
 
 /// The keys in a file, without armor.
-pub fn read(file: &Path) -> Result<Vec<u8>, Error> {
+pub fn read(file: &Path) -> Result<Vec<u8>, CliError> {
     binary(
         &std::fs::read(file).map_err(unreadable(file))?,
         &file.display().to_string(),
@@ -26,7 +26,7 @@ pub fn read(file: &Path) -> Result<Vec<u8>, Error> {
 }
 
 /// Keys without armor. `place` says where they come from.
-pub fn binary(keys: &[u8], place: &str) -> Result<Vec<u8>, Error> {
+pub fn binary(keys: &[u8], place: &str) -> Result<Vec<u8>, CliError> {
     let is_key = |bytes: &Vec<u8>| bytes.first().is_some_and(|it| PUBLIC_KEY.contains(it));
     let bytes = match std::str::from_utf8(keys) {
         Ok(text) => text
@@ -38,7 +38,7 @@ pub fn binary(keys: &[u8], place: &str) -> Result<Vec<u8>, Error> {
         Err(_) => Some(keys.to_vec()),
     };
     let none = || {
-        Error::Usage(format!(
+        CliError::Usage(format!(
             "{place} has no public OpenPGP key; use what `gpg --export` writes"
         ))
     };

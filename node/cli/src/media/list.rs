@@ -10,13 +10,13 @@ use serde_json::Value;
 use crate::output::cell;
 use crate::requests::{pages, read};
 use crate::resource::{ListOptions, Look, search};
-use crate::{Context, Error, resource};
+use crate::{CliError, Context, resource};
 
 const COLUMNS: &[&str] = &[
     "name", "system", "arch", "version", "size", "age", "nodes", "state",
 ];
 
-pub async fn run(context: &Context, options: ListOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, options: ListOptions) -> Result<(), CliError> {
     if options.count || !options.fields.is_empty() {
         return resource::look(context, "media", Look::List(options)).await;
     }

@@ -9,9 +9,9 @@ use super::cache::Cache;
 use super::mirror::{FetchError, Mirror};
 use super::rules::Listed;
 use super::signature::{self, Trust};
-use super::source::{Image, Source};
+use super::source::{Image, MediumSource};
 use super::sums::{self, Sums};
-use crate::Error;
+use crate::CliError;
 
 pub struct Folder<'a> {
     mirror: &'a Mirror,
@@ -40,7 +40,7 @@ impl<'a> Folder<'a> {
             (None, Some(pattern)) => Some(folder.checked_sums(pattern).await?),
             (None, None) if trust.sha256.is_some() => {
                 let why = "this OS has several files and no checksums; give --keyring instead of --sha256";
-                return Err(Error::Usage(why.to_owned()).into());
+                return Err(CliError::Usage(why.to_owned()).into());
             }
             (None, None) => None,
         };
@@ -57,16 +57,16 @@ impl<'a> Folder<'a> {
         Some(newest(self.sums.as_ref()?, pattern)?.1)
     }
 
-    pub async fn fetch(&self, cache: &Cache) -> Result<Source, FetchError> {
+    pub async fn fetch(&self, cache: &Cache) -> Result<MediumSource, FetchError> {
         let (mut iso, mut files) = (None, BTreeMap::new());
         if let Some(pattern) = &self.rules.iso {
             let (file, name) = self.file(cache, pattern).await?;
-            iso = Some(Image::open(file, name).map_err(crate::Error::from)?);
+            iso = Some(Image::open(file, name).map_err(crate::CliError::from)?);
         }
         for (path, pattern) in &self.rules.files {
             files.insert(path.clone(), self.file(cache, pattern).await?.0);
         }
-        Ok(Source::new(iso, files))
+        Ok(MediumSource::new(iso, files))
     }
 
     /// The newest file that fits a pattern, and its name on the mirror.

@@ -8,7 +8,7 @@ use muster_client::{chain, outbound};
 use muster_model::Sha256;
 use reqwest::{Client, Proxy, Response, StatusCode, Url, header};
 
-use crate::Error;
+use crate::CliError;
 
 /// How long a mirror may take to accept a connection, and how long it may then be silent.
 const CONNECT_WAIT: Duration = Duration::from_secs(15);
@@ -44,10 +44,10 @@ pub enum FetchError {
     )]
     WebPage(String),
     #[error(transparent)]
-    Other(#[from] Error),
+    Other(#[from] CliError),
 }
 
-impl From<FetchError> for Error {
+impl From<FetchError> for CliError {
     fn from(error: FetchError) -> Self {
         match error {
             FetchError::Other(error) => error,
@@ -61,11 +61,11 @@ impl From<FetchError> for Error {
 pub struct Address(Url);
 
 impl Address {
-    pub fn parse(text: &str) -> Result<Self, Error> {
+    pub fn parse(text: &str) -> Result<Self, CliError> {
         let is_folder = |url: &Url| url.query().or(url.fragment()).is_none();
         match Url::parse(text) {
             Ok(url) if matches!(url.scheme(), "http" | "https") && is_folder(&url) => Ok(Self(url)),
-            _ => Err(Error::Usage(
+            _ => Err(CliError::Usage(
                 "the URL of the mirror is not valid; write http://HOST/PATH or https://HOST/PATH"
                     .to_owned(),
             )),
@@ -122,9 +122,10 @@ fn is_web_page(bytes: &[u8]) -> bool {
 
 impl Mirror {
     /// Without a proxy, that of the environment is used.
-    pub fn new(address: Address, proxy: Option<&str>) -> Result<Self, Error> {
-        let invalid =
-            || Error::Usage("the URL of the proxy is not valid; write http://HOST:PORT".to_owned());
+    pub fn new(address: Address, proxy: Option<&str>) -> Result<Self, CliError> {
+        let invalid = || {
+            CliError::Usage("the URL of the proxy is not valid; write http://HOST:PORT".to_owned())
+        };
         let through = proxy
             .filter(|it| *it != DIRECT)
             .map(Proxy::all)
@@ -146,7 +147,7 @@ impl Mirror {
             .or_else(|_| builder().tls_certs_only([]).build())
             .map_err(|error| match through {
                 Some(_) => invalid(),
-                None => Error::Failed(chain(&error)),
+                None => CliError::Failed(chain(&error)),
             })?;
         let proxy = match proxy {
             Some(DIRECT) => None,

@@ -8,7 +8,7 @@ use muster_model::Sha256;
 use tempfile::NamedTempFile;
 
 use super::unwritable;
-use crate::Error;
+use crate::CliError;
 
 const MESSAGE: &str = "-----BEGIN PGP SIGNED MESSAGE-----";
 const SIGNATURE: &str = "-----BEGIN PGP SIGNATURE-----";
@@ -23,7 +23,7 @@ pub struct Trust {
     pub vouched: &'static str,
 }
 
-enum Verdict {
+enum SignatureVerdict {
     /// With the fingerprint of the key.
     Good(String),
     /// With what the program said.
@@ -32,12 +32,17 @@ enum Verdict {
 
 impl Trust {
     /// The text that the publisher has signed. The signature is in the file, or `detached`.
-    pub fn text(&self, url: &str, bytes: &[u8], detached: Option<&[u8]>) -> Result<String, Error> {
+    pub fn text(
+        &self,
+        url: &str,
+        bytes: &[u8],
+        detached: Option<&[u8]>,
+    ) -> Result<String, CliError> {
         let whole = String::from_utf8_lossy(bytes).into_owned();
         match (self.sha256, split(&whole)) {
             (Some(expected), _) => match Sha256::of(bytes) {
                 found if found == expected => Ok(whole),
-                found => Err(Error::Failed(format!(
+                found => Err(CliError::Failed(format!(
                     "{url} has the SHA-256 {found}, not {expected} as expected; nothing was uploaded"
                 ))),
             },
@@ -61,21 +66,21 @@ impl Trust {
         }
     }
 
-    pub fn unsigned(&self, url: &str) -> Error {
-        Error::Usage(format!(
+    pub fn unsigned(&self, url: &str) -> CliError {
+        CliError::Usage(format!(
             "{url} has no signature; give the SHA-256 of {} with --sha256",
             self.vouched
         ))
     }
 
     /// Checks a detached signature of a file. One good signature by one of the keys is enough.
-    pub fn check(&self, url: &str, file: &Path, signature: &[u8]) -> Result<(), Error> {
+    pub fn check(&self, url: &str, file: &Path, signature: &[u8]) -> Result<(), CliError> {
         let advice = format!(
             "give the publisher's key with --keyring FILE, or the SHA-256 of {} with --sha256",
             self.vouched
         );
         if self.keys.is_empty() {
-            return Err(Error::Usage(format!(
+            return Err(CliError::Usage(format!(
                 "there is no key to check {url}; {advice}"
             )));
         }
@@ -86,14 +91,14 @@ impl Trust {
             verdict => verdict,
         };
         match verdict {
-            Ok(Verdict::Good(key)) => {
+            Ok(SignatureVerdict::Good(key)) => {
                 eprintln!("muster: {url} is signed by key {key}");
                 Ok(())
             }
-            Ok(Verdict::Bad(why)) => Err(Error::Failed(format!(
+            Ok(SignatureVerdict::Bad(why)) => Err(CliError::Failed(format!(
                 "{url} has no valid signature: {why}. Nothing was uploaded. Use another mirror, or {advice}"
             ))),
-            Err(error) => Err(Error::Failed(format!(
+            Err(error) => Err(CliError::Failed(format!(
                 "cannot run gpgv or sqv to check a signature: {error}; install one of them"
             ))),
         }
@@ -122,7 +127,7 @@ fn split(message: &str) -> Option<(String, String)> {
 }
 
 /// The exit code of `gpgv` tells too little: it is 2 if one of several keys is unknown, and 0 for an expired key.
-fn gpgv(files: [&Path; 3]) -> io::Result<Verdict> {
+fn gpgv(files: [&Path; 3]) -> io::Result<SignatureVerdict> {
     let output = Command::new("gpgv")
         .args(["--status-fd", "1", "--keyring"])
         .args(files)
@@ -137,19 +142,21 @@ fn gpgv(files: [&Path; 3]) -> io::Result<Verdict> {
     let good = signatures.find_map(|it| line(it, "GOODSIG").and(line(it, "VALIDSIG")));
     Ok(
         match (line(&status, "BADSIG"), good, line(&status, "NO_PUBKEY")) {
-            (Some(_), _, _) => Verdict::Bad("it was changed after it was signed".to_owned()),
-            (None, Some(key), _) => Verdict::Good(key),
-            (None, None, Some(key)) => {
-                Verdict::Bad(format!("it is signed by the unknown key {key}"))
+            (Some(_), _, _) => {
+                SignatureVerdict::Bad("it was changed after it was signed".to_owned())
             }
-            (None, None, None) => Verdict::Bad(
+            (None, Some(key), _) => SignatureVerdict::Good(key),
+            (None, None, Some(key)) => {
+                SignatureVerdict::Bad(format!("it is signed by the unknown key {key}"))
+            }
+            (None, None, None) => SignatureVerdict::Bad(
                 "the signature is damaged, or its key is expired or revoked".to_owned(),
             ),
         },
     )
 }
 
-fn sqv(files: [&Path; 3]) -> io::Result<Verdict> {
+fn sqv(files: [&Path; 3]) -> io::Result<SignatureVerdict> {
     let output = Command::new("sqv").arg("--keyring").args(files).output()?;
     let words = |bytes| {
         String::from_utf8_lossy(bytes)
@@ -158,12 +165,12 @@ fn sqv(files: [&Path; 3]) -> io::Result<Verdict> {
             .join(" ")
     };
     Ok(match output.status.success() {
-        true => Verdict::Good(words(&output.stdout)),
-        false => Verdict::Bad(words(&output.stderr)),
+        true => SignatureVerdict::Good(words(&output.stdout)),
+        false => SignatureVerdict::Bad(words(&output.stderr)),
     })
 }
 
-fn temporary(bytes: &[u8]) -> Result<NamedTempFile, Error> {
+fn temporary(bytes: &[u8]) -> Result<NamedTempFile, CliError> {
     let written = NamedTempFile::new().and_then(|mut file| file.write_all(bytes).map(|()| file));
     written.map_err(unwritable(&std::env::temp_dir()))
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::{Bootenv, Medium};
 use muster_types::objects::{
     DELETE_OBJECT, GET_OBJECT, LIST_OBJECTS, ObjectBody, PATCH_OBJECT, PUT_OBJECT, PatchBody,
@@ -19,7 +19,7 @@ use crate::params::write_global;
 use crate::requests::forced;
 use crate::resource::Mode;
 use crate::resource::stored::{all, find, typed};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// The profile that has the site's param `mirror`.
 const GLOBAL: &[&str] = &["profiles", "global"];
@@ -44,7 +44,7 @@ pub struct MirrorOptions {
     mode: Mode,
 }
 
-pub async fn run_mirror(context: &Context, options: &MirrorOptions) -> Result<(), Error> {
+pub async fn run_mirror(context: &Context, options: &MirrorOptions) -> Result<(), CliError> {
     let systems = super::systems(context).await?;
     let changes = options.url.is_some() || options.keyring.is_some() || options.unset;
     let Some(name) = options.system.as_ref().filter(|_| changes) else {
@@ -78,7 +78,7 @@ async fn list_mirrors(
     context: &Context,
     systems: &Systems,
     only: Option<&str>,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let all = mirrors(context, systems).await?.into_iter();
     let chosen = all.filter(|(system, _)| only.is_none_or(|it| it == system));
     let chosen = Vec::from_iter(chosen);
@@ -106,8 +106,8 @@ impl MirrorOptions {
         name: &str,
         url: Option<String>,
         keyring: Option<String>,
-    ) -> Result<Vec<Value>, Error> {
-        let send = async |call: Call| {
+    ) -> Result<Vec<Value>, CliError> {
+        let send = async |call: ApiCall| {
             let call = self.mode.of(forced(call, self.force));
             Ok(context.client.json(call).await?)
         };
@@ -119,29 +119,30 @@ impl MirrorOptions {
                 .and_then(|it| it["params"].get(param))
                 .is_some_and(|it| !it.is_object())
             {
-                return Err(Error::Conflict(format!(
+                return Err(CliError::Conflict(format!(
                     "the site uses the param `{param}` for something else; run `muster content install {name}` first, \
                      which offers another name"
                 )));
             }
             let params = json!({param: {name: url}});
-            let patch = Call::to(&PATCH_OBJECT, GLOBAL).body(&PatchBody(json!({"params": params})));
+            let patch =
+                ApiCall::to(&PATCH_OBJECT, GLOBAL).body(&PatchBody(json!({"params": params})));
             answers.push(write_global(patch, params, async |call| send(call.cast()).await).await?);
         }
         let template = keys_template(name);
         let path = ["templates", &template];
         if let Some(keyring) = keyring {
             let object = ObjectBody(json!({"name": template, "contents": keyring}));
-            answers.push(send(Call::to(&PUT_OBJECT, &path).body(&object).cast()).await?);
+            answers.push(send(ApiCall::to(&PUT_OBJECT, &path).body(&object).cast()).await?);
         } else if self.unset && stored_keys(context, name).await?.is_some() {
-            answers.push(send(Call::to(&DELETE_OBJECT, &path).cast()).await?);
+            answers.push(send(ApiCall::to(&DELETE_OBJECT, &path).cast()).await?);
         }
         Ok(answers)
     }
 }
 
 /// Refuses a name under which nobody would look for a mirror.
-async fn check_name(context: &Context, systems: &Systems, name: &str) -> Result<(), Error> {
+async fn check_name(context: &Context, systems: &Systems, name: &str) -> Result<(), CliError> {
     let (rules, bootenvs) = (systems.all_rules(super::warn), bootenvs(context).await?);
     let mut known = systems.names();
     known.extend(bootenvs.iter().filter_map(|it| it.system.as_deref()));
@@ -155,12 +156,12 @@ async fn check_name(context: &Context, systems: &Systems, name: &str) -> Result<
     }
 }
 
-fn storable(url: &str) -> Result<String, Error> {
+fn storable(url: &str) -> Result<String, CliError> {
     let address = Address::parse(url)?;
     if address.has_credentials() {
         let why = "the site's mirror must have no user or password, because machines get it in clear text; give \
                    such a URL only to `muster media add --mirror`";
-        return Err(Error::Usage(why.to_owned()));
+        return Err(CliError::Usage(why.to_owned()));
     }
     Ok(address.to_string())
 }
@@ -169,7 +170,7 @@ fn storable(url: &str) -> Result<String, Error> {
 pub async fn mirrors(
     context: &Context,
     systems: &Systems,
-) -> Result<BTreeMap<String, String>, Error> {
+) -> Result<BTreeMap<String, String>, CliError> {
     let global = find(context, GLOBAL).await?.unwrap_or_default();
     let all = global["params"][systems.mirror_param()]
         .as_object()
@@ -185,19 +186,19 @@ fn keys_template(name: &str) -> String {
 }
 
 /// The keys that the site has stored for a mirror.
-pub async fn stored_keys(context: &Context, name: &str) -> Result<Option<String>, Error> {
+pub async fn stored_keys(context: &Context, name: &str) -> Result<Option<String>, CliError> {
     let template = find(context, &["templates", &keys_template(name)]).await?;
     Ok(template.and_then(|it| it["contents"].as_str().map(str::to_owned)))
 }
 
-pub async fn media(context: &Context) -> Result<Vec<Medium>, Error> {
-    all(context, Call::to(&LIST_OBJECTS, &["media"])).await
+pub async fn media(context: &Context) -> Result<Vec<Medium>, CliError> {
+    all(context, ApiCall::to(&LIST_OBJECTS, &["media"])).await
 }
 
-pub async fn medium(context: &Context, name: &str) -> Result<Medium, Error> {
+pub async fn medium(context: &Context, name: &str) -> Result<Medium, CliError> {
     typed(context.client.json(call(&GET_OBJECT, name)).await?)
 }
 
-pub async fn bootenvs(context: &Context) -> Result<Vec<Bootenv>, Error> {
-    all(context, Call::to(&LIST_OBJECTS, &["bootenvs"])).await
+pub async fn bootenvs(context: &Context) -> Result<Vec<Bootenv>, CliError> {
+    all(context, ApiCall::to(&LIST_OBJECTS, &["bootenvs"])).await
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError, Upload};
+use muster_client::{ApiCall, ClientError, Upload};
 use muster_content::media::{artifact_path, short, valid_name};
 use muster_model::{Artifact, Medium, Sha256};
 use muster_types::objects::{DELETE_OBJECT, GET_OBJECT, Item, ObjectBody, PUT_OBJECT};
@@ -12,11 +12,11 @@ use muster_types::writes::DryRun;
 use serde_json::json;
 
 use super::rules::Systems;
-use super::source::Source;
+use super::source::MediumSource;
 use super::{call, site};
 use crate::requests::{matching, read, warn};
 use crate::resource::{Mode, search, stored, upload};
-use crate::{Context, Error, confirm, content};
+use crate::{CliError, Context, confirm, content};
 
 /// The fact that only the media of diskless machines have.
 const DISKLESS_FACT: &str = "diskless_mib";
@@ -57,7 +57,7 @@ impl<'a> Destination<'a> {
         systems: &'a Systems,
         options: &'a StoreOptions,
         default_name: String,
-    ) -> Result<Self, Error> {
+    ) -> Result<Self, CliError> {
         let name = options.name.clone().unwrap_or(default_name);
         let known = site::media(context)
             .await?
@@ -99,9 +99,9 @@ impl<'a> Destination<'a> {
     pub async fn store(
         mut self,
         mut medium: Medium,
-        mut source: Source,
+        mut source: MediumSource,
         expected: Option<Sha256>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         source.warnings.iter().for_each(super::warn);
         super::recognise::make_bootable(&mut source, &mut medium)?;
         if let Some(iso) = &source.iso {
@@ -121,7 +121,7 @@ impl<'a> Destination<'a> {
         file: &Path,
         name: &str,
         expected: Option<Sha256>,
-    ) -> Result<String, Error> {
+    ) -> Result<String, CliError> {
         let (size, sha256) = upload::measure(file, name, expected)?;
         let used = self
             .known
@@ -138,7 +138,7 @@ impl<'a> Destination<'a> {
     }
 
     /// Writes a medium whose artifacts are stored or pending.
-    pub async fn write(self, mut medium: Medium) -> Result<(), Error> {
+    pub async fn write(self, mut medium: Medium) -> Result<(), CliError> {
         let (context, mode) = (self.context, self.options.mode);
         medium.name.clone_from(&self.name);
         let replaced = self
@@ -182,7 +182,10 @@ impl<'a> Destination<'a> {
     }
 
     /// The write of the medium. It fails if somebody has stored another build under its name during the upload.
-    async fn unless_replaced(&self, medium: &Medium) -> Result<Call<Item, ObjectBody>, Error> {
+    async fn unless_replaced(
+        &self,
+        medium: &Medium,
+    ) -> Result<ApiCall<Item, ObjectBody>, CliError> {
         let Some(view) = stored::find(self.context, &["media", &self.name]).await? else {
             return Ok(put(medium).header("if-none-match", "*"));
         };
@@ -195,14 +198,14 @@ impl<'a> Destination<'a> {
             .any(|it| is_same_build(it, &present))
         {
             let name = &self.name;
-            return Err(Error::Conflict(format!(
+            return Err(CliError::Conflict(format!(
                 "somebody has stored another build as `{name}` meanwhile; run the command again"
             )));
         }
         Ok(matching(put(medium), revision))
     }
 
-    async fn rehearse(&self, medium: &Medium) -> Result<(), Error> {
+    async fn rehearse(&self, medium: &Medium) -> Result<(), CliError> {
         let answer = self.context.client.json(put(medium).dry_run()).await?;
         // Its other warnings are about the files that are not uploaded.
         warn(&read::<DryRun>(&answer)?.hurts);
@@ -212,7 +215,7 @@ impl<'a> Destination<'a> {
     }
 
     /// Nobody misses an outdated medium, so that one is replaced without a question.
-    fn confirm(&self, known: &Medium) -> Result<(), Error> {
+    fn confirm(&self, known: &Medium) -> Result<(), CliError> {
         if known.facts.contains_key(DISKLESS_FACT) {
             super::warn(format!(
                 "the machines that boot medium `{}` get the new build at their next boot, and the old one is deleted; with \
@@ -229,7 +232,7 @@ impl<'a> Destination<'a> {
             summary(known)
         );
         if !confirm::can_ask() {
-            return Err(Error::Conflict(format!(
+            return Err(CliError::Conflict(format!(
                 "{taken}; add --replace to replace it, or --name NAME to keep both"
             )));
         }
@@ -237,7 +240,7 @@ impl<'a> Destination<'a> {
         confirm::require("Replace it?")
     }
 
-    async fn upload(&self) -> Result<(), Error> {
+    async fn upload(&self) -> Result<(), CliError> {
         let sizes: Vec<_> = self
             .pending
             .iter()
@@ -260,7 +263,7 @@ impl<'a> Destination<'a> {
     }
 
     /// Installs the content of the system, and says what to do next.
-    async fn finish(&self, medium: &Medium, state: &str) -> Result<(), Error> {
+    async fn finish(&self, medium: &Medium, state: &str) -> Result<(), CliError> {
         let Context {
             client, printer, ..
         } = self.context;
@@ -271,7 +274,7 @@ impl<'a> Destination<'a> {
             .filter(|it| self.systems.content(it).is_some())
         {
             let partly = |error| {
-                Error::PartlyDone(format!(
+                CliError::PartlyDone(format!(
                     "{done}. But its content pack is not installed: {error}"
                 ))
             };
@@ -292,7 +295,7 @@ impl<'a> Destination<'a> {
     }
 }
 
-async fn next_step(context: &Context, medium: &Medium) -> Result<String, Error> {
+async fn next_step(context: &Context, medium: &Medium) -> Result<String, CliError> {
     let name = &medium.name;
     let Some(system) = &medium.system else {
         return Ok(format!(
@@ -318,7 +321,7 @@ async fn next_step(context: &Context, medium: &Medium) -> Result<String, Error> 
 }
 
 /// `muster media remove`.
-pub async fn remove(context: &Context, name: &str, mode: Mode) -> Result<(), Error> {
+pub async fn remove(context: &Context, name: &str, mode: Mode) -> Result<(), CliError> {
     let medium = site::medium(context, name).await?;
     mode.delete(
         context,
@@ -333,7 +336,7 @@ pub async fn remove(context: &Context, name: &str, mode: Mode) -> Result<(), Err
 }
 
 /// Deletes the artifacts that a medium had, and what unfinished imports left under its name, unless a medium uses them.
-async fn free(context: &Context, former: &Medium) -> Result<(), Error> {
+async fn free(context: &Context, former: &Medium) -> Result<(), CliError> {
     let media = site::media(context).await?;
     let folder = format!("media/{}/", former.name);
     for Artifact { path, .. } in owned_artifacts(context).await? {
@@ -341,7 +344,7 @@ async fn free(context: &Context, former: &Medium) -> Result<(), Error> {
         if (uses(former) || path.starts_with(&folder)) && !media.iter().any(uses) {
             match context
                 .client
-                .json(Call::to(&DELETE_OBJECT, &["artifacts", &path]))
+                .json(ApiCall::to(&DELETE_OBJECT, &["artifacts", &path]))
                 .await
             {
                 Ok(_) | Err(ClientError::Problem { status: 404, .. }) => {}
@@ -353,14 +356,14 @@ async fn free(context: &Context, former: &Medium) -> Result<(), Error> {
 }
 
 /// The artifacts that these commands have uploaded. What a user has uploaded is never deleted.
-async fn owned_artifacts(context: &Context) -> Result<Vec<Artifact>, Error> {
+async fn owned_artifacts(context: &Context) -> Result<Vec<Artifact>, CliError> {
     let call = search("artifacts", Some(r#"path~"media/*""#));
     let mut all: Vec<Artifact> = stored::all(context, call).await?;
     all.retain(|it| it.path.split('/').nth(2) == Some(&short(it.sha256)));
     Ok(all)
 }
 
-fn put(medium: &Medium) -> Call<Item, ObjectBody> {
+fn put(medium: &Medium) -> ApiCall<Item, ObjectBody> {
     call(&PUT_OBJECT, &medium.name).body(&ObjectBody(json!(medium)))
 }
 

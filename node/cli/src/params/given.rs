@@ -4,13 +4,13 @@ use std::path::PathBuf;
 
 use clap::Args;
 use muster_input::params::{self, Fitted, is_hash, ssh_keys, takes};
-use muster_input::read::{self, Content, Node};
+use muster_input::read::{self, Content, InputNode};
 use muster_input::user_data::{self, UserData};
 use muster_model::MachineClaim;
 use serde_json::Value;
 use sha_crypt::{PasswordHasher as _, ShaCrypt};
 
-use crate::{Error, confirm, file_text, files};
+use crate::{CliError, confirm, file_text, files};
 
 /// The types of single values that are not texts.
 const OTHER_THAN_TEXT: [&str; 3] = ["boolean", "integer", "number"];
@@ -40,7 +40,7 @@ impl Given {
     }
 
     /// The value for the param of this name and schema.
-    pub fn read(self, name: &str, schema: &Value) -> Result<Value, Error> {
+    pub fn read(self, name: &str, schema: &Value) -> Result<Value, CliError> {
         let is_list = takes(schema, "array");
         if name == MachineClaim::USER_DATA
             && (schema.is_null() || schema["type"] == "string")
@@ -50,7 +50,7 @@ impl Given {
         }
         let text = match (self.value, self.file) {
             (Some(value), _) if value.ends_with(".pub") && !value.contains(' ') && is_list => {
-                return Err(Error::Usage(format!(
+                return Err(CliError::Usage(format!(
                     "this looks like a file; to read it, write `-f {value}`"
                 )));
             }
@@ -77,14 +77,14 @@ impl Given {
         if schema["format"] == "pem-certificates" && !is_yaml(&text) && !text.trim().is_empty() {
             return certificates(&text);
         }
-        let refused = |error: ssh_keys::KeyError| Error::Usage(error.to_string());
+        let refused = |error: ssh_keys::KeyError| CliError::Usage(error.to_string());
         if ssh_keys::is_private(&text) && is_list {
             return Err(refused(ssh_keys::KeyError::Private));
         }
         // A site may declare this name for something else.
         if name == ssh_keys::PARAM && is_list && takes(schema, "string") && !is_yaml(&text) {
             return match ssh_keys::read(&text).map_err(refused)? {
-                keys if keys.is_empty() => Err(Error::Usage(format!(
+                keys if keys.is_empty() => Err(CliError::Usage(format!(
                     "there is no key in this; to remove all keys, run `muster params unset {name}`, or give '[]'"
                 ))),
                 keys => Ok(keys.into()),
@@ -94,7 +94,7 @@ impl Given {
     }
 
     /// User data is read and checked as that of an install. A site may use this name for something else.
-    fn user_data(self, schema: &Value) -> Result<Value, Error> {
+    fn user_data(self, schema: &Value) -> Result<Value, CliError> {
         let given = match &self.file {
             Some(file) => file_text::user_data(file)?,
             None => self.value.unwrap_or_default(),
@@ -108,7 +108,7 @@ impl Given {
             return typed(given.trim_end_matches(['\r', '\n']), schema);
         }
         let data = UserData::read(&given, user_data::SIZE_MAX)
-            .map_err(|error| Error::Usage(format!("user data: {error}")))?;
+            .map_err(|error| CliError::Usage(format!("user data: {error}")))?;
         for warning in data.warnings {
             eprintln!("muster: warning: user data: {warning}");
         }
@@ -117,7 +117,7 @@ impl Given {
 }
 
 /// The certificates in a PEM file, without the comments, attributes and keys around them.
-fn certificates(text: &str) -> Result<Value, Error> {
+fn certificates(text: &str) -> Result<Value, CliError> {
     const HEADER: &str = "-----BEGIN CERTIFICATE-----";
     const FOOTER: &str = "-----END CERTIFICATE-----";
     let blocks = text.split(HEADER).skip(1).map(|block| {
@@ -127,7 +127,7 @@ fn certificates(text: &str) -> Result<Value, Error> {
     });
     let found: Option<Vec<String>> = blocks.collect();
     found.filter(|found| !found.is_empty()).map(Value::from).ok_or_else(|| {
-        Error::Usage("this has no certificate in PEM, or one that is cut off; name the whole file with `-f FILE`".to_owned())
+        CliError::Usage("this has no certificate in PEM, or one that is cut off; name the whole file with `-f FILE`".to_owned())
     })
 }
 
@@ -145,7 +145,7 @@ fn is_yaml(text: &str) -> bool {
 }
 
 /// A text as the value that the schema of its param asks for.
-pub fn typed(text: &str, schema: &Value) -> Result<Value, Error> {
+pub fn typed(text: &str, schema: &Value) -> Result<Value, CliError> {
     if schema["type"] == "string" {
         return Ok(text.into());
     }
@@ -174,7 +174,9 @@ pub fn typed(text: &str, schema: &Value) -> Result<Value, Error> {
                 .next()
                 .map(|it| it.problem)
                 .unwrap_or_default();
-            return Err(Error::Usage(format!("the value is not valid YAML: {why}")));
+            return Err(CliError::Usage(format!(
+                "the value is not valid YAML: {why}"
+            )));
         }
     };
     let Some(mut value) = documents.into_iter().find(|it| !it.is_nothing()) else {
@@ -188,23 +190,23 @@ pub fn typed(text: &str, schema: &Value) -> Result<Value, Error> {
 }
 
 /// Whether YAML has read a single value without quotes, and has left something out: the end of `a #1`, or line ends.
-fn is_part_of(text: &str, value: &Node) -> bool {
+fn is_part_of(text: &str, value: &InputNode) -> bool {
     matches!(&value.content, Content::Plain { typed: Some(typed), .. } if typed != text.trim())
 }
 
 /// A secret from the terminal, or else from standard input.
-fn ask() -> Result<String, Error> {
+fn ask() -> Result<String, CliError> {
     let secret = match confirm::can_ask() {
         true => rpassword::prompt_password("Secret: ")?,
         false => files::secret("-".as_ref())?,
     };
     if secret.is_empty() {
-        return Err(Error::Usage(
+        return Err(CliError::Usage(
             "the secret is empty; nothing was done".to_owned(),
         ));
     }
     if confirm::can_ask() && rpassword::prompt_password("Once more: ")? != secret {
-        return Err(Error::Usage(
+        return Err(CliError::Usage(
             "the two entries differ; nothing was done".to_owned(),
         ));
     }
@@ -212,10 +214,11 @@ fn ask() -> Result<String, Error> {
 }
 
 /// The hash of a password in the form that all systems read, SHA-512 crypt.
-fn crypt(password: &str) -> Result<String, Error> {
+fn crypt(password: &str) -> Result<String, CliError> {
     // Twelve bytes give the 16 characters that a salt may have.
     let salt: [u8; 12] = rand::random();
     let hash = ShaCrypt::default().hash_password_with_salt(password.as_bytes(), &salt);
-    let hash = hash.map_err(|error| Error::Failed(format!("cannot hash the password: {error}")))?;
+    let hash =
+        hash.map_err(|error| CliError::Failed(format!("cannot hash the password: {error}")))?;
     Ok(hash.as_str().to_owned())
 }

@@ -7,13 +7,13 @@ use muster_types::apply::{AppliedObject, Became};
 
 use crate::output::{Printer, grouped, with_header};
 use crate::requests::Sent;
-use crate::{Error, confirm};
+use crate::{CliError, confirm};
 
 /// How many remarks on changes by others are printed; the rest is only counted.
 const OTHERS_MAX: usize = 50;
 
 /// Prints the result for each object that was applied.
-pub fn print(printer: Printer, items: Vec<Sent<AppliedObject>>) -> Result<(), Error> {
+pub fn print(printer: Printer, items: Vec<Sent<AppliedObject>>) -> Result<(), CliError> {
     if printer.for_programs() {
         return printer.list(Sent::json_of(items), &[]);
     }
@@ -24,7 +24,7 @@ pub fn print(printer: Printer, items: Vec<Sent<AppliedObject>>) -> Result<(), Er
 }
 
 /// Fails if `--skip-protected` has left out machines.
-pub fn check_none_skipped(items: &[Sent<AppliedObject>]) -> Result<(), Error> {
+pub fn check_none_skipped(items: &[Sent<AppliedObject>]) -> Result<(), CliError> {
     let skipped = items
         .iter()
         .filter(|item| item.skipped == Some(true) && item.kind == ObjectKind::Machine.singular());
@@ -32,7 +32,7 @@ pub fn check_none_skipped(items: &[Sent<AppliedObject>]) -> Result<(), Error> {
     if names.is_empty() {
         return Ok(());
     }
-    Err(Error::Skipped(format!(
+    Err(CliError::Skipped(format!(
         "skipped because of `protect_in_use`: {}; apply again when the machines are no longer in use, or add --override-in-use",
         confirm::some_of(&names)
     )))

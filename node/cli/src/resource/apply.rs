@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::SetName;
 use muster_types::apply::{APPLY, APPLY_SET, Applied, AppliedObject, Became, Bundle, Pruning};
 use muster_types::headers::{EXPORT_HEADER, FILES_HEADER, Files, ORIGINS_HEADER};
@@ -16,10 +16,10 @@ use serde_json::Value;
 use super::impact::{self, Said};
 use super::write::Mode;
 use super::{applied, diff, export, secrets};
-use crate::files::{self, FileArgument, Written};
+use crate::files::{self, FileArgument, ObjectsInFiles};
 use crate::requests::{Sent, forced, items, read, show, singular, tell_of_trial};
 use crate::resource::consent::Consent;
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 /// How long a node may take for an apply that may write or delete more than a few objects.
 const LARGE_WAIT: Duration = Duration::from_secs(30 * 60);
@@ -64,7 +64,7 @@ pub struct ApplyOptions {
 }
 
 /// `muster apply`: writes the objects, and prints the results or the errors.
-pub async fn apply_bundle(context: &Context, options: &ApplyOptions) -> Result<(), Error> {
+pub async fn apply_bundle(context: &Context, options: &ApplyOptions) -> Result<(), CliError> {
     let (items, missing) = options.read_and_send(context).await?;
     let deletions = items
         .iter()
@@ -78,7 +78,7 @@ pub async fn apply_bundle(context: &Context, options: &ApplyOptions) -> Result<(
     options.mode.remind();
     match missing.is_empty() {
         true => verdict,
-        false => Err(Error::PartlyDone(files::lines(&missing))),
+        false => Err(CliError::PartlyDone(files::lines(&missing))),
     }
 }
 
@@ -87,7 +87,7 @@ pub async fn compare(
     context: &Context,
     site: SiteOptions,
     hide_secrets: bool,
-) -> Result<bool, Error> {
+) -> Result<bool, CliError> {
     let options = ApplyOptions {
         site,
         mode: Mode { dry_run: true },
@@ -119,7 +119,7 @@ pub async fn apply_kind(
     file: FileArgument,
     mode: Mode,
     yes: bool,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let mut written = files::objects(context, &file.choice, resource.parse().ok()).await?;
     for fields in written.objects.iter_mut().filter_map(Value::as_object_mut) {
         if fields
@@ -127,7 +127,7 @@ pub async fn apply_kind(
             .or_insert_with(|| singular(resource).into())
             != singular(resource)
         {
-            return Err(Error::Usage(format!(
+            return Err(CliError::Usage(format!(
                 "this command writes only {resource}; use `muster apply` for other kinds"
             )));
         }
@@ -140,7 +140,7 @@ pub async fn apply_kind(
     }
     let mut now = Vec::new();
     for item in results {
-        let call = Call::to(&GET_OBJECT, &[resource, &item.key]);
+        let call = ApiCall::to(&GET_OBJECT, &[resource, &item.key]);
         now.push(context.client.json(call).await?);
     }
     show(context, resource, now)
@@ -150,7 +150,7 @@ impl ApplyOptions {
     /// As for `muster apply -f FILE`.
     pub fn of_file(path: &Path, yes: bool) -> Self {
         let file = FileArgument {
-            choice: files::Choice::of(path),
+            choice: files::FileChoice::of(path),
             force: false,
         };
         Self::of_default_set(file, Mode::default(), yes)
@@ -176,11 +176,11 @@ impl ApplyOptions {
     async fn read_and_send(
         &self,
         context: &Context,
-    ) -> Result<(Vec<Sent<AppliedObject>>, Vec<String>), Error> {
+    ) -> Result<(Vec<Sent<AppliedObject>>, Vec<String>), CliError> {
         let choice = &self.site.file.choice;
         let listing = choice.list(None)?;
         if self.site.secrets.as_ref().is_some_and(|it| listing.has(it)) {
-            return Err(Error::Usage(
+            return Err(CliError::Usage(
                 "the file of --secrets is among the site files; move it out of their directory, or add --exclude"
                     .to_owned(),
             ));
@@ -199,7 +199,7 @@ impl ApplyOptions {
         let lacking = secrets::supply_files(context, &mut written, &sources, self.mode).await?;
         if self.site.prune && !lacking.missing.is_empty() {
             // The cluster may have the only copy, under a path that would be pruned.
-            return Err(Error::Failed(
+            return Err(CliError::Failed(
                 files::lines(&lacking.missing)
                     + "\nmuster: nothing is applied or pruned while files are missing",
             ));
@@ -216,11 +216,11 @@ impl ApplyOptions {
     async fn send(
         &self,
         context: &Context,
-        written: &Written,
-    ) -> Result<Vec<Sent<AppliedObject>>, Error> {
+        written: &ObjectsInFiles,
+    ) -> Result<Vec<Sent<AppliedObject>>, CliError> {
         let count = written.objects.len();
         if count > BUNDLE_OBJECTS_MAX {
-            return Err(Error::Usage(format!(
+            return Err(CliError::Usage(format!(
                 "the files have {count} objects, and one apply takes {BUNDLE_OBJECTS_MAX}; apply them as several sets"
             )));
         }
@@ -251,7 +251,7 @@ impl ApplyOptions {
         &self,
         context: &Context,
         deletions: usize,
-        written: &Written,
+        written: &ObjectsInFiles,
     ) -> Result<(Applied, Value), ClientError> {
         let call = || self.call(deletions, written);
         match context.client.ask_with_json(call()).await {
@@ -270,7 +270,11 @@ impl ApplyOptions {
 
     /// On a terminal, says whom the apply would hurt and what it would remove of other files, and asks. Scripts get
     /// the same warnings with the answer, and do not wait for a dry run.
-    async fn ask_first(&self, context: &Context, written: &Written) -> Result<Said, Error> {
+    async fn ask_first(
+        &self,
+        context: &Context,
+        written: &ObjectsInFiles,
+    ) -> Result<Said, CliError> {
         let mut consent = Consent {
             yes: self.yes,
             mode: self.mode,
@@ -290,12 +294,16 @@ impl ApplyOptions {
         Said::now(consent, answer.hurts)
     }
 
-    fn call(&self, deletions: usize, written: &Written) -> Call<Applied, Bundle, Pruning> {
+    fn call(
+        &self,
+        deletions: usize,
+        written: &ObjectsInFiles,
+    ) -> ApiCall<Applied, Bundle, Pruning> {
         let objects = written.objects.len();
         let set = self.site.set.clone().unwrap_or_default();
         let call = match self.site.prune || !set.is_default() {
-            true => Call::to(&APPLY_SET, &[&set.to_string()]),
-            false => Call::to(&APPLY, &[]).cast(),
+            true => ApiCall::to(&APPLY_SET, &[&set.to_string()]),
+            false => ApiCall::to(&APPLY, &[]).cast(),
         };
         let call = call.with(&Pruning {
             prune: self.site.prune,
@@ -323,12 +331,12 @@ impl ApplyOptions {
 }
 
 /// Asks about the deletions that a node has refused. Returns how many are allowed now.
-fn confirm_deletions(problem: &ProblemBody) -> Result<usize, Error> {
+fn confirm_deletions(problem: &ProblemBody) -> Result<usize, CliError> {
     let name = |it: &ObjectKey| format!("{} {}", it.kind, it.key);
     let names: Vec<String> = problem.deletions.iter().map(name).collect();
     let (count, some) = (names.len(), confirm::some_of(&names));
     if count > DELETIONS_DEFAULT {
-        return Err(Error::Usage(format!(
+        return Err(CliError::Usage(format!(
             "this would delete {count} objects: {some}. Nothing was done; add --yes to delete more than {DELETIONS_DEFAULT}"
         )));
     }

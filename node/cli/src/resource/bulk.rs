@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::bulk;
 use muster_types::bulk::{Bulk, BulkItem, BulkResult, Outcome};
 use muster_types::lifecycle::{PlannedEffect, PlannedMachine};
@@ -16,7 +16,7 @@ use super::outcomes::Outcomes;
 use super::{Selection, impact};
 use crate::requests::{Sent, items, singular};
 use crate::resource::consent::{Consent, Review};
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 /// How long a node may take for one piece: the time in which it plans writes, and the time for the last ones.
 const PIECE_WAIT: Duration = Duration::from_secs(30);
@@ -50,9 +50,9 @@ impl<'a> Many<'a> {
     pub async fn run<T: Clone + Serialize>(
         &self,
         context: &Context,
-        call: Call<BulkResult, Bulk<T>>,
+        call: ApiCall<BulkResult, Bulk<T>>,
         change: T,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         self.send(context, call, change)
             .await?
             .report(context, self.consent.mode)
@@ -62,9 +62,9 @@ impl<'a> Many<'a> {
     pub async fn send<T: Clone + Serialize>(
         &self,
         context: &Context,
-        call: Call<BulkResult, Bulk<T>>,
+        call: ApiCall<BulkResult, Bulk<T>>,
         change: T,
-    ) -> Result<Outcomes, Error> {
+    ) -> Result<Outcomes, CliError> {
         let mut keys = self.keys(context).await?;
         let select = bulk::Selector {
             r#where: self.selection.selector.condition()?,
@@ -88,7 +88,7 @@ impl<'a> Many<'a> {
     }
 
     /// The keys of the objects. Says so if there are none.
-    pub async fn keys(&self, context: &Context) -> Result<Vec<String>, Error> {
+    pub async fn keys(&self, context: &Context) -> Result<Vec<String>, CliError> {
         let keys = self.selection.resolve(context, self.resource).await?;
         if keys.is_empty() {
             eprintln!(
@@ -105,7 +105,7 @@ impl<'a> Many<'a> {
         &self,
         keys: &mut Vec<String>,
         foreseen: Vec<BulkItem>,
-    ) -> Result<Vec<Sent<BulkItem>>, Error> {
+    ) -> Result<Vec<Sent<BulkItem>>, CliError> {
         let mut review = Review {
             effects: Vec::new(),
             plan: foreseen.iter().filter_map(planned).collect(),
@@ -157,10 +157,10 @@ fn planned(item: &BulkItem) -> Option<PlannedMachine> {
 /// What a dry run says about each object.
 async fn foresee<T: Clone + Serialize>(
     context: &Context,
-    call: &Call<BulkResult, Bulk<T>>,
+    call: &ApiCall<BulkResult, Bulk<T>>,
     body: &mut Bulk<T>,
     keys: &[String],
-) -> Result<Vec<BulkItem>, Error> {
+) -> Result<Vec<BulkItem>, CliError> {
     let mut items = Vec::new();
     let mut rest = keys.to_vec();
     while !rest.is_empty() {
@@ -180,10 +180,10 @@ async fn foresee<T: Clone + Serialize>(
 
 async fn send_pieces<T: Clone + Serialize>(
     context: &Context,
-    call: &Call<BulkResult, Bulk<T>>,
+    call: &ApiCall<BulkResult, Bulk<T>>,
     mut body: Bulk<T>,
     keys: &[String],
-) -> Result<Outcomes, Error> {
+) -> Result<Outcomes, CliError> {
     let (mut outcomes, mut failure) = (Vec::new(), None);
     for piece in keys.chunks(PIECE_MAX) {
         let left = piece
@@ -203,11 +203,11 @@ async fn send_pieces<T: Clone + Serialize>(
 /// Sends one piece until nothing of it is `left`, or it makes no progress.
 async fn send<T: Clone + Serialize>(
     context: &Context,
-    call: &Call<BulkResult, Bulk<T>>,
+    call: &ApiCall<BulkResult, Bulk<T>>,
     body: &mut Bulk<T>,
     left: &mut Vec<Sent<BulkItem>>,
     outcomes: &mut Vec<Sent<BulkItem>>,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let mut in_vain = 0;
     while !left.is_empty() && in_vain < ATTEMPTS {
         body.select.keys = Some(left.iter().map(|item| item.key.clone()).collect());
@@ -222,7 +222,7 @@ async fn send<T: Clone + Serialize>(
     // Without a quorum the other pieces would only wait as long.
     let mut codes = left.iter().filter_map(|it| it.code.as_ref());
     match codes.any(|code| code.0 == "unavailable" || code.0 == "timeout") {
-        true => Err(Error::NoQuorum),
+        true => Err(CliError::NoQuorum),
         false => Ok(()),
     }
 }

@@ -1,13 +1,13 @@
 //! Dry run, show the plan, ask: what a command does before a write that can do harm.
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::lifecycle::PlannedMachine;
 use serde::de::DeserializeOwned;
 
 use crate::requests::warn;
 use crate::resource::{Mode, plan};
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 /// The flags of a command that asks before it writes.
 #[derive(Clone, Copy, Debug, Default, Args)]
@@ -54,7 +54,7 @@ impl Consent {
     }
 
     /// Shows the review and asks, unless the write is harmless.
-    pub fn ask(self, review: &Review) -> Result<(), Error> {
+    pub fn ask(self, review: &Review) -> Result<(), CliError> {
         if self.is_given() || review.is_harmless() || !(review.needs_yes || confirm::can_ask()) {
             return Ok(());
         }
@@ -67,7 +67,7 @@ impl Consent {
     }
 
     /// Asks about an effect. Without a terminal, it needs `--yes`.
-    pub fn require(self, effect: String) -> Result<(), Error> {
+    pub fn require(self, effect: String) -> Result<(), CliError> {
         self.ask(&Review {
             needs_yes: true,
             ..Review::of(effect)
@@ -78,9 +78,9 @@ impl Consent {
     pub async fn review<A: DeserializeOwned, B, Q>(
         self,
         context: &Context,
-        dry_run: Call<A, B, Q>,
+        dry_run: ApiCall<A, B, Q>,
         describe: impl FnOnce(&A) -> Review,
-    ) -> Result<Option<A>, Error> {
+    ) -> Result<Option<A>, CliError> {
         if !self.asks() {
             return Ok(None);
         }
@@ -93,9 +93,9 @@ impl Consent {
     pub async fn review_write<A, B, Q>(
         self,
         context: &Context,
-        write: Call<A, B, Q>,
+        write: ApiCall<A, B, Q>,
         effects: Vec<String>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         let reviewed = self.review(context, write.rehearsed(), |foreseen| Review {
             effects,
             plan: foreseen.plan.clone(),

@@ -5,17 +5,17 @@ use muster_input::secrets;
 use muster_model::{HIDDEN, ObjectKind};
 use muster_types::fields::lookup;
 use muster_types::values::to_json;
-use muster_types::writes::{Change, Difference, Sides};
+use muster_types::writes::{Difference, Sides, WriteChange};
 use serde_json::Value;
 use similar::TextDiff;
 
-use crate::Error;
+use crate::CliError;
 use crate::output::style::{BAD, BOLD, GOOD, painted};
 use crate::output::{Printer, yaml};
 use crate::requests::read;
 
 /// Prints the items of a dry run.
-pub fn print(printer: Printer, changes: Vec<Value>) -> Result<(), Error> {
+pub fn print(printer: Printer, changes: Vec<Value>) -> Result<(), CliError> {
     match printer.for_programs() {
         true => printer.list(changes, &[]),
         false => printer.text(
@@ -33,9 +33,9 @@ pub fn lines(item: &Difference) -> String {
     let Sides { before, after } = item.sides.clone().unwrap_or_default();
     let [before, after] = &without_credentials(&item.kind, [to_json(&before), to_json(&after)]);
     let note = match item.result {
-        Change::Created => " (created)",
-        Change::Deleted => " (deleted)",
-        Change::Changed | Change::Other(_) => "",
+        WriteChange::Created => " (created)",
+        WriteChange::Deleted => " (deleted)",
+        WriteChange::Changed | WriteChange::Other(_) => "",
     };
     let [old, new] = [before, after].map(|side| {
         if side.is_null() {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use futures::{StreamExt as _, TryStreamExt as _};
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_types::bulk::{BulkItem, Outcome};
 use muster_types::lifecycle::{IN_MAINTENANCE, PlannedEffect};
 use muster_types::values::to_json;
@@ -14,15 +14,15 @@ use crate::resource::bulk::Many;
 use crate::resource::outcomes::Outcomes;
 use crate::resource::selection::REQUESTS_AT_ONCE;
 use crate::resource::{Machines, Mode};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// Asks, writes, and reports as a bulk request does. The machines in `spared` are in maintenance.
 pub async fn write(
     context: &Context,
     many: &Many<'_>,
     spared: &BTreeSet<String>,
-    call: impl AsyncFn(&str) -> Result<Call, Error>,
-) -> Result<(), Error> {
+    call: impl AsyncFn(&str) -> Result<ApiCall, CliError>,
+) -> Result<(), CliError> {
     let outcomes = ask_and_send(context, many, spared, call).await?;
     outcomes.report(context, many.consent.mode)
 }
@@ -32,8 +32,8 @@ pub async fn ask_and_send(
     context: &Context,
     many: &Many<'_>,
     spared: &BTreeSet<String>,
-    call: impl AsyncFn(&str) -> Result<Call, Error>,
-) -> Result<Outcomes, Error> {
+    call: impl AsyncFn(&str) -> Result<ApiCall, CliError>,
+) -> Result<Outcomes, CliError> {
     let mut names = many.keys(context).await?;
     let mut foreseen: Vec<Value> = names
         .iter()
@@ -67,8 +67,8 @@ pub async fn send(
     context: &Context,
     names: &[String],
     mode: Mode,
-    call: &impl AsyncFn(&str) -> Result<Call, Error>,
-) -> Result<Outcomes, Error> {
+    call: &impl AsyncFn(&str) -> Result<ApiCall, CliError>,
+) -> Result<Outcomes, CliError> {
     let (mut items, mut failure) = (Vec::new(), None);
     for some in names.chunks(REQUESTS_AT_ONCE) {
         if failure.is_some() {
@@ -79,18 +79,18 @@ pub async fn send(
             continue;
         }
         let writes = some.iter().map(async |name| {
-            Ok::<_, Error>(context.client.json(mode.of(call(name).await?)).await?)
+            Ok::<_, CliError>(context.client.json(mode.of(call(name).await?)).await?)
         });
         for (name, answer) in some.iter().zip(futures::future::join_all(writes).await) {
             items.push(item(name, &answer));
-            failure = failure.or(answer.err().filter(Error::is_outage));
+            failure = failure.or(answer.err().filter(CliError::is_outage));
         }
     }
     Outcomes::new(Sent::all(items)?, failure)
 }
 
 /// The answer to one write, as the item of a bulk request.
-fn item(name: &str, answer: &Result<Value, Error>) -> Value {
+fn item(name: &str, answer: &Result<Value, CliError>) -> Value {
     let mut item = BulkItem {
         key: name.to_owned(),
         outcome: Outcome::Done,
@@ -101,7 +101,7 @@ fn item(name: &str, answer: &Result<Value, Error>) -> Value {
         Err(error) if error.is_outage() => item.outcome = Outcome::Left,
         Err(error) => (item.outcome, item.reason) = (Outcome::Refused, Some(error.to_string())),
     }
-    if let Err(Error::Api(ClientError::Problem { code, .. })) = answer {
+    if let Err(CliError::Api(ClientError::Problem { code, .. })) = answer {
         item.code = read(&code.as_str().into()).ok();
     }
     to_json(&item)
@@ -110,11 +110,11 @@ fn item(name: &str, answer: &Result<Value, Error>) -> Value {
 /// The answer for each machine that gives one. With several machines, a refusal is printed, and hides no other answer.
 pub async fn read_all<'a, T>(
     names: &'a [String],
-    ask: impl AsyncFn(&str) -> Result<T, Error>,
-) -> Result<Vec<(&'a str, T)>, Error> {
+    ask: impl AsyncFn(&str) -> Result<T, CliError>,
+) -> Result<Vec<(&'a str, T)>, CliError> {
     let answers = futures::stream::iter(names).map(async |name| match ask(name).await {
         Ok(answer) => Ok(Some((name.as_str(), answer))),
-        Err(error @ Error::Api(ClientError::OlderNode(_))) => Err(error),
+        Err(error @ CliError::Api(ClientError::OlderNode(_))) => Err(error),
         Err(error) if names.len() == 1 => Err(error),
         Err(error) => {
             eprintln!("muster: {name}: {error}");
@@ -126,10 +126,10 @@ pub async fn read_all<'a, T>(
 }
 
 /// It is an error if [`read_all`] has left out a machine.
-pub fn check_all_read(names: &[String], answered: usize) -> Result<(), Error> {
+pub fn check_all_read(names: &[String], answered: usize) -> Result<(), CliError> {
     match names.len() - answered {
         0 => Ok(()),
-        unread => Err(Error::PartlyDone(format!(
+        unread => Err(CliError::PartlyDone(format!(
             "{unread} of {} machines cannot be read",
             names.len()
         ))),
@@ -141,8 +141,8 @@ pub async fn list(
     context: &Context,
     machines: &Machines,
     columns: &[&str],
-    rows: impl AsyncFn(&str) -> Result<Vec<Value>, Error>,
-) -> Result<(), Error> {
+    rows: impl AsyncFn(&str) -> Result<Vec<Value>, CliError>,
+) -> Result<(), CliError> {
     if let Some(machine) = machines.only() {
         return context.printer.list(rows(machine).await?, columns);
     }
@@ -161,9 +161,9 @@ pub async fn list(
 pub async fn show(
     context: &Context,
     machines: &Machines,
-    ask: impl AsyncFn(&str) -> Result<Value, Error>,
-    show: impl Fn(&Value) -> Result<(), Error>,
-) -> Result<(), Error> {
+    ask: impl AsyncFn(&str) -> Result<Value, CliError>,
+    show: impl Fn(&Value) -> Result<(), CliError>,
+) -> Result<(), CliError> {
     let printer = context.printer;
     if let Some(machine) = machines.only() {
         let answer = ask(machine).await?;

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_input::merge::changed_fields;
 use muster_model::ObjectKind;
 use muster_types::objects::{GET_OBJECT, ObjectBody, PATCH_OBJECT, PUT_OBJECT, PatchBody};
@@ -17,12 +17,12 @@ use super::export::{document, writable};
 use super::impact::Said;
 use crate::requests::{forced, matching, tell_of_trial, told_in};
 use crate::resource::consent::Consent;
-use crate::{Context, Error, confirm, files};
+use crate::{CliError, Context, confirm, files};
 
 /// How often the changes are merged while others keep writing.
 const ATTEMPTS: usize = 8;
 
-type Fields = Map<String, Value>;
+type EditedFields = Map<String, Value>;
 
 /// What `edit` takes.
 #[derive(Debug, Args)]
@@ -34,13 +34,13 @@ pub struct EditOptions {
     force: bool,
 }
 
-struct Session<'a> {
+struct EditSession<'a> {
     context: &'a Context,
     kind: ObjectKind,
     key: String,
     force: bool,
     /// The object as the editor got it.
-    base: Fields,
+    base: EditedFields,
     file: PathBuf,
     /// The conflicts that were shown. Saving the file again decides them for the file.
     shown: Vec<Conflict>,
@@ -49,12 +49,16 @@ struct Session<'a> {
 /// A field that both sides have changed, with the value of the others.
 type Conflict = (String, Option<Value>);
 
-pub async fn run(context: &Context, kind: ObjectKind, options: EditOptions) -> Result<(), Error> {
+pub async fn run(
+    context: &Context,
+    kind: ObjectKind,
+    options: EditOptions,
+) -> Result<(), CliError> {
     crate::progress::turn_off();
     let base = writable(
         context
             .client
-            .json(Call::to(&GET_OBJECT, &[kind.plural(), &options.key]))
+            .json(ApiCall::to(&GET_OBJECT, &[kind.plural(), &options.key]))
             .await?,
     );
     let key = base
@@ -73,7 +77,7 @@ pub async fn run(context: &Context, kind: ObjectKind, options: EditOptions) -> R
         .tempfile()?;
     let file = file.path().to_owned();
     fs::write(&file, &text)?;
-    let mut session = Session {
+    let mut session = EditSession {
         context,
         kind,
         key,
@@ -94,15 +98,15 @@ pub async fn run(context: &Context, kind: ObjectKind, options: EditOptions) -> R
     result
 }
 
-impl Session<'_> {
-    async fn edit(&mut self) -> Result<(), Error> {
+impl EditSession<'_> {
+    async fn edit(&mut self) -> Result<(), CliError> {
         loop {
             open_editor(&self.file)?;
             let Err(error) = self.save().await else {
                 return Ok(());
             };
             let question = match error {
-                Error::Conflict(_) => "Edit again? What you save then replaces their values.",
+                CliError::Conflict(_) => "Edit again? What you save then replaces their values.",
                 _ => "Edit again?",
             };
             if !confirm::can_ask() || !confirm::ask(&format!("muster: {error}\n{question}"))? {
@@ -111,7 +115,7 @@ impl Session<'_> {
         }
     }
 
-    async fn save(&mut self) -> Result<(), Error> {
+    async fn save(&mut self) -> Result<(), CliError> {
         let (context, kind) = (self.context, self.kind);
         let name = format!("{kind} {}", self.key);
         let written = files::object(context, files::contents(&self.file)?, Some(kind)).await?;
@@ -121,7 +125,7 @@ impl Session<'_> {
         }
         let path = [kind.plural(), &self.key];
         for _ in 0..ATTEMPTS {
-            let current = context.client.json(Call::to(&GET_OBJECT, &path)).await?;
+            let current = context.client.json(ApiCall::to(&GET_OBJECT, &path)).await?;
             let revision = current["revision"].as_u64();
             let mut conflicts = Vec::new();
             let mut merged = merge(
@@ -139,14 +143,14 @@ impl Session<'_> {
             let call = if kind == ObjectKind::Artifact {
                 // PUT would replace the bytes of the file.
                 merged.entry("description").or_insert(Value::Null);
-                Call::to(&PATCH_OBJECT, &path)
+                ApiCall::to(&PATCH_OBJECT, &path)
                     .body(&PatchBody(merged.into()))
                     .cast()
             } else {
                 muster_input::keep_nothing(kind, &self.base, &mut merged);
-                Call::to(&PUT_OBJECT, &path).body(&ObjectBody(merged.into()))
+                ApiCall::to(&PUT_OBJECT, &path).body(&ObjectBody(merged.into()))
             };
-            let call: Call = matching(forced(call, self.force), revision).cast();
+            let call: ApiCall = matching(forced(call, self.force), revision).cast();
             let said = Said::before(context, Consent::default(), kind.plural(), &call).await?;
             let answer = match context.client.json(call).await {
                 Err(ClientError::Problem { status: 412, .. }) => continue,
@@ -163,12 +167,12 @@ impl Session<'_> {
                 )),
             };
         }
-        Err(Error::Failed(format!(
+        Err(CliError::Failed(format!(
             "others keep changing {name}; try again"
         )))
     }
 
-    fn conflict(&self, name: &str, edited: &Value) -> Error {
+    fn conflict(&self, name: &str, edited: &Value) -> CliError {
         let fields = self.shown.iter().map(|(field, theirs)| {
             let (theirs, ours) = (
                 theirs.as_ref().unwrap_or(&Value::Null),
@@ -176,14 +180,14 @@ impl Session<'_> {
             );
             format!("\n  {field}: they wrote {theirs}, you wrote {ours}")
         });
-        Error::Conflict(format!(
+        CliError::Conflict(format!(
             "conflict: others have changed {name} while you edited it:{}",
             fields.collect::<String>()
         ))
     }
 }
 
-fn open_editor(file: &Path) -> Result<(), Error> {
+fn open_editor(file: &Path) -> Result<(), CliError> {
     let mut chosen = ["VISUAL", "EDITOR"]
         .into_iter()
         .filter_map(|name| std::env::var(name).ok());
@@ -191,7 +195,7 @@ fn open_editor(file: &Path) -> Result<(), Error> {
         Some(editor) => editor,
         None if confirm::can_ask() => "vi".to_owned(),
         None => {
-            return Err(Error::Usage(
+            return Err(CliError::Usage(
                 "there is no terminal for an editor; use `patch`, or set EDITOR".to_owned(),
             ));
         }
@@ -203,15 +207,15 @@ fn open_editor(file: &Path) -> Result<(), Error> {
         .status()?
     {
         status if status.success() => Ok(()),
-        status => Err(Error::Failed(format!(
+        status => Err(CliError::Failed(format!(
             "the editor `{editor}` failed ({status}); set EDITOR to choose another one"
         ))),
     }
 }
 
 /// Merges the changes of both sides: maps field by field, everything else as one value. In a conflict ours wins.
-fn merge(versions: [&Fields; 3], path: &str, conflicts: &mut Vec<Conflict>) -> Fields {
-    let none = Fields::new();
+fn merge(versions: [&EditedFields; 3], path: &str, conflicts: &mut Vec<Conflict>) -> EditedFields {
+    let none = EditedFields::new();
     let names: BTreeSet<&String> = versions.into_iter().flat_map(Map::keys).collect();
     let merged = names.into_iter().filter_map(|name| {
         let values @ [base, ours, theirs] = versions.map(|fields| fields.get(name));

@@ -5,7 +5,7 @@ use std::fs;
 use std::io::{self, Read as _};
 use std::path::Path;
 
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 pub use muster_input::yaml::document;
 use muster_input::{PASSWORD_HASH, secrets};
 use muster_model::{Command, DISKLESS_HOST_KEY, HIDDEN, LOCAL, ObjectKind, Role, User};
@@ -19,7 +19,7 @@ use super::omissions::Omissions;
 use super::search;
 use crate::files::EXPORT_COMMENT;
 use crate::requests::{if_allowed, list_of, pages};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// The first line of each file. Only files that begin with it are replaced or removed.
 const MARK: &str = "# Written by `muster export`. The next export replaces this file.";
@@ -42,13 +42,13 @@ struct Export {
 
 impl Export {
     /// Reads all that the user may read.
-    async fn read(context: &Context) -> Result<Self, Error> {
+    async fn read(context: &Context) -> Result<Self, CliError> {
         let mut export = Self::default();
-        let account = context.client.ask(Call::to(&WHOAMI, &[])).await?;
+        let account = context.client.ask(ApiCall::to(&WHOAMI, &[])).await?;
         export.omissions.is_limited = !account.administrator;
         for kind in ObjectKind::ALL {
             match pages(context, list_of(kind), None).await {
-                Err(Error::Api(ClientError::Problem { status: 403, .. })) => {
+                Err(CliError::Api(ClientError::Problem { status: 403, .. })) => {
                     export.omissions.unread.push(kind.plural());
                 }
                 machines if kind == ObjectKind::Machine => {
@@ -61,7 +61,7 @@ impl Export {
             }
         }
         if export.omissions.unread.len() == ObjectKind::ALL.len() {
-            return Err(Error::Failed(
+            return Err(CliError::Failed(
                 "you may read no objects; `muster whoami` shows your permissions".to_owned(),
             ));
         }
@@ -96,7 +96,7 @@ impl Export {
 async fn without_host_keys(
     context: &Context,
     mut machines: Vec<Value>,
-) -> Result<Vec<Value>, Error> {
+) -> Result<Vec<Value>, CliError> {
     let declared = search("params", None).query("fields", format!("name,{OWNED_BY}"));
     let declared = if_allowed(pages(context, declared, None).await)?.unwrap_or_default();
     // The param of the pack has a prefix if the site has one with its name.
@@ -115,7 +115,7 @@ async fn without_host_keys(
 async fn without_secret_user_data(
     context: &Context,
     mut machines: Vec<Value>,
-) -> Result<Vec<Value>, Error> {
+) -> Result<Vec<Value>, CliError> {
     const NAME: &str = muster_model::MachineClaim::USER_DATA;
     let is_secret = |machine: &Value| machine["params"][NAME] == HIDDEN;
     if !machines.iter().any(is_secret) {
@@ -163,7 +163,7 @@ fn mark_partial(kind: ObjectKind, fields: &mut Map<String, Value>) {
     }
 }
 
-pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> {
+pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), CliError> {
     let Export {
         files,
         objects: all,
@@ -178,8 +178,9 @@ pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> 
         let mut texts = files.iter().map(|(_, text)| text);
         return texts.try_for_each(|text| context.printer.text(text));
     };
-    write(dir, &files, &omissions.unread)
-        .map_err(|error| Error::Failed(format!("cannot export to {}: {error}", dir.display())))?;
+    write(dir, &files, &omissions.unread).map_err(|error| {
+        CliError::Failed(format!("cannot export to {}: {error}", dir.display()))
+    })?;
     if all.len() > Command::MANY_MAX {
         let names: Vec<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
         eprintln!(
@@ -207,7 +208,7 @@ async fn out_of_service(context: &Context) -> Vec<Value> {
 async fn without_bootenvs_of_jobs(
     context: &Context,
     mut machines: Vec<Value>,
-) -> Result<Vec<Value>, Error> {
+) -> Result<Vec<Value>, CliError> {
     let Some(configured) = configured_bootenvs(context).await? else {
         return Ok(machines);
     };
@@ -224,7 +225,9 @@ async fn without_bootenvs_of_jobs(
 
 /// The bootenvs other than `local`, by the name of the machine. Asked this way round, it is also right for a job that has
 /// ended since the machines were read. None if the user may not search by bootenv.
-async fn configured_bootenvs(context: &Context) -> Result<Option<BTreeMap<String, Value>>, Error> {
+async fn configured_bootenvs(
+    context: &Context,
+) -> Result<Option<BTreeMap<String, Value>>, CliError> {
     let call = search("machines", Some(&format!("{CONFIGURED_BOOTENV}!={LOCAL}")))
         .query("fields", format!("name,{CONFIGURED_BOOTENV}"));
     let entry = |machine: &Value| {

@@ -1,13 +1,13 @@
 //! Says whom a write hurts before it is made, and asks on a terminal. The nodes decide that, in a dry run.
 
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::ObjectKind;
 use muster_types::writes::{CAN_HURT, Told};
 use serde::de::DeserializeOwned;
 
 use crate::requests::{tell, warn};
 use crate::resource::consent::{Consent, Review};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// Whether nodes may have to say something about a change of this resource.
 pub fn can_hurt(resource: &str) -> bool {
@@ -18,8 +18,8 @@ pub fn can_hurt(resource: &str) -> bool {
 /// The answer of a dry run. `None` if it is refused: then the write itself has the last word.
 pub async fn preview<A: DeserializeOwned, B, Q>(
     context: &Context,
-    dry_run: Call<A, B, Q>,
-) -> Result<Option<A>, Error> {
+    dry_run: ApiCall<A, B, Q>,
+) -> Result<Option<A>, CliError> {
     match context.client.ask(dry_run).await {
         Ok(answer) => Ok(Some(answer)),
         Err(ClientError::Problem { status, .. }) if status < 500 => Ok(None),
@@ -33,7 +33,7 @@ pub struct Said(Vec<String>);
 
 impl Said {
     /// Prints these warnings, and asks on a terminal if there are any.
-    pub fn now(consent: Consent, warnings: Vec<String>) -> Result<Self, Error> {
+    pub fn now(consent: Consent, warnings: Vec<String>) -> Result<Self, CliError> {
         let review = Review {
             warnings,
             ..Review::default()
@@ -51,8 +51,8 @@ impl Said {
         context: &Context,
         consent: Consent,
         resource: &str,
-        write: &Call,
-    ) -> Result<Self, Error> {
+        write: &ApiCall,
+    ) -> Result<Self, CliError> {
         // A user who is deleted may leave claims behind.
         if !can_hurt(resource) && resource != ObjectKind::User.plural() {
             return Ok(Self::default());

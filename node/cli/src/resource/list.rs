@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::fields::ADDRESSES6;
 use muster_types::limits::PAGE_MAX;
 use muster_types::objects::{LIST_OBJECTS, Match, Matches, SEARCH, SearchQuery};
@@ -14,7 +14,7 @@ use super::select::Selector;
 use super::tables::ObjectTable;
 use crate::output::yaml;
 use crate::requests::{columns, pages};
-use crate::{Context, Error, overview};
+use crate::{CliError, Context, overview};
 
 /// How long a node may search for one page. Searches give way to all other work.
 const SEARCH_WAIT: Duration = Duration::from_secs(60);
@@ -36,18 +36,18 @@ pub struct ListOptions {
 }
 
 /// A request for a page of a list or a search.
-pub type Listing = Call<Matches, (), SearchQuery>;
+pub type Listing = ApiCall<Matches, (), SearchQuery>;
 
 /// A search for the items that meet a condition.
 pub fn search(resource: &str, condition: Option<&str>) -> Listing {
-    let call = Call::to(&SEARCH, &[resource]);
+    let call = ApiCall::to(&SEARCH, &[resource]);
     match condition {
         Some(condition) => call.query("where", condition).patience(SEARCH_WAIT),
         None => call,
     }
 }
 
-pub async fn run(context: &Context, resource: &str, options: &ListOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, resource: &str, options: &ListOptions) -> Result<(), CliError> {
     let condition = options.selector.condition()?;
     let mut call = search(resource, condition.as_deref());
     if let Some(sort) = &options.sort {
@@ -73,7 +73,7 @@ pub async fn run(context: &Context, resource: &str, options: &ListOptions) -> Re
         return print(context, &call, &fields).await;
     }
     let is_plain = condition.is_none() && options.sort.is_none();
-    let plain = is_plain.then(|| Call::to(&LIST_OBJECTS, &[resource]).cast());
+    let plain = is_plain.then(|| ApiCall::to(&LIST_OBJECTS, &[resource]).cast());
     print_usual(context, resource, call, plain).await
 }
 
@@ -83,7 +83,7 @@ pub async fn print_usual(
     resource: &str,
     search: Listing,
     plain: Option<Listing>,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     if context.printer.for_programs() {
         return print(context, &plain.unwrap_or(search), &[]).await;
     }
@@ -107,7 +107,7 @@ pub async fn print_usual(
 }
 
 /// A table needs all rows for its widths. JSON and YAML are printed page by page.
-async fn print(context: &Context, call: &Listing, columns: &[&str]) -> Result<(), Error> {
+async fn print(context: &Context, call: &Listing, columns: &[&str]) -> Result<(), CliError> {
     let printer = context.printer;
     if !printer.for_programs() {
         return printer.list(pages(context, call.clone(), None).await?, columns);

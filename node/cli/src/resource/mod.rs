@@ -27,13 +27,13 @@ pub mod watch;
 pub mod write;
 
 use clap::Subcommand;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::ObjectKind;
 use muster_types::objects::GET_OBJECT;
 
 use super::files::FileArgument;
 use super::requests::{get, singular};
-use super::{Context, Error};
+use super::{CliError, Context};
 use crate::requests::pages;
 
 pub use apply::{ApplyOptions, SiteOptions, apply_bundle, compare};
@@ -46,7 +46,7 @@ pub use selection::{Machines, MachinesOrAll, Selection};
 use wait::WaitOptions;
 use watch::WatchOptions;
 pub use write::Mode;
-use write::{PatchOptions, Target};
+use write::{PatchOptions, WriteTarget};
 
 /// What can be done with every resource.
 #[derive(Debug, Subcommand)]
@@ -56,7 +56,7 @@ pub enum Look {
     /// Show all fields of one or several.
     Get(Selection),
     /// Delete some, or all that meet a condition.
-    Delete(Target),
+    Delete(WriteTarget),
     /// Print changes as they happen, until you interrupt the command.
     Watch(WatchOptions),
     /// Wait until they meet a condition, for 30 minutes or for --timeout.
@@ -100,7 +100,7 @@ pub enum Verb {
 }
 
 /// A verb that every resource has.
-pub async fn look(context: &Context, resource: &str, verb: Look) -> Result<(), Error> {
+pub async fn look(context: &Context, resource: &str, verb: Look) -> Result<(), CliError> {
     match verb {
         Look::List(options) => list::run(context, resource, &options).await,
         Look::Get(selection) => get_selected(context, resource, &selection).await,
@@ -114,7 +114,7 @@ async fn get_selected(
     context: &Context,
     resource: &str,
     selection: &Selection,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     if context.printer.is_names() {
         let keys = selection.resolve(context, resource).await?;
         return context
@@ -132,7 +132,7 @@ async fn get_selected(
         objects.push(
             context
                 .client
-                .json(Call::to(&GET_OBJECT, &[resource, key]))
+                .json(ApiCall::to(&GET_OBJECT, &[resource, key]))
                 .await?,
         );
     }
@@ -140,7 +140,7 @@ async fn get_selected(
 }
 
 /// A verb on objects.
-pub async fn run(context: &Context, kind: ObjectKind, verb: Verb) -> Result<(), Error> {
+pub async fn run(context: &Context, kind: ObjectKind, verb: Verb) -> Result<(), CliError> {
     let resource = kind.plural();
     match verb {
         Verb::Look(verb) => look(context, resource, verb).await,

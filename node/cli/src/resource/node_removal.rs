@@ -3,23 +3,23 @@
 use std::time::Duration;
 
 use indicatif::HumanBytes;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_types::cluster::{DELETE_NODE, GET_CLUSTER, GET_NODE_IMPACT, LastCopy, NodeImpact};
 use tokio::time::Instant;
 
 use super::consent::Consent;
 use super::impact::Said;
 use crate::requests::warn;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// Between two lines of progress.
 const POLL: Duration = Duration::from_secs(2);
 
 /// What the site would lack without a node. None if the caller may not read that, or there is no such node.
-pub async fn impact(context: &Context, node: &str) -> Result<Option<NodeImpact>, Error> {
+pub async fn impact(context: &Context, node: &str) -> Result<Option<NodeImpact>, CliError> {
     match context
         .client
-        .ask(Call::to(&GET_NODE_IMPACT, &[node]))
+        .ask(ApiCall::to(&GET_NODE_IMPACT, &[node]))
         .await
     {
         Err(ClientError::Problem {
@@ -29,16 +29,23 @@ pub async fn impact(context: &Context, node: &str) -> Result<Option<NodeImpact>,
     }
 }
 
-pub async fn remove(context: &Context, node: &str, wait: Duration) -> Result<(), Error> {
+pub async fn remove(context: &Context, node: &str, wait: Duration) -> Result<(), CliError> {
     let impact = wait_for_copies(context, node, wait).await?;
     tell_impact(node, impact, Consent::default())?;
-    context.client.send(Call::to(&DELETE_NODE, &[node])).await?;
+    context
+        .client
+        .send(ApiCall::to(&DELETE_NODE, &[node]))
+        .await?;
     remind_of_confirmation(context).await;
     context.printer.done(&format!("node {node} is removed"))
 }
 
 /// Says what the site loses by the removal. The server itself refuses to lose the files of a live node.
-pub fn tell_impact(node: &str, impact: Option<NodeImpact>, consent: Consent) -> Result<(), Error> {
+pub fn tell_impact(
+    node: &str,
+    impact: Option<NodeImpact>,
+    consent: Consent,
+) -> Result<(), CliError> {
     match impact {
         Some(impact) if !impact.live => confirm_loss(node, &impact.last_copies, consent)?,
         Some(impact) if impact.last_copies.is_empty() => warn(&impact.warnings),
@@ -52,7 +59,7 @@ async fn wait_for_copies(
     context: &Context,
     node: &str,
     wait: Duration,
-) -> Result<Option<NodeImpact>, Error> {
+) -> Result<Option<NodeImpact>, CliError> {
     let began = Instant::now();
     let mut has_waited = false;
     loop {
@@ -61,7 +68,7 @@ async fn wait_for_copies(
         };
         let files = &impact.last_copies;
         if has_waited && !impact.live && !files.is_empty() {
-            return Err(Error::Failed(format!(
+            return Err(CliError::Failed(format!(
                 "node {node} went down before its files were copied, and was not removed; start it again, or repeat \
                  this command to give the files up"
             )));
@@ -85,8 +92,8 @@ async fn wait_for_copies(
 }
 
 /// Whether there is no other live node that could take a copy.
-async fn is_single_node(context: &Context) -> Result<bool, Error> {
-    let cluster = context.client.ask(Call::to(&GET_CLUSTER, &[])).await?;
+async fn is_single_node(context: &Context) -> Result<bool, CliError> {
+    let cluster = context.client.ask(ApiCall::to(&GET_CLUSTER, &[])).await?;
     let servers = cluster
         .nodes
         .iter()
@@ -95,7 +102,7 @@ async fn is_single_node(context: &Context) -> Result<bool, Error> {
 }
 
 /// Names the files that are lost with a dead node. Without a terminal the removal goes on, as scripts expect.
-fn confirm_loss(node: &str, files: &[LastCopy], consent: Consent) -> Result<(), Error> {
+fn confirm_loss(node: &str, files: &[LastCopy], consent: Consent) -> Result<(), CliError> {
     if files.is_empty() {
         return Ok(());
     }
@@ -111,7 +118,11 @@ fn confirm_loss(node: &str, files: &[LastCopy], consent: Consent) -> Result<(), 
 /// Names the next step on a site with `reservations_without_quorum`.
 pub async fn remind_of_confirmation(context: &Context) {
     // The removal is done, also if the node that was asked answers no more.
-    let Ok(cluster) = context.client.ask(Call::to(&GET_CLUSTER, &[]).once()).await else {
+    let Ok(cluster) = context
+        .client
+        .ask(ApiCall::to(&GET_CLUSTER, &[]).once())
+        .await
+    else {
         return;
     };
     for node in cluster.unconfirmed_nodes {

@@ -5,13 +5,13 @@ use muster_types::bulk::{BulkItem, Outcome};
 use super::{Mode, diff, plan};
 use crate::output::grouped;
 use crate::requests::{Sent, tell, tell_of_trial, warn};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What became of the objects.
 pub struct Outcomes {
     pub items: Vec<Sent<BulkItem>>,
     /// Why the command stopped early.
-    failure: Option<Error>,
+    failure: Option<CliError>,
     /// Whether the cluster has only stored requests, and carries them out later.
     pub are_requests: bool,
     /// Whether the same command again would change the finished objects a second time.
@@ -20,7 +20,7 @@ pub struct Outcomes {
 
 impl Outcomes {
     /// If a failure has left all objects as they were, it is the error of the command.
-    pub fn new(items: Vec<Sent<BulkItem>>, failure: Option<Error>) -> Result<Self, Error> {
+    pub fn new(items: Vec<Sent<BulkItem>>, failure: Option<CliError>) -> Result<Self, CliError> {
         match failure {
             Some(error) if items.iter().all(|item| item.outcome == Outcome::Left) => Err(error),
             failure => Ok(Self {
@@ -39,7 +39,7 @@ impl Outcomes {
     }
 
     /// Prints them. It is an error unless all objects are as they should be.
-    pub fn report(self, context: &Context, mode: Mode) -> Result<(), Error> {
+    pub fn report(self, context: &Context, mode: Mode) -> Result<(), CliError> {
         self.tell(context);
         if context.printer.for_programs() {
             context.printer.list(
@@ -84,7 +84,7 @@ impl Outcomes {
         }
     }
 
-    fn print_table(&self, context: &Context, mode: Mode) -> Result<(), Error> {
+    fn print_table(&self, context: &Context, mode: Mode) -> Result<(), CliError> {
         let changes = self
             .items
             .iter()
@@ -125,7 +125,7 @@ impl Outcomes {
         context.printer.table(["KEY", "RESULT"], rows)
     }
 
-    pub fn verdict(self, mode: Mode) -> Result<(), Error> {
+    pub fn verdict(self, mode: Mode) -> Result<(), CliError> {
         let count = |outcome| {
             self.items
                 .iter()
@@ -157,6 +157,6 @@ impl Outcomes {
         } else if left > 0 {
             summary += "; run the command again to go on";
         }
-        Error::unless_all_done(done + unchanged, refused + left + failed, summary)
+        CliError::unless_all_done(done + unchanged, refused + left + failed, summary)
     }
 }

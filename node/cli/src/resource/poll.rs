@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use backon::{BackoffBuilder as _, ExponentialBuilder};
-use muster_client::Error as ClientError;
+use muster_client::ClientError;
 
-use crate::Error;
+use crate::CliError;
 
 /// The pauses between two looks.
 const PAUSES: ExponentialBuilder = ExponentialBuilder::new()
@@ -19,15 +19,15 @@ const OUTAGE: Duration = Duration::from_secs(120);
 /// Looks until `look` has a result, also while nodes fail. `advice` is said if it gives up.
 pub async fn until<T>(
     advice: &str,
-    mut look: impl AsyncFnMut() -> Result<Option<T>, Error>,
-) -> Result<T, Error> {
+    mut look: impl AsyncFnMut() -> Result<Option<T>, CliError>,
+) -> Result<T, CliError> {
     let (mut pauses, mut answered) = (PAUSES.build(), tokio::time::Instant::now());
     let mut has_warned = false;
     loop {
         match look().await {
             Ok(Some(result)) => return Ok(result),
             Ok(None) => (answered, has_warned) = (tokio::time::Instant::now(), false),
-            Err(Error::Api(
+            Err(CliError::Api(
                 ClientError::Unreachable { .. }
                 | ClientError::Problem {
                     status: 502..=504, ..

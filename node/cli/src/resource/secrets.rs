@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use muster_client::Error as ClientError;
+use muster_client::ClientError;
 use muster_input::secret_field;
 use muster_input::secrets::is_hidden;
 use muster_model::{HIDDEN, ObjectKind, Sha256};
@@ -13,10 +13,10 @@ use serde_json::{Value, json};
 use super::list::search;
 use super::upload;
 use super::write::Mode;
-use crate::files::{self, Written};
+use crate::files::{self, ObjectsInFiles};
 use crate::output::yaml;
 use crate::requests::pages;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// The maps in which single values are supplied. Any other field is supplied as a whole.
 const MAPS: [&str; 3] = ["params", "bmc", "headers"];
@@ -56,9 +56,9 @@ fn supplied(kind: ObjectKind, entry: &Value) -> Vec<(String, &String, &Value)> {
 /// what looks like the name of a field may be the rest of a secret.
 pub async fn fill_in(
     context: &Context,
-    written: &mut Written,
+    written: &mut ObjectsInFiles,
     path: &Path,
-) -> Result<Sources, Error> {
+) -> Result<Sources, CliError> {
     let given = files::secrets(context, path).await?;
     let objects = written.objects.iter_mut();
     let mut objects: BTreeMap<_, _> = objects.filter_map(|it| Some((identity(it)?, it))).collect();
@@ -120,7 +120,7 @@ pub async fn fill_in(
     }
     match errors.is_empty() {
         true => Ok(sources),
-        false => Err(Error::Usage(files::lines(&errors))),
+        false => Err(CliError::Usage(files::lines(&errors))),
     }
 }
 
@@ -128,10 +128,10 @@ pub async fn fill_in(
 /// `written`. A path that has other bytes is left to the node, which refuses it: an apply replaces no file.
 pub async fn supply_files(
     context: &Context,
-    written: &mut Written,
+    written: &mut ObjectsInFiles,
     sources: &Sources,
     mode: Mode,
-) -> Result<Lacking, Error> {
+) -> Result<Lacking, CliError> {
     let artifact = |object: &Value| match identity(object)? {
         (ObjectKind::Artifact, path) => {
             Some((path, object["sha256"].as_str()?.parse::<Sha256>().ok()?))
@@ -189,8 +189,8 @@ pub async fn supply_files(
 }
 
 /// Adds the missing files to a refusal. If secrets are missing, also adds a file for `--secrets` to fill in.
-pub fn with_advice(mut error: Error, missing: &[String]) -> Error {
-    let Error::Api(ClientError::Problem { detail, body, .. }) = &mut error else {
+pub fn with_advice(mut error: CliError, missing: &[String]) -> CliError {
+    let CliError::Api(ClientError::Problem { detail, body, .. }) = &mut error else {
         return error;
     };
     if !missing.is_empty() {

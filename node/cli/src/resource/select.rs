@@ -6,7 +6,7 @@ use clap::Args;
 use muster_model::{LabelTest, Term};
 use muster_types::selector::term_condition;
 
-use crate::Error;
+use crate::CliError;
 
 /// Which objects a command is about. All conditions must be true.
 #[derive(Clone, Debug, Default, Args)]
@@ -32,11 +32,11 @@ impl Selector {
     }
 
     /// All flags as one condition, if there are any.
-    pub fn condition(&self) -> Result<Option<String>, Error> {
+    pub fn condition(&self) -> Result<Option<String>, CliError> {
         let mut terms = Vec::new();
         for text in &self.label {
             let selector = muster_model::Selector::parse(text)
-                .map_err(|why| Error::Usage(format!("--label: {why}")))?;
+                .map_err(|why| CliError::Usage(format!("--label: {why}")))?;
             terms.extend_from_slice(selector.terms());
         }
         check_possible(&terms)?;
@@ -51,7 +51,7 @@ impl Selector {
 }
 
 /// A label has one value, so two values for it would match nothing.
-fn check_possible(terms: &[Term]) -> Result<(), Error> {
+fn check_possible(terms: &[Term]) -> Result<(), CliError> {
     let mut wanted = BTreeMap::new();
     for Term { label, test, .. } in terms.iter().filter(|term| !term.is_negated) {
         if let LabelTest::OneOf(values) = test
@@ -60,7 +60,7 @@ fn check_possible(terms: &[Term]) -> Result<(), Error> {
             && let Some(other) = wanted.insert(label, &value.text)
             && *other != value.text
         {
-            return Err(Error::Usage(format!(
+            return Err(CliError::Usage(format!(
                 "all labels must match, and `{label}` cannot have two values; for either one, write -l '{label} in ({other}, {})'",
                 value.text
             )));

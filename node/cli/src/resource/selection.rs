@@ -6,7 +6,7 @@ use std::ops::Deref;
 use clap::Args;
 use clap::builder::Resettable::Reset;
 use futures::{StreamExt as _, TryStreamExt as _};
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::lifecycle::LIST_SKIPPED_MACHINES;
 use muster_types::objects::GET_OBJECT;
 use muster_types::resource::Resource;
@@ -14,7 +14,7 @@ use muster_types::resource::Resource;
 use super::{Selector, search};
 use crate::output::plain;
 use crate::requests::{pages, singular};
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// How many requests about single objects a command makes at a time.
 pub const REQUESTS_AT_ONCE: usize = 32;
@@ -59,7 +59,7 @@ impl Selection {
     }
 
     /// The keys as they were typed, or those of the objects that match now.
-    pub async fn find(&self, context: &Context, resource: &str) -> Result<Vec<String>, Error> {
+    pub async fn find(&self, context: &Context, resource: &str) -> Result<Vec<String>, CliError> {
         match self.selector.condition()? {
             Some(condition) => matching(context, resource, &condition).await,
             None => Ok(self.keys.clone()),
@@ -67,10 +67,14 @@ impl Selection {
     }
 
     /// As [`Selection::find`], but it is an error if the selector matches nothing.
-    pub async fn find_some(&self, context: &Context, resource: &str) -> Result<Vec<String>, Error> {
+    pub async fn find_some(
+        &self,
+        context: &Context,
+        resource: &str,
+    ) -> Result<Vec<String>, CliError> {
         let keys = self.find(context, resource).await?;
         if keys.is_empty() && !self.is_empty() {
-            return Err(Error::NotFound(format!(
+            return Err(CliError::NotFound(format!(
                 "no {} matches; nothing was done",
                 singular(resource)
             )));
@@ -79,12 +83,19 @@ impl Selection {
     }
 
     /// As [`Selection::find`], with each object once, under its own key. So a typo stops a command before it writes.
-    pub async fn resolve(&self, context: &Context, resource: &str) -> Result<Vec<String>, Error> {
+    pub async fn resolve(
+        &self,
+        context: &Context,
+        resource: &str,
+    ) -> Result<Vec<String>, CliError> {
         if self.keys.is_empty() {
             return self.find(context, resource).await;
         }
-        let objects = futures::stream::iter(&self.keys)
-            .map(|key| context.client.json(Call::to(&GET_OBJECT, &[resource, key])));
+        let objects = futures::stream::iter(&self.keys).map(|key| {
+            context
+                .client
+                .json(ApiCall::to(&GET_OBJECT, &[resource, key]))
+        });
         let keys = objects
             .buffered(REQUESTS_AT_ONCE)
             .map_ok(|object| plain(&object[key_field(resource)]));
@@ -107,7 +118,7 @@ async fn matching(
     context: &Context,
     resource: &str,
     condition: &str,
-) -> Result<Vec<String>, Error> {
+) -> Result<Vec<String>, CliError> {
     let field = key_field(resource);
     let found = pages(
         context,
@@ -142,7 +153,7 @@ impl Machines {
     }
 
     /// The machines of a job, and then those of them that it skips.
-    pub async fn for_job(&self, context: &Context) -> Result<(Vec<String>, Vec<String>), Error> {
+    pub async fn for_job(&self, context: &Context) -> Result<(Vec<String>, Vec<String>), CliError> {
         let found = self.find_some(context, "machines").await?;
         let spared = self.in_maintenance(context).await?;
         let skipped = found
@@ -154,11 +165,11 @@ impl Machines {
     }
 
     /// The machines that the selector skips, because they are in maintenance and it does not ask for that.
-    pub async fn in_maintenance(&self, context: &Context) -> Result<BTreeSet<String>, Error> {
+    pub async fn in_maintenance(&self, context: &Context) -> Result<BTreeSet<String>, CliError> {
         let Some(condition) = self.selector.condition()? else {
             return Ok(BTreeSet::new());
         };
-        let call = Call::to(&LIST_SKIPPED_MACHINES, &[]).query("where", &condition);
+        let call = ApiCall::to(&LIST_SKIPPED_MACHINES, &[]).query("where", &condition);
         let skipped = context.client.ask(call).await?.items;
         Ok(skipped.into_iter().map(|planned| planned.machine).collect())
     }

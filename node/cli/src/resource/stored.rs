@@ -1,6 +1,6 @@
 //! Reads stored objects for commands that work with them, rather than print them.
 
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_model::ObjectKind;
 use muster_types::objects::GET_OBJECT;
 use serde::de::DeserializeOwned;
@@ -8,27 +8,27 @@ use serde_json::Value;
 
 use super::export::writable;
 use crate::requests::pages;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// All objects of a list.
 pub async fn all<T: DeserializeOwned, A, Q>(
     context: &Context,
-    list: Call<A, (), Q>,
-) -> Result<Vec<T>, Error> {
+    list: ApiCall<A, (), Q>,
+) -> Result<Vec<T>, CliError> {
     let views = pages(context, list, None).await?;
     views.into_iter().map(typed).collect()
 }
 
 /// An object, if it exists. `path` is the plural of its kind, and its key.
-pub async fn find(context: &Context, path: &[&str]) -> Result<Option<Value>, Error> {
-    match context.client.json(Call::to(&GET_OBJECT, path)).await {
+pub async fn find(context: &Context, path: &[&str]) -> Result<Option<Value>, CliError> {
+    match context.client.json(ApiCall::to(&GET_OBJECT, path)).await {
         Err(ClientError::Problem { status: 404, .. }) => Ok(None),
         answer => Ok(Some(answer?)),
     }
 }
 
 /// An object without the fields that only a newer node knows.
-pub fn typed<T: DeserializeOwned>(view: Value) -> Result<T, Error> {
+pub fn typed<T: DeserializeOwned>(view: Value) -> Result<T, CliError> {
     let kind = view["kind"].as_str().and_then(|kind| kind.parse().ok());
     let mut fields = writable(view);
     if let Some(kind) = kind {
@@ -42,7 +42,7 @@ pub async fn check_fully_known(
     context: &Context,
     kind: ObjectKind,
     key: &str,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let view = find(context, &[kind.plural(), key])
         .await?
         .unwrap_or_default();
@@ -51,7 +51,7 @@ pub async fn check_fully_known(
     if typed::<Value>(view)? == Value::Object(whole) {
         return Ok(());
     }
-    Err(Error::Failed(format!(
+    Err(CliError::Failed(format!(
         "{kind} `{key}` has fields that this command line does not know; upgrade it to the version of the nodes"
     )))
 }

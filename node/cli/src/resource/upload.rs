@@ -6,13 +6,13 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use indicatif::{ProgressBar, ProgressStyle};
-use muster_client::{Call, Error as ClientError, Upload};
+use muster_client::{ApiCall, ClientError, Upload};
 use muster_model::Sha256;
 use muster_types::objects::GET_OBJECT;
 use sha2::Digest as _;
 
 use crate::requests::columns;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// Octets read at a time.
 const CHUNK: usize = 1 << 20;
@@ -47,10 +47,10 @@ pub async fn run(
     files: &[PathBuf],
     path: &str,
     sha256: Option<Sha256>,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let items = items(files, path)?;
     if sha256.is_some() && items.len() != 1 {
-        return Err(Error::Usage(
+        return Err(CliError::Usage(
             "--sha256 works only for a single file; leave it out".to_owned(),
         ));
     }
@@ -63,7 +63,7 @@ pub async fn run(
     let mut uploaded = Vec::with_capacity(items.len());
     for item in items {
         upload(context, &item, sha256).await?;
-        let call = Call::to(&GET_OBJECT, &["artifacts", &item.path]);
+        let call = ApiCall::to(&GET_OBJECT, &["artifacts", &item.path]);
         uploaded.push(context.client.json(call).await?);
     }
     match uploaded.as_slice() {
@@ -80,18 +80,27 @@ pub async fn run(
 }
 
 /// Uploads one file that must have this SHA-256.
-pub async fn one(context: &Context, file: &Path, path: &str, sha256: Sha256) -> Result<(), Error> {
+pub async fn one(
+    context: &Context,
+    file: &Path,
+    path: &str,
+    sha256: Sha256,
+) -> Result<(), CliError> {
     let (file, path) = (file.to_owned(), path.to_owned());
     upload(context, &Item { file, path }, Some(sha256)).await
 }
 
 /// Checks that [`one`] would take this file.
-pub fn verify(file: &Path, path: &str, sha256: Sha256) -> Result<(), Error> {
+pub fn verify(file: &Path, path: &str, sha256: Sha256) -> Result<(), CliError> {
     measure(file, path, Some(sha256)).map(drop)
 }
 
 /// The size and the SHA-256 of a file.
-pub fn measure(file: &Path, path: &str, expected: Option<Sha256>) -> Result<(u64, Sha256), Error> {
+pub fn measure(
+    file: &Path,
+    path: &str,
+    expected: Option<Sha256>,
+) -> Result<(u64, Sha256), CliError> {
     let (file, path) = (file.to_owned(), path.to_owned());
     let item = Item { file, path };
     let size = item.size()?;
@@ -99,7 +108,7 @@ pub fn measure(file: &Path, path: &str, expected: Option<Sha256>) -> Result<(u64
     let sha256 = digest(&item.file, &reading).map_err(item.unreadable())?;
     reading.finish_and_clear();
     if let Some(expected) = expected.filter(|expected| *expected != sha256) {
-        return Err(Error::Failed(format!(
+        return Err(CliError::Failed(format!(
             "{} has the SHA-256 {sha256}, not {expected} as expected; nothing was uploaded",
             item.file.display()
         )));
@@ -107,7 +116,7 @@ pub fn measure(file: &Path, path: &str, expected: Option<Sha256>) -> Result<(u64
     Ok((size, sha256))
 }
 
-async fn upload(context: &Context, item: &Item, expected: Option<Sha256>) -> Result<(), Error> {
+async fn upload(context: &Context, item: &Item, expected: Option<Sha256>) -> Result<(), CliError> {
     let (size, sha256) = measure(&item.file, &item.path, expected)?;
     let upload = Upload {
         file: &item.file,
@@ -119,7 +128,7 @@ async fn upload(context: &Context, item: &Item, expected: Option<Sha256>) -> Res
 }
 
 /// Uploads a file that is already measured.
-pub async fn send(context: &Context, upload: &Upload<'_>) -> Result<(), Error> {
+pub async fn send(context: &Context, upload: &Upload<'_>) -> Result<(), CliError> {
     let sending = bar(format!("sending {}", upload.path), upload.size);
     let shown = sending.clone();
     let uploaded = context
@@ -156,7 +165,7 @@ fn digest(file: &Path, bar: &ProgressBar) -> io::Result<Sha256> {
 }
 
 /// All files to upload, in the order of their paths.
-pub fn items(files: &[PathBuf], path: &str) -> Result<Vec<Item>, Error> {
+pub fn items(files: &[PathBuf], path: &str) -> Result<Vec<Item>, CliError> {
     if let [file] = files
         && !file.is_dir()
     {
@@ -177,7 +186,7 @@ pub fn items(files: &[PathBuf], path: &str) -> Result<Vec<Item>, Error> {
     items.sort_by(|one, other| one.path.cmp(&other.path));
     let same = |pair: &&[Item]| matches!(pair, [one, other] if one.path == other.path);
     if let Some([one, other]) = items.windows(2).find(same) {
-        return Err(Error::Usage(format!(
+        return Err(CliError::Usage(format!(
             "{} and {} would both be stored as {}; rename one of them, or upload them separately",
             one.file.display(),
             other.file.display(),
@@ -188,14 +197,14 @@ pub fn items(files: &[PathBuf], path: &str) -> Result<Vec<Item>, Error> {
 }
 
 /// All files in a directory, by their paths in it.
-pub fn files_in(dir: &Path) -> Result<BTreeMap<String, PathBuf>, Error> {
+pub fn files_in(dir: &Path) -> Result<BTreeMap<String, PathBuf>, CliError> {
     let mut items = Vec::new();
     walk(dir, "", &mut items)?;
     let entry = |item: Item| (item.path.trim_start_matches('/').to_owned(), item.file);
     Ok(items.into_iter().map(entry).collect())
 }
 
-fn walk(dir: &Path, path: &str, items: &mut Vec<Item>) -> Result<(), Error> {
+fn walk(dir: &Path, path: &str, items: &mut Vec<Item>) -> Result<(), CliError> {
     let unreadable = |source| ClientError::File {
         path: dir.display().to_string(),
         source,
@@ -215,11 +224,11 @@ fn walk(dir: &Path, path: &str, items: &mut Vec<Item>) -> Result<(), Error> {
 }
 
 /// A file that is stored under its own name below `path`.
-fn named(file: PathBuf, path: &str) -> Result<Item, Error> {
+fn named(file: PathBuf, path: &str) -> Result<Item, CliError> {
     let name = file.file_name().and_then(|name| name.to_str());
     let name = name.ok_or_else(|| {
         let file = file.display();
-        Error::Usage(format!("the name of {file} is not UTF-8; rename the file"))
+        CliError::Usage(format!("the name of {file} is not UTF-8; rename the file"))
     })?;
     let path = format!("{}/{name}", path.trim_end_matches('/'));
     Ok(Item { file, path })

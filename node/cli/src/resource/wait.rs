@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use futures::StreamExt as _;
-use muster_client::{Call, Error as ClientError};
+use muster_client::{ApiCall, ClientError};
 use muster_types::objects::{WAIT, WaitQuery};
 use serde_json::Value;
 
@@ -14,7 +14,7 @@ use crate::duration::Timeout;
 use crate::output::plain;
 use crate::overview::Overview;
 use crate::requests::singular;
-use crate::{Context, Error, overview, progress, terminal};
+use crate::{CliError, Context, overview, progress, terminal};
 
 const TIMEOUT_DEFAULT: Duration = Duration::from_secs(30 * 60);
 
@@ -43,7 +43,7 @@ pub struct WaitOptions {
     timeout: Timeout,
 }
 
-pub async fn run(context: &Context, resource: &str, options: WaitOptions) -> Result<(), Error> {
+pub async fn run(context: &Context, resource: &str, options: WaitOptions) -> Result<(), CliError> {
     let wait = Wait {
         context,
         resource,
@@ -81,27 +81,27 @@ impl Wait<'_> {
     }
 
     /// Returns the objects in the order of their keys. A time-out names all that are late; any other error ends the wait.
-    async fn until_all_met(&self, keys: &[String]) -> Result<Vec<Value>, Error> {
+    async fn until_all_met(&self, keys: &[String]) -> Result<Vec<Value>, CliError> {
         let waits = futures::stream::iter(keys.iter().enumerate())
             .map(|(index, key)| async move { (index, self.until_met(key).await) });
         let mut waits = waits.buffer_unordered(WAITS_AT_ONCE);
         let (mut objects, mut late) = (BTreeMap::new(), BTreeSet::new());
         while let Some((index, result)) = waits.next().await {
             match result {
-                Err(Error::TimedOut(why)) => late.extend([why]),
+                Err(CliError::TimedOut(why)) => late.extend([why]),
                 result => objects.extend([(index, result?)]),
             }
         }
         if late.is_empty() {
             return Ok(objects.into_values().collect());
         }
-        Err(Error::TimedOut(
+        Err(CliError::TimedOut(
             late.into_iter().collect::<Vec<_>>().join("\nmuster: "),
         ))
     }
 
     /// Returns the object when it meets the condition.
-    async fn until_met(&self, key: &str) -> Result<Value, Error> {
+    async fn until_met(&self, key: &str) -> Result<Value, CliError> {
         // The first request does not wait. It shows whether any node can do this at all.
         let (mut turn, mut has_warned, mut last_state) = (Duration::ZERO, false, None);
         loop {
@@ -109,7 +109,9 @@ impl Wait<'_> {
                 r#for: self.condition.to_owned(),
                 timeout_secs: turn.as_millis().div_ceil(1000).try_into().ok(),
             };
-            let call = Call::to(&WAIT, &[self.resource, key]).with(&query).once();
+            let call = ApiCall::to(&WAIT, &[self.resource, key])
+                .with(&query)
+                .once();
             match self.context.client.ask(call.patience(turn + GRACE)).await {
                 Ok(answer) => {
                     self.context.printer.done(&format!(
@@ -122,7 +124,7 @@ impl Wait<'_> {
                 Err(ClientError::Problem { code, body, .. }) if code == "not_met" => {
                     let (state, has_failed) = self.state(key, &body["values"]).await;
                     if self.left().is_zero() {
-                        return Err(Error::TimedOut(format!(
+                        return Err(CliError::TimedOut(format!(
                             "{} `{key}` did not meet `{}` in time: {state}",
                             singular(self.resource),
                             self.condition

@@ -1,12 +1,12 @@
 //! `muster RESOURCE watch` and `muster events watch`: print changes as they happen.
 
 use clap::Args;
-use muster_client::Error as ClientError;
+use muster_client::ClientError;
 use muster_types::resource::event_kind;
 use serde_json::Value;
 
 use super::select::Selector;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// What `watch` takes.
 #[derive(Debug, Args)]
@@ -29,7 +29,7 @@ pub async fn run(
     context: &Context,
     kinds: Option<&str>,
     options: WatchOptions,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     crate::progress::turn_off();
     let condition = Selector {
         label: options.label,
@@ -68,16 +68,16 @@ pub async fn run(
                 Some(seen),
             ) => {
                 let go_on = format!("{detail}; log in again, and continue with --after {seen}");
-                return Err(Error::Failed(go_on));
+                return Err(CliError::Failed(go_on));
             }
             (event, _) => event?,
         };
         if event.event == "gone" {
-            return Err(Error::Failed(event.data));
+            return Err(CliError::Failed(event.data));
         }
         seen = event.id.clone().or(seen);
         let value: Value = serde_json::from_str(&event.data)
-            .map_err(|error| Error::Failed(format!("cannot read an event: {error}")))?;
+            .map_err(|error| CliError::Failed(format!("cannot read an event: {error}")))?;
         context.printer.event(&value)?;
     }
 }

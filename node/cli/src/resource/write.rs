@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_input::read;
 use muster_model::ObjectKind;
 use muster_types::apply::{APPLY, Bundle};
@@ -25,7 +25,7 @@ use crate::requests::{
 };
 use crate::resource::consent::Consent;
 use crate::resource::node_removal;
-use crate::{Context, Error};
+use crate::{CliError, Context};
 
 /// Whether a command writes.
 #[derive(Clone, Copy, Debug, Default, Args)]
@@ -37,7 +37,7 @@ pub struct Mode {
 
 impl Mode {
     /// The request in this mode.
-    pub fn of<A, B, Q>(self, call: Call<A, B, Q>) -> Call<A, B, Q> {
+    pub fn of<A, B, Q>(self, call: ApiCall<A, B, Q>) -> ApiCall<A, B, Q> {
         if self.dry_run { call.dry_run() } else { call }
     }
 
@@ -52,16 +52,21 @@ impl Mode {
     pub async fn write<A, B, Q>(
         self,
         context: &Context,
-        call: Call<A, B, Q>,
+        call: ApiCall<A, B, Q>,
         done: &str,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         let answer = context.client.json(self.of(call)).await?;
         tell(&told_in(&answer)?);
         self.print(context, answer, done)
     }
 
     /// As [`Mode::write`], for a deletion. Its answer is empty, so a dry run has to say whom it hurts.
-    pub async fn delete(self, context: &Context, call: Call, done: &str) -> Result<(), Error> {
+    pub async fn delete(
+        self,
+        context: &Context,
+        call: ApiCall,
+        done: &str,
+    ) -> Result<(), CliError> {
         if !self.dry_run {
             let foreseen = impact::preview(context, call.clone().rehearsed()).await?;
             warn(&foreseen.unwrap_or_default().hurts);
@@ -69,7 +74,7 @@ impl Mode {
         self.write(context, call, done).await
     }
 
-    fn print(self, context: &Context, answer: Value, done: &str) -> Result<(), Error> {
+    fn print(self, context: &Context, answer: Value, done: &str) -> Result<(), CliError> {
         if self.dry_run {
             return self.print_changes(context, vec![answer]);
         }
@@ -83,9 +88,9 @@ impl Mode {
     pub async fn write_briefly<A, B, Q>(
         self,
         context: &Context,
-        call: Call<A, B, Q>,
+        call: ApiCall<A, B, Q>,
         done: &str,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         if self.dry_run || context.printer.for_programs() {
             return self.write(context, call, done).await;
         }
@@ -96,7 +101,7 @@ impl Mode {
     }
 
     /// Prints the answers of dry runs.
-    pub fn print_changes(self, context: &Context, answers: Vec<Value>) -> Result<(), Error> {
+    pub fn print_changes(self, context: &Context, answers: Vec<Value>) -> Result<(), CliError> {
         let mut has_plan = false;
         for answer in &answers {
             tell_of_trial(&told_in(answer)?);
@@ -117,7 +122,7 @@ impl Mode {
 
 /// The objects of `patch` and `delete`.
 #[derive(Debug, Args)]
-pub struct Target {
+pub struct WriteTarget {
     #[command(flatten)]
     pub selection: Selection,
     /// Only if the revision of the object is still this one.
@@ -130,10 +135,10 @@ pub struct Target {
     pub consent: Consent,
 }
 
-impl Target {
-    fn many<'a>(&'a self, resource: &'a str, verb: &'a str) -> Result<Many<'a>, Error> {
+impl WriteTarget {
+    fn many<'a>(&'a self, resource: &'a str, verb: &'a str) -> Result<Many<'a>, CliError> {
         if self.if_match.is_some() {
-            return Err(Error::Usage(
+            return Err(CliError::Usage(
                 "--if-match is for one object; give only one key".to_owned(),
             ));
         }
@@ -147,8 +152,8 @@ impl Target {
     }
 
     /// The request for the one object, if a key was given.
-    fn call<A, B>(&self, endpoint: &Endpoint<A, B>, resource: &str) -> Option<Call<A, B>> {
-        let call = Call::to(endpoint, &[resource, self.selection.only()?]);
+    fn call<A, B>(&self, endpoint: &Endpoint<A, B>, resource: &str) -> Option<ApiCall<A, B>> {
+        let call = ApiCall::to(endpoint, &[resource, self.selection.only()?]);
         Some(matching(forced(call, self.force), self.if_match))
     }
 
@@ -157,9 +162,9 @@ impl Target {
         &self,
         context: &Context,
         resource: &str,
-        call: Call,
+        call: ApiCall,
         done: &str,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         let mode = self.consent.mode;
         if mode.dry_run {
             return mode.write(context, call, done).await;
@@ -175,7 +180,7 @@ impl Target {
 #[derive(Debug, Args)]
 pub struct PatchOptions {
     #[command(flatten)]
-    target: Target,
+    target: WriteTarget,
     /// Read the changes from this YAML or JSON file; `-` for standard input.
     #[arg(short, long, value_name = "FILE", required_unless_present = "patch")]
     file: Option<PathBuf>,
@@ -189,7 +194,7 @@ pub async fn create(
     resource: &str,
     argument: &FileArgument,
     mode: Mode,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let print = |answers| match mode.dry_run {
         true => mode.print_changes(context, answers),
         false => print_created(context, resource, answers),
@@ -197,7 +202,7 @@ pub async fn create(
     let mut created = Vec::new();
     let written = files::objects(context, &argument.choice, resource.parse().ok()).await?;
     for (index, object) in written.objects.iter().enumerate() {
-        let call = Call::to(&CREATE_OBJECT, &[resource]).body(&ObjectBody(object.clone()));
+        let call = ApiCall::to(&CREATE_OBJECT, &[resource]).body(&ObjectBody(object.clone()));
         match context
             .client
             .json(mode.of(forced(call, argument.force)))
@@ -221,7 +226,7 @@ pub async fn create(
         let mut all = written.objects.clone();
         all.iter_mut()
             .for_each(|object| object["kind"] = singular(resource).into());
-        let call = Call::to(&APPLY, &[]).body(&Bundle(all));
+        let call = ApiCall::to(&APPLY, &[]).body(&Bundle(all));
         let together = context
             .client
             .json(forced(call, argument.force).dry_run())
@@ -231,7 +236,7 @@ pub async fn create(
     print(created)
 }
 
-fn print_created(context: &Context, resource: &str, objects: Vec<Value>) -> Result<(), Error> {
+fn print_created(context: &Context, resource: &str, objects: Vec<Value>) -> Result<(), CliError> {
     if !context.printer.is_brief() {
         return show(context, resource, objects);
     }
@@ -247,7 +252,11 @@ fn print_created(context: &Context, resource: &str, objects: Vec<Value>) -> Resu
         .try_for_each(|object| context.printer.done(&done(object)))
 }
 
-pub async fn delete(context: &Context, resource: &str, target: Target) -> Result<(), Error> {
+pub async fn delete(
+    context: &Context,
+    resource: &str,
+    target: WriteTarget,
+) -> Result<(), CliError> {
     match target
         .call(&DELETE_OBJECT, resource)
         .zip(target.selection.only())
@@ -269,7 +278,7 @@ pub async fn delete(context: &Context, resource: &str, target: Target) -> Result
             Ok(())
         }
         None => {
-            let call = forced(Call::to(&BULK_DELETE, &[resource]), target.force);
+            let call = forced(ApiCall::to(&BULK_DELETE, &[resource]), target.force);
             target
                 .many(resource, "delete")?
                 .run(context, call, DeleteAll {})
@@ -288,7 +297,11 @@ async fn webhooks_of(context: &Context, user: &str) -> String {
     }
 }
 
-pub async fn patch(context: &Context, resource: &str, options: PatchOptions) -> Result<(), Error> {
+pub async fn patch(
+    context: &Context,
+    resource: &str,
+    options: PatchOptions,
+) -> Result<(), CliError> {
     let PatchOptions {
         target,
         file,
@@ -307,7 +320,7 @@ pub async fn patch(context: &Context, resource: &str, options: PatchOptions) -> 
     );
     if let Some(operations) = operations(&contents) {
         let for_one = "a list of operations cannot be repeated safely; to patch many objects, give the fields to set";
-        let call = call.ok_or_else(|| Error::Usage(for_one.to_owned()))?;
+        let call = call.ok_or_else(|| CliError::Usage(for_one.to_owned()))?;
         let call = call
             .body(&PatchBody(operations))
             .header("content-type", JSON_PATCH);
@@ -315,14 +328,14 @@ pub async fn patch(context: &Context, resource: &str, options: PatchOptions) -> 
     }
     let written = files::object(context, contents, resource.parse().ok()).await;
     let written = written.map_err(|error| match (error, meant) {
-        (Error::Failed(_), Some(meant)) => Error::Failed(format!(
+        (CliError::Failed(_), Some(meant)) => CliError::Failed(format!(
             "--patch takes YAML, not NAME=VALUE; write -p '{meant}'"
         )),
         (error, _) => error,
     })?;
     let changes = written.objects.first().cloned().unwrap_or_default();
     let Some(call) = call else {
-        let call = forced(Call::to(&BULK_PATCH, &[resource]), target.force);
+        let call = forced(ApiCall::to(&BULK_PATCH, &[resource]), target.force);
         let change = PatchAll { patch: changes };
         return target
             .many(resource, "patch")?
@@ -331,7 +344,7 @@ pub async fn patch(context: &Context, resource: &str, options: PatchOptions) -> 
     };
     let call = call.body(&PatchBody(changes));
     match target.write(context, resource, call.cast(), &done).await {
-        Err(Error::Api(error)) => Err(written.explain(Some(0), error)),
+        Err(CliError::Api(error)) => Err(written.explain(Some(0), error)),
         done => done,
     }
 }

@@ -9,7 +9,7 @@ use muster_common::reserve::Guarded;
 use muster_input::secrets::scrub;
 use serde_json::Value;
 
-use crate::Error;
+use crate::CliError;
 
 /// An archive that is being written.
 pub struct Archive {
@@ -29,22 +29,22 @@ impl Archive {
     }
 
     /// Adds a text.
-    pub fn text(&mut self, file: &str, text: &str) -> Result<(), Error> {
+    pub fn text(&mut self, file: &str, text: &str) -> Result<(), CliError> {
         self.add(file, &scrub::text(text))
     }
 
     /// Adds a value.
-    pub fn json(&mut self, file: &str, value: &Value) -> Result<(), Error> {
+    pub fn json(&mut self, file: &str, value: &Value) -> Result<(), CliError> {
         self.add(file, &format!("{:#}\n", scrub::value(value)))
     }
 
-    fn add(&mut self, file: &str, text: &str) -> Result<(), Error> {
+    fn add(&mut self, file: &str, text: &str) -> Result<(), CliError> {
         let mut header = tar::Header::new_gnu();
         header.set_size(text.len() as u64);
         header.set_mode(0o600);
         let path = format!("{}/{file}", self.name);
         let added = self.tar.append_data(&mut header, &path, text.as_bytes());
-        added.map_err(|error| Error::Failed(format!("cannot write {path}: {error}")))
+        added.map_err(|error| CliError::Failed(format!("cannot write {path}: {error}")))
     }
 
     /// Ends it.

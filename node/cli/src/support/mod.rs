@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::{Args, Subcommand};
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::ObjectKind;
 use muster_model::Timestamp;
 use muster_types::cluster::{Diagnosis, GET_CLUSTER, GET_NODE_LOG, GET_NODE_METRICS};
@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use super::backup::Partial;
 use super::doctor::DoctorOptions;
-use super::{Connection, Context, Error, doctor};
+use super::{CliConnection, CliError, Context, doctor};
 use crate::requests::{list_of, pages_up_to, read};
 use archive::Archive;
 
@@ -56,9 +56,9 @@ pub struct BundleOptions {
 
 pub async fn bundle(
     context: &Context,
-    connection: &Connection,
+    connection: &CliConnection,
     options: &BundleOptions,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now = now.map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(0));
     let name = format!(
@@ -87,7 +87,7 @@ pub async fn bundle(
         .await?;
     }
     let sync = archive.finish().and_then(|file| file.inner.sync_all());
-    sync.map_err(|error| Error::Failed(format!("cannot write {}: {error}", file.display())))?;
+    sync.map_err(|error| CliError::Failed(format!("cannot write {}: {error}", file.display())))?;
     partial.keep(&file)?;
     context.printer.object(&json!({"file": file}))
 }
@@ -101,26 +101,26 @@ struct Gathering<'a> {
 
 impl Gathering<'_> {
     /// Collects everything that it can get.
-    async fn all(mut self, diagnosis: &Value) -> Result<(), Error> {
-        self.one("cluster.json", Call::to(&GET_CLUSTER, &[]))
+    async fn all(mut self, diagnosis: &Value) -> Result<(), CliError> {
+        self.one("cluster.json", ApiCall::to(&GET_CLUSTER, &[]))
             .await?;
         for kind in ObjectKind::ALL {
             let found = pages_up_to(self.context, list_of(kind), None, OBJECTS_MAX).await;
             self.list(&format!("objects/{}.json", kind.plural()), found)?;
         }
-        let call = Call::to(&LIST_LEASES, &[]);
+        let call = ApiCall::to(&LIST_LEASES, &[]);
         let leases = pages_up_to(self.context, call, None, OBJECTS_MAX).await;
         self.list("objects/leases.json", leases)?;
         let failed = self.events().await?;
         for machine in failed {
             let file = format!("timelines/{machine}.json");
-            self.one(&file, Call::to(&GET_TIMELINE, &[&machine]))
+            self.one(&file, ApiCall::to(&GET_TIMELINE, &[&machine]))
                 .await?;
         }
         for node in nodes(diagnosis) {
             self.one(
                 &format!("nodes/{node}/log.json"),
-                Call::to(&GET_NODE_LOG, &[&node]),
+                ApiCall::to(&GET_NODE_LOG, &[&node]),
             )
             .await?;
             self.metrics(&node).await?;
@@ -129,7 +129,7 @@ impl Gathering<'_> {
         self.archive.text("problems.txt", &problems)
     }
 
-    async fn one<A>(&mut self, file: &str, call: Call<A, ()>) -> Result<(), Error> {
+    async fn one<A>(&mut self, file: &str, call: ApiCall<A, ()>) -> Result<(), CliError> {
         match self.context.client.json(call).await {
             Ok(value) => self.archive.json(file, &value),
             Err(error) => {
@@ -139,7 +139,7 @@ impl Gathering<'_> {
         }
     }
 
-    fn list(&mut self, file: &str, found: Result<Vec<Value>, Error>) -> Result<(), Error> {
+    fn list(&mut self, file: &str, found: Result<Vec<Value>, CliError>) -> Result<(), CliError> {
         match found {
             Ok(items) => self.archive.json(file, &Value::Array(items)),
             Err(error) => {
@@ -150,8 +150,8 @@ impl Gathering<'_> {
     }
 
     /// Adds the last events. Returns the machines that failed according to them.
-    async fn events(&mut self) -> Result<Vec<String>, Error> {
-        let call = Call::to(&GET_EVENTS, &[]);
+    async fn events(&mut self) -> Result<Vec<String>, CliError> {
+        let call = ApiCall::to(&GET_EVENTS, &[]);
         let mut found = pages_up_to(self.context, call, None, HISTORY_MAX).await;
         let mut failed = Vec::new();
         if let Ok(events) = &mut found {
@@ -162,8 +162,8 @@ impl Gathering<'_> {
         Ok(failed)
     }
 
-    async fn metrics(&mut self, node: &str) -> Result<(), Error> {
-        let call = Call::to(&GET_NODE_METRICS, &[node]);
+    async fn metrics(&mut self, node: &str) -> Result<(), CliError> {
+        let call = ApiCall::to(&GET_NODE_METRICS, &[node]);
         let text = match self.context.client.send(call).await {
             Ok(answer) => answer.text().await.map_err(|error| error.to_string()),
             Err(error) => Err(error.to_string()),

@@ -9,7 +9,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use sha2::{Digest as _, Sha256};
 
-use crate::{Error, file_text};
+use crate::{CliError, file_text};
 
 /// What a client trusts.
 pub struct Authority {
@@ -30,9 +30,9 @@ impl Authority {
     }
 
     /// Reads a PEM file.
-    pub fn read(path: &Path) -> Result<Self, Error> {
+    pub fn read(path: &Path) -> Result<Self, CliError> {
         Self::parse(&file_text::text(path)?).ok_or_else(|| {
-            Error::Usage(format!(
+            CliError::Usage(format!(
                 "{} contains no certificate; copy ca.pem from the data directory of a node",
                 path.display()
             ))

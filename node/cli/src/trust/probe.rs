@@ -6,17 +6,17 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use muster_client::outbound::{self, crypto};
-use muster_client::{Advice, Error as ClientError};
+use muster_client::{Advice, ClientError};
 use muster_common::root_cause;
 use muster_common::tls::{ServerChain, Trust, Verifier};
 use rustls::pki_types::CertificateDer;
 use rustls::{CertificateError, ClientConfig};
 
 use super::authority::Authority;
-use crate::Error;
+use crate::CliError;
 
 /// The authority that an endpoint presents. Nothing about it is verified.
-pub async fn presented(endpoint: &str, timeout: Duration) -> Result<Authority, Error> {
+pub async fn presented(endpoint: &str, timeout: Duration) -> Result<Authority, CliError> {
     let setup = |error: &dyn std::error::Error| ClientError::Setup(error.to_string());
     let recorder = Arc::new(Verifier(Recorder::default()));
     let tls = ClientConfig::builder_with_provider(Arc::new(crypto()))
@@ -44,7 +44,7 @@ pub async fn presented(endpoint: &str, timeout: Duration) -> Result<Authority, E
             "check that muster is running there, and that the URL has the port of the API (default: 8092)",
         ),
     };
-    Err(Error::Api(ClientError::Unreachable {
+    Err(CliError::Api(ClientError::Unreachable {
         target: endpoint.to_owned(),
         problem,
         advice: Advice {

@@ -3,14 +3,14 @@
 use std::time::{Duration, Instant};
 
 use clap::{Args, ValueEnum};
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::{PublishMode, Zone};
 use muster_types::objects::{PATCH_OBJECT, PatchBody};
 use muster_types::values::to_json;
 use muster_types::zones::{GET_NAME_HANDOVER, HandoverState, NameHandover};
 use serde_json::{Value, json};
 
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 const COLUMNS: [&str; 4] = ["name", "state", "on_server", "in_muster"];
 
@@ -107,7 +107,7 @@ impl HandoverDirection {
     }
 }
 
-pub async fn adopt(context: &Context, args: &HandoverArgs) -> Result<(), Error> {
+pub async fn adopt(context: &Context, args: &HandoverArgs) -> Result<(), CliError> {
     let handover = args.check(context, HandoverDirection::ToMuster).await?;
     if args.dry_run {
         return Ok(());
@@ -122,7 +122,11 @@ pub async fn adopt(context: &Context, args: &HandoverArgs) -> Result<(), Error> 
         .await
 }
 
-pub async fn hand_back(context: &Context, args: &HandoverArgs, to: OldServer) -> Result<(), Error> {
+pub async fn hand_back(
+    context: &Context,
+    args: &HandoverArgs,
+    to: OldServer,
+) -> Result<(), CliError> {
     let handover = args.check(context, HandoverDirection::Back).await?;
     if args.dry_run {
         return Ok(());
@@ -138,8 +142,8 @@ pub async fn hand_back(context: &Context, args: &HandoverArgs, to: OldServer) ->
 }
 
 impl HandoverArgs {
-    async fn compare(&self, context: &Context) -> Result<NameHandover, Error> {
-        let call = Call::to(&GET_NAME_HANDOVER, &[self.key.as_str()]);
+    async fn compare(&self, context: &Context) -> Result<NameHandover, CliError> {
+        let call = ApiCall::to(&GET_NAME_HANDOVER, &[self.key.as_str()]);
         Ok(context
             .client
             .ask(call.patience(NameHandover::WAIT))
@@ -151,7 +155,7 @@ impl HandoverArgs {
         &self,
         context: &Context,
         direction: HandoverDirection,
-    ) -> Result<NameHandover, Error> {
+    ) -> Result<NameHandover, CliError> {
         let mut handover = self.compare(context).await?;
         handover.items.retain(|item| direction.lists(&item.state));
         if context.printer.for_programs() && !context.printer.is_sheet() {
@@ -170,9 +174,9 @@ impl HandoverArgs {
         Ok(handover)
     }
 
-    async fn patch(&self, context: &Context, fields: Value) -> Result<Value, Error> {
+    async fn patch(&self, context: &Context, fields: Value) -> Result<Value, CliError> {
         let key = Zone::key_for(&self.key);
-        let call = Call::to(&PATCH_OBJECT, &["zones", &key]).body(&PatchBody(fields));
+        let call = ApiCall::to(&PATCH_OBJECT, &["zones", &key]).body(&PatchBody(fields));
         Ok(context.client.json(call).await?)
     }
 
@@ -181,12 +185,12 @@ impl HandoverArgs {
         context: &Context,
         direction: HandoverDirection,
         first: &NameHandover,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         let (mut last, mut moved_at) = (first.clone(), Instant::now());
         let mut pause = PAUSE_MIN;
         while direction.pending(&last) > 0 {
             if moved_at.elapsed() > STALL_MAX {
-                return Err(Error::TimedOut(direction.stalled(&last)));
+                return Err(CliError::TimedOut(direction.stalled(&last)));
             }
             tokio::time::sleep(pause).await;
             let asked_at = Instant::now();
@@ -209,7 +213,7 @@ impl HandoverArgs {
 }
 
 /// A sentence is no row of a sheet.
-fn tell(context: &Context, text: &str) -> Result<(), Error> {
+fn tell(context: &Context, text: &str) -> Result<(), CliError> {
     if context.printer.is_sheet() {
         eprintln!("{text}");
         return Ok(());
@@ -217,8 +221,8 @@ fn tell(context: &Context, text: &str) -> Result<(), Error> {
     context.printer.done(text)
 }
 
-fn require_rights(handover: &NameHandover) -> Result<(), Error> {
-    missing_rights(handover, false).map_or(Ok(()), |text| Err(Error::Failed(text)))
+fn require_rights(handover: &NameHandover) -> Result<(), CliError> {
+    missing_rights(handover, false).map_or(Ok(()), |text| Err(CliError::Failed(text)))
 }
 
 /// What the key lacks in the reverse zones, or in the others.

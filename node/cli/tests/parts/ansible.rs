@@ -38,7 +38,7 @@ fn the_status_and_the_params_of_the_site_have_names_of_their_own() {
         labels: [("status".to_owned(), "active".to_owned())].into(),
         status: Some("failed".to_owned()),
         status_reason: Some("{{ 6*7 }}".to_owned()),
-        site_params: Some(muster_types::values::Fields(json!({"port": 80}))),
+        site_params: Some(muster_types::values::OpenFields(json!({"port": 80}))),
         tenant_params: vec!["port".to_owned()],
         ..InventoryHost::default()
     }];

@@ -2,7 +2,7 @@
 
 use clap::{Command, CommandFactory as _};
 use muster_cli::Cli;
-use muster_cli::test_support::connection::Connection;
+use muster_cli::test_support::connection::CliConnection;
 use muster_cli::test_support::help::{command, commands_below, groups};
 
 fn help(words: &str) -> String {
@@ -54,7 +54,12 @@ fn own_flags_come_first_then_examples_then_the_connection_flags_once() {
         "muster help machines install",
     ] {
         let text = help(words);
-        let parts = ["--dry-run", "Examples:", Connection::HEADING, "--endpoint"];
+        let parts = [
+            "--dry-run",
+            "Examples:",
+            CliConnection::HEADING,
+            "--endpoint",
+        ];
         let places = parts.map(|part| text.find(part).expect(part));
         assert!(places.is_sorted(), "{text}");
         assert_eq!(text.matches("--endpoint").count(), 1, "{text}");

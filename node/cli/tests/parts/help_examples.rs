@@ -2,7 +2,7 @@
 
 use clap::{Command, CommandFactory as _, Parser as _};
 use muster_cli::Cli;
-use muster_cli::test_support::completion_line::Line;
+use muster_cli::test_support::completion_line::CompletionLine;
 use muster_cli::test_support::help::commands_below;
 use muster_cli::test_support::help_examples::{ALL, of};
 
@@ -22,7 +22,7 @@ fn every_command_has_examples_that_the_program_takes() {
         let examples = of(&path);
         assert!(!examples.is_empty(), "add `muster {path}` to examples.txt");
         for line in examples.lines().filter(|line| !line.starts_with('#')) {
-            let words = Line::read(&format!("{line} ")).before.into_iter();
+            let words = CompletionLine::read(&format!("{line} ")).before.into_iter();
             let read = Cli::try_parse_from(words.take_while(|word| word != ">"));
             assert!(read.is_ok(), "{line}: {read:?}");
         }

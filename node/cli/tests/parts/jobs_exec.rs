@@ -1,17 +1,17 @@
 //! Tests of `jobs/exec.rs`.
 
 use clap::Parser as _;
-use muster_cli::test_support::jobs_exec::{Outcome, exit_code, grouped, verdict};
-use muster_cli::{Cli, Command, Error};
+use muster_cli::test_support::jobs_exec::{ExecOutcome, exit_code, grouped, verdict};
+use muster_cli::{Cli, CliError, Command};
 use muster_types::jobs::AttemptResult;
 
-fn on(machine: &str, message: &str, output: &str) -> Outcome {
-    Outcome {
+fn on(machine: &str, message: &str, output: &str) -> ExecOutcome {
+    ExecOutcome {
         machine: machine.to_owned(),
         done: message.is_empty(),
         message: message.to_owned(),
         output: output.to_owned(),
-        ..Outcome::default()
+        ..ExecOutcome::default()
     }
 }
 
@@ -25,8 +25,8 @@ fn equal_outputs_stand_together_and_failures_last() {
     ];
     let expected = "== b, d (2)\nx\n== c\nother\n== a: exit code 1\nx\n";
     assert_eq!(grouped(&all), expected);
-    assert!(matches!(verdict(&all), Err(Error::PartlyDone(_))));
-    assert!(matches!(verdict(&all[..1]), Err(Error::Failed(_))));
+    assert!(matches!(verdict(&all), Err(CliError::PartlyDone(_))));
+    assert!(matches!(verdict(&all[..1]), Err(CliError::Failed(_))));
     assert!(verdict(&all[1..]).is_ok());
 }
 

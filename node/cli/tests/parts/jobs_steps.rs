@@ -2,7 +2,7 @@
 
 use muster_cli::test_support::jobs_steps::table;
 use muster_cli::test_support::requests::read;
-use muster_types::jobs::{Job, JobMachine};
+use muster_types::jobs::{JobAnswer, JobMachine};
 use serde_json::json;
 
 #[test]
@@ -11,7 +11,7 @@ fn conditions_delegates_and_clean_up_are_shown() {
         {"name": "drain", "at_once": 1, "delegate_to": "role=lb", "when": ["params.live"]},
         {"name": "tell", "one": true, "always": true},
     ]);
-    let job: Job = read(&json!({"steps": steps})).unwrap();
+    let job: JobAnswer = read(&json!({"steps": steps})).unwrap();
     let results = json!([{"step": 0, "outcome": "skipped"}, {"step": 1, "outcome": "done"}]);
     let machine: JobMachine = read(&json!({"results": results})).unwrap();
     let expected = "STEP       DONE  SKIPPED  RUNS\n\
@@ -19,8 +19,8 @@ fn conditions_delegates_and_clean_up_are_shown() {
         2/2 tell   1     0        by one machine only, also after a failure or a cancel\n";
     assert_eq!(table(&job, &[machine]).unwrap(), expected);
 
-    let limited: Job = read(&json!({"steps": [{"name": "hello", "at_once": 2}]})).unwrap();
+    let limited: JobAnswer = read(&json!({"steps": [{"name": "hello", "at_once": 2}]})).unwrap();
     assert!(table(&limited, &[]).unwrap().contains("2 at a time"));
-    let plain: Job = read(&json!({"steps": [{"name": "hello"}]})).unwrap();
+    let plain: JobAnswer = read(&json!({"steps": [{"name": "hello"}]})).unwrap();
     assert_eq!(table(&plain, &[]), None);
 }

@@ -6,7 +6,7 @@ use clap::Parser as _;
 use muster_cli::test_support::jobs::JobVerb;
 use muster_cli::test_support::jobs_wait::goes_on_by_itself;
 use muster_cli::{Cli, Command};
-use muster_types::jobs::Job;
+use muster_types::jobs::JobAnswer;
 
 #[test]
 fn a_pause_for_a_failure_is_awaited_until_no_machine_works() {
@@ -17,7 +17,7 @@ fn a_pause_for_a_failure_is_awaited_until_no_machine_works() {
         (true, "running", false),
     ] {
         let job = serde_json::json!({"phase": "paused", "held": held, "counts": {phase: 1}});
-        let job: Job = muster_cli::test_support::requests::read(&job).unwrap();
+        let job: JobAnswer = muster_cli::test_support::requests::read(&job).unwrap();
         assert_eq!(goes_on_by_itself(&job), goes_on, "{held} {phase}");
     }
 }

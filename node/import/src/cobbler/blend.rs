@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::sync::LazyLock;
 
-use muster_input::read::{Content, Node};
+use muster_input::read::{Content, InputNode};
 use regex::{Captures, Regex};
 use serde_json::Value;
 
-use super::source::Source;
-use crate::record::{Record, is_empty, items_of, text_of};
+use super::source::CobblerSource;
+use crate::record::{SourceObject, is_empty, items_of, text_of};
 use crate::site::is_secret;
 
 pub const INHERIT: &str = "<<inherit>>";
@@ -40,7 +40,7 @@ pub struct Blend {
 
 impl Blend {
     /// The values of a child. Only the `wanted` fields are kept, so that a copy is cheap.
-    pub fn child(&self, record: &Record, wanted: &BTreeSet<String>) -> Self {
+    pub fn child(&self, record: &SourceObject, wanted: &BTreeSet<String>) -> Self {
         let mut child = self.clone();
         for field in &record.fields {
             let name = field.name.as_str();
@@ -105,7 +105,7 @@ impl Blend {
     }
 
     /// What a template sees, but for the cards.
-    pub fn variables(&self, source: &Source) -> Variables {
+    pub fn variables(&self, source: &CobblerSource) -> Variables {
         let mut all = self.fields.clone();
         for (name, text) in self.computed(source) {
             all.insert(name.to_owned(), text.into());
@@ -135,7 +135,7 @@ impl Blend {
     }
 
     /// The variables that Cobbler makes from fields.
-    fn computed(&self, source: &Source) -> BTreeMap<&'static str, String> {
+    fn computed(&self, source: &CobblerSource) -> BTreeMap<&'static str, String> {
         let mut all = BTreeMap::new();
         let mut server = self.text("server");
         if !server.is_empty() {
@@ -219,7 +219,7 @@ impl Blend {
     }
 
     /// The repositories of the profile and of the distro, each URL once.
-    fn repos(&self, source: &Source) -> Vec<Repo> {
+    fn repos(&self, source: &CobblerSource) -> Vec<Repo> {
         let mut all = Vec::new();
         for name in self.list("repos") {
             all.extend(source.repos.get(&name).and_then(|it| Repo::of(&name, it)));
@@ -253,7 +253,7 @@ struct Repo {
 
 impl Repo {
     /// None if it is not enabled.
-    fn of(name: &str, record: &Record) -> Option<Self> {
+    fn of(name: &str, record: &SourceObject) -> Option<Self> {
         let mut repo = Self {
             name: name.to_owned(),
             ..Self::default()
@@ -314,7 +314,7 @@ fn script_for(repos: &[Repo]) -> String {
 }
 
 /// The maps of an object that may name variables, as texts.
-pub fn with_variables(record: &Record) -> impl Iterator<Item = String> {
+pub fn with_variables(record: &SourceObject) -> impl Iterator<Item = String> {
     let maps = MAPS.iter().filter_map(|it| field(record, it));
     maps.map(|it| value_of(it).to_string())
         .filter(|it| it.contains(['$', '@']))
@@ -336,7 +336,7 @@ fn fill(pattern: &Option<Regex>, line: &str, variables: &Variables) -> String {
 }
 
 /// Adds a map, or a text such as `a=1 b`.
-pub fn merge(map: &mut Vec<(String, Value)>, node: &Node) {
+pub fn merge(map: &mut Vec<(String, Value)>, node: &InputNode) {
     let pair = |word: &str| {
         word.split_once('=').map_or_else(
             || (word.to_owned(), "".into()),
@@ -387,7 +387,7 @@ fn words(map: &[(String, Value)]) -> String {
 }
 
 /// Null becomes the empty text, which is how Cheetah prints it. The reader has limited the depth.
-pub fn value_of(node: &Node) -> Value {
+pub fn value_of(node: &InputNode) -> Value {
     match &node.content {
         Content::Text(text) => text.as_str().into(),
         Content::Plain {
@@ -413,7 +413,7 @@ pub fn is_on(text: &str) -> bool {
 }
 
 /// A field that is not empty. It stays in the record.
-pub fn field<'a>(record: &'a Record, name: &str) -> Option<&'a Node> {
+pub fn field<'a>(record: &'a SourceObject, name: &str) -> Option<&'a InputNode> {
     record
         .fields
         .iter()
@@ -422,14 +422,14 @@ pub fn field<'a>(record: &'a Record, name: &str) -> Option<&'a Node> {
         .filter(|it| !is_empty(it))
 }
 
-pub fn field_text(record: &Record, name: &str) -> String {
+pub fn field_text(record: &SourceObject, name: &str) -> String {
     field(record, name)
         .and_then(text_of)
         .filter(|it| it != INHERIT)
         .unwrap_or_default()
 }
 
-pub fn field_texts(record: &Record, name: &str) -> Vec<String> {
+pub fn field_texts(record: &SourceObject, name: &str) -> Vec<String> {
     field(record, name)
         .cloned()
         .into_iter()

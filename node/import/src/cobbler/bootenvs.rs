@@ -7,13 +7,17 @@ use muster_model::{Bootenv, Object, ObjectKind, RenderedFile};
 use super::blend::{Blend, KERNEL_ARGS};
 use super::own::Format;
 use super::source::last_part;
-use super::{Install, Installer, Level, Reader};
+use super::{CobblerReader, Install, Installer, Level};
 use crate::Import;
-use crate::report::{Place, Report};
+use crate::report::{MigrationReport, SourcePlace};
 use crate::site::plain_name;
 
-impl Reader<'_, '_> {
-    pub(super) fn write_bootenv(&mut self, install: &Install, place: &Place) -> Option<Installer> {
+impl CobblerReader<'_, '_> {
+    pub(super) fn write_bootenv(
+        &mut self,
+        install: &Install,
+        place: &SourcePlace,
+    ) -> Option<Installer> {
         let Level { name, blend, .. } = self.levels.get(install.level)?;
         let report = &mut self.texts.import.report;
         let Some((template_name, template)) = self.source.template(&install.template) else {
@@ -92,7 +96,12 @@ fn arguments(blend: &Blend, format: Format) -> String {
 }
 
 /// The path in Muster for the file in a field of the distro. The report has the command that uploads it.
-fn artifact(blend: &Blend, field: &str, place: &Place, report: &mut Report) -> String {
+fn artifact(
+    blend: &Blend,
+    field: &str,
+    place: &SourcePlace,
+    report: &mut MigrationReport,
+) -> String {
     let file = blend.text(field);
     let distro = plain_name(&blend.text("distro_name"));
     let path = format!(

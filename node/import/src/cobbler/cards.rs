@@ -10,8 +10,8 @@ use super::blend::{Blend, field, field_text, is_on, value_of};
 use super::infiniband::{self, PortAddress};
 use crate::Import;
 use crate::machines::{self, Draft, Login};
-use crate::record::Record;
-use crate::report::Report;
+use crate::record::SourceObject;
+use crate::report::MigrationReport;
 use crate::site;
 
 /// The fields of an interface that the import reads.
@@ -20,21 +20,21 @@ const READ: &str = "bonding bonding_master bonding_opts bridge_opts dns_name if_
 
 pub struct Card {
     pub name: String,
-    pub record: Record,
+    pub record: SourceObject,
     /// Whether it is a port of InfiniBand, or a partition on one.
     pub is_infiniband: bool,
 }
 
 impl Card {
     /// In the order of the file.
-    pub fn all_of(system: &Record) -> Vec<Self> {
+    pub fn all_of(system: &SourceObject) -> Vec<Self> {
         let Some(Content::Map(fields)) = field(system, "interfaces").map(|it| &it.content) else {
             return Vec::new();
         };
         let card = |name: &String, node| {
             Some(Self {
                 name: name.clone(),
-                record: Record::of(node, &system.place)?,
+                record: SourceObject::of(node, &system.place)?,
                 is_infiniband: false,
             })
         };
@@ -133,7 +133,7 @@ pub fn macs(import: &mut Import<'_>, system: &str, cards: &[Card], blend: &Blend
     macs
 }
 
-fn mac_of(card: &Card, report: &mut Report) -> Option<Mac> {
+fn mac_of(card: &Card, report: &mut MigrationReport) -> Option<Mac> {
     match PortAddress::of(card) {
         Some(address) => Some(address.mac()),
         None => site::mac(&card.text("mac_address"), &card.record.place, report),
@@ -194,7 +194,12 @@ fn reserve(
 }
 
 /// Takes the fields `power_*`.
-pub fn controller(draft: &mut Draft, system: &mut Record, cards: &[Card], report: &mut Report) {
+pub fn controller(
+    draft: &mut Draft,
+    system: &mut SourceObject,
+    cards: &[Card],
+    report: &mut MigrationReport,
+) {
     let [kind, address, user, password] =
         ["power_type", "power_address", "power_user", "power_pass"].map(|it| system.text(it));
     let of_card = cards

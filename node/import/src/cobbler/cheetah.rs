@@ -16,13 +16,13 @@ mod values;
 
 /// Why a template cannot be translated.
 #[derive(Debug)]
-pub struct Fault {
+pub struct CheetahFault {
     pub line: usize,
     pub problem: String,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Kind {
+pub enum CheetahType {
     Text,
     Number,
     Bool,
@@ -35,7 +35,7 @@ pub enum Kind {
 pub struct Variable {
     /// In Tera, such as `params.tree`.
     pub expression: String,
-    pub kind: Kind,
+    pub kind: CheetahType,
     /// Every system has it.
     pub is_everywhere: bool,
 }
@@ -45,7 +45,7 @@ pub trait Surroundings {
     /// `None` if no object of the site has it. Asking marks the variable as used.
     fn variable(&mut self, name: &str) -> Option<Variable>;
     /// The kind of a key inside maps, such as `static` of an interface.
-    fn kind_of_field(&self, key: &str) -> Kind;
+    fn kind_of_field(&self, key: &str) -> CheetahType;
     /// The Tera that stands for `$SNIPPET('name')`.
     fn snippet(&mut self, name: &str) -> Result<String, String>;
     /// The Cheetah text of a snippet of the site that has no overrides.
@@ -59,7 +59,7 @@ pub trait Surroundings {
 }
 
 /// The Tera template for a Cheetah template or snippet.
-pub fn translate(source: &str, around: &mut dyn Surroundings) -> Result<String, Fault> {
+pub fn translate(source: &str, around: &mut dyn Surroundings) -> Result<String, CheetahFault> {
     flow::translate(&syntax::parse(source)?, around)
 }
 

@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 
 use super::blend::is_on;
 use super::cards::Card;
-use crate::report::Report;
+use crate::report::MigrationReport;
 
 const RENAMED: &str = "In the installed OS, the InfiniBand port `ib0` is called `ibport0`, and so on, because the kernel \
     may number the ports in another order. Change scripts that use the old name.";
@@ -69,7 +69,12 @@ pub fn link(card: &Card) -> Map<String, Value> {
 ///
 /// A partition has the GUID of its port, and needs that port in the param even if Cobbler does not have it. No port gets
 /// `set-name`: a rename to a name of the kernel fails while another port has it, and that one would get the addresses.
-pub fn match_ports(system: &str, cards: &[&Card], network: &mut Value, report: &mut Report) {
+pub fn match_ports(
+    system: &str,
+    cards: &[&Card],
+    network: &mut Value,
+    report: &mut MigrationReport,
+) {
     let mut by_port: BTreeMap<&str, Vec<&Card>> = BTreeMap::new();
     for card in cards.iter().filter(|card| !card.name.contains(':')) {
         let subject = format!("{system} {}", card.name);

@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use super::blend::{Blend, field, field_texts, is_on};
 use super::cards::Card;
 use super::infiniband;
-use crate::report::Report;
+use crate::report::MigrationReport;
 
 /// In the order of the numbers that Linux also takes for them.
 const BOND_MODES: [&str; 7] = [
@@ -28,13 +28,18 @@ const NAME_MAX: usize = 15;
 const MTU_MIN: u16 = 576;
 
 /// The settings of one interface.
-type Link = Map<String, Value>;
+type CobblerInterface = Map<String, Value>;
 
 /// Why a system has no param `network`.
 type Problem = &'static str;
 
 /// The param, unless DHCP on plain cards says it all.
-pub fn param(system: &str, cards: &[Card], blend: &Blend, report: &mut Report) -> Option<Value> {
+pub fn param(
+    system: &str,
+    cards: &[Card],
+    blend: &Blend,
+    report: &mut MigrationReport,
+) -> Option<Value> {
     let cards = Vec::from_iter(cards.iter().filter(|it| it.kind() != "bmc"));
     if cards.iter().all(|it| is_plain(it)) {
         return None;
@@ -79,8 +84,8 @@ fn link(
     cards: &[&Card],
     blend: &Blend,
     gateway: &mut Option<IpAddr>,
-    report: &mut Report,
-) -> Result<Link, Problem> {
+    report: &mut MigrationReport,
+) -> Result<CobblerInterface, Problem> {
     let mut link = device(card, cards, report)?;
     if let Ok(mtu @ MTU_MIN..) = card.text("mtu").parse::<u16>() {
         link.insert("mtu".into(), mtu.into());
@@ -119,7 +124,11 @@ fn link(
 }
 
 /// What an interface is made of.
-fn device(card: &Card, cards: &[&Card], report: &mut Report) -> Result<Link, Problem> {
+fn device(
+    card: &Card,
+    cards: &[&Card],
+    report: &mut MigrationReport,
+) -> Result<CobblerInterface, Problem> {
     let name = &card.name;
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "_.-".contains(c);
     if name.len() > NAME_MAX
@@ -133,7 +142,7 @@ fn device(card: &Card, cards: &[&Card], report: &mut Report) -> Result<Link, Pro
     }
     let members = cards.iter().filter(|it| it.master().as_ref() == Some(name));
     let members = Vec::from_iter(members.map(|it| it.name.as_str()));
-    let mut link = Link::new();
+    let mut link = CobblerInterface::new();
     match card.section() {
         "vlans" => {
             let (below, id) = name.rsplit_once('.').unwrap_or_default();
@@ -242,7 +251,7 @@ fn with_prefix(address: &str, prefix: Option<u8>) -> Option<IpNet> {
 }
 
 /// The options of a bond or a bridge.
-fn parameters(card: &Card, members: &[&str], report: &mut Report) -> Map<String, Value> {
+fn parameters(card: &Card, members: &[&str], report: &mut MigrationReport) -> Map<String, Value> {
     let is_bond = card.section() == "bonds";
     let parameter = |word: &str| -> Option<(&str, Value)> {
         let (key, value) = word.split_once('=')?;

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::Error;
+use crate::ImportError;
 use crate::files::{self, Text};
-use crate::record::{self, Record};
-use crate::report::{Kind, Place};
+use crate::record::{self, SourceObject};
+use crate::report::{FindingKind, SourcePlace};
 use crate::{Import, isc};
 
 const COLLECTIONS: &str = "distros profiles systems repos images mgmtclasses packages files menus";
@@ -24,32 +24,32 @@ const RENAMED: [(&str, &str); 4] = [
 
 /// Objects and texts by their names.
 #[derive(Default)]
-pub struct Source {
-    pub settings: Option<Record>,
-    pub distros: BTreeMap<String, Record>,
-    pub profiles: BTreeMap<String, Record>,
-    pub systems: BTreeMap<String, Record>,
-    pub repos: BTreeMap<String, Record>,
+pub struct CobblerSource {
+    pub settings: Option<SourceObject>,
+    pub distros: BTreeMap<String, SourceObject>,
+    pub profiles: BTreeMap<String, SourceObject>,
+    pub systems: BTreeMap<String, SourceObject>,
+    pub repos: BTreeMap<String, SourceObject>,
     pub templates: BTreeMap<String, Text>,
     pub snippets: BTreeMap<String, Text>,
     pub dhcpd: Vec<PathBuf>,
     /// For notes about the site as a whole.
-    pub place: Place,
+    pub place: SourcePlace,
 }
 
-impl Source {
-    pub fn read(import: &mut Import<'_>) -> Result<Self, Error> {
+impl CobblerSource {
+    pub fn read(import: &mut Import<'_>) -> Result<Self, ImportError> {
         let options = import.options;
         let first = options.paths.first().map(|it| it.display().to_string());
         let mut source = Self {
-            place: Place::new(first.unwrap_or_default(), 1),
+            place: SourcePlace::new(first.unwrap_or_default(), 1),
             ..Self::default()
         };
         for path in &options.paths {
             source.path(import, path)?;
         }
         if source.distros.is_empty() && source.profiles.is_empty() && source.systems.is_empty() {
-            return Err(Error::Usage(format!(
+            return Err(ImportError::Usage(format!(
                 "{}: there is no distro, profile or system. Templates alone cannot be translated, because only these say which \
                  words are variables. Name /var/lib/cobbler or a copy of it, with `config` (2.8) or `collections` (3)",
                 source.place.file
@@ -73,7 +73,7 @@ impl Source {
     }
 
     /// Reads a path of the command line.
-    fn path(&mut self, import: &mut Import<'_>, path: &Path) -> Result<(), Error> {
+    fn path(&mut self, import: &mut Import<'_>, path: &Path) -> Result<(), ImportError> {
         if path.is_dir() {
             self.folder(import, path)?;
             self.folder(import, &path.join("var/lib/cobbler"))?;
@@ -90,7 +90,7 @@ impl Source {
         Ok(())
     }
 
-    fn folder(&mut self, import: &mut Import<'_>, home: &Path) -> Result<(), Error> {
+    fn folder(&mut self, import: &mut Import<'_>, home: &Path) -> Result<(), ImportError> {
         for path in object_files(import, home)? {
             self.add(import, &path)?;
         }
@@ -103,7 +103,7 @@ impl Source {
         }
         for folder in folders(home, &["scripts", "triggers"]) {
             for path in files::below(&folder)? {
-                let place = Place::new(muster_input::file::name(&path), 1);
+                let place = SourcePlace::new(muster_input::file::name(&path), 1);
                 let text = "Muster does not serve Cobbler's scripts, or run its triggers.";
                 import.report.left_out(&place, &last_part(&path), text);
             }
@@ -114,7 +114,7 @@ impl Source {
     }
 
     /// Reads an object, and enters it into the ledger.
-    fn add(&mut self, import: &mut Import<'_>, path: &Path) -> Result<(), Error> {
+    fn add(&mut self, import: &mut Import<'_>, path: &Path) -> Result<(), ImportError> {
         if import.files.has_read(path) {
             return Ok(());
         }
@@ -148,7 +148,7 @@ impl Source {
     }
 
     /// Cobbler 2 takes a template from any path.
-    fn templates_elsewhere(&mut self, import: &mut Import<'_>) -> Result<(), Error> {
+    fn templates_elsewhere(&mut self, import: &mut Import<'_>) -> Result<(), ImportError> {
         let objects = self.profiles.values().chain(self.systems.values());
         for named in objects.filter_map(|it| it.peek("autoinstall")) {
             let name = template_name(&named);
@@ -183,9 +183,9 @@ fn folders(home: &Path, names: &[&str]) -> Vec<PathBuf> {
 }
 
 /// The files of a folder that have this extension, in the order of their names.
-fn files_in(folder: &Path, extension: &str) -> Result<Vec<PathBuf>, Error> {
+fn files_in(folder: &Path, extension: &str) -> Result<Vec<PathBuf>, ImportError> {
     let entries = std::fs::read_dir(folder)
-        .map_err(|error| Error::Usage(format!("{}: {error}", folder.display())))?;
+        .map_err(|error| ImportError::Usage(format!("{}: {error}", folder.display())))?;
     let mut paths = Vec::from_iter(entries.flatten().map(|it| it.path()));
     paths.retain(|path| path.extension().is_some_and(|it| it == extension));
     paths.sort();
@@ -195,7 +195,7 @@ fn files_in(folder: &Path, extension: &str) -> Result<Vec<PathBuf>, Error> {
 /// The files of all objects below `home`.
 ///
 /// An upgrade to Cobbler 3 leaves `config` as it was. It still has the systems that were changed or deleted since.
-fn object_files(import: &mut Import<'_>, home: &Path) -> Result<Vec<PathBuf>, Error> {
+fn object_files(import: &mut Import<'_>, home: &Path) -> Result<Vec<PathBuf>, ImportError> {
     let mut current = Vec::new();
     let mut of_version_2 = Vec::new();
     for kind in COLLECTIONS.split(' ') {
@@ -215,11 +215,11 @@ fn object_files(import: &mut Import<'_>, home: &Path) -> Result<Vec<PathBuf>, Er
         return Ok(of_version_2);
     }
     if !of_version_2.is_empty() {
-        let place = Place::new(muster_input::file::name(&home.join("config")), 1);
+        let place = SourcePlace::new(muster_input::file::name(&home.join("config")), 1);
         let text = "This is left from Cobbler 2. Cobbler 3 reads only `collections`, and so does the import.";
         import
             .report
-            .note(Kind::NoEffect, &[], &place, "config", text);
+            .note(FindingKind::NoEffect, &[], &place, "config", text);
     }
     Ok(current)
 }
@@ -228,7 +228,7 @@ fn read_texts(
     import: &mut Import<'_>,
     folder: &Path,
     texts: &mut BTreeMap<String, Text>,
-) -> Result<(), Error> {
+) -> Result<(), ImportError> {
     for path in files::below(folder)? {
         // An editor's leftovers need not be text. What is needed and missing is reported later.
         if let Ok(text) = import.files.read(&path) {
@@ -254,7 +254,7 @@ fn find_settings(import: &Import<'_>, is_here: bool) -> Option<PathBuf> {
 }
 
 /// The settings in a file, and those in `settings.d` beside it, which override them.
-fn settings(import: &mut Import<'_>, path: &Path) -> Result<Option<Record>, Error> {
+fn settings(import: &mut Import<'_>, path: &Path) -> Result<Option<SourceObject>, ImportError> {
     let Some(mut settings) = object(import, path)? else {
         return Ok(None);
     };
@@ -303,10 +303,10 @@ pub fn last_part(path: &Path) -> String {
 }
 
 /// The object in a file, with the names that Cobbler 3 has for its fields.
-fn object(import: &mut Import<'_>, path: &Path) -> Result<Option<Record>, Error> {
+fn object(import: &mut Import<'_>, path: &Path) -> Result<Option<SourceObject>, ImportError> {
     let file = import.files.read(path)?;
     let first = record::documents(&file)?.into_iter().next();
-    let Some(mut record) = first.and_then(|it| Record::of(it, &file.at(1))) else {
+    let Some(mut record) = first.and_then(|it| SourceObject::of(it, &file.at(1))) else {
         let text = "The file has no object of Cobbler, and is left out.";
         import.report.left_out(&file.at(1), &last_part(path), text);
         return Ok(None);

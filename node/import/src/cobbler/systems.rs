@@ -5,10 +5,10 @@ use serde_json::{Map, Value};
 
 use super::blend::{Blend, Variables, field_text};
 use super::cards::{self, Card};
-use super::{Install, Reader, SETTINGS, network, translated};
+use super::{CobblerReader, Install, SETTINGS, network, translated};
 use crate::machines::{self, Draft};
-use crate::record::Record;
-use crate::report::Report;
+use crate::record::SourceObject;
+use crate::report::MigrationReport;
 
 /// A system with all that it inherits.
 pub(super) struct System {
@@ -18,12 +18,12 @@ pub(super) struct System {
     pub variables: Variables,
 }
 
-impl Reader<'_, '_> {
+impl CobblerReader<'_, '_> {
     /// Of its cards, the variable `interfaces` has the keys for which `keeps` holds.
     pub(super) fn blend_system(
         &self,
         name: &str,
-        record: &Record,
+        record: &SourceObject,
         cards: &[Card],
         keeps: impl Fn(&str) -> bool,
     ) -> System {
@@ -69,7 +69,7 @@ impl Reader<'_, '_> {
         site.free_name(ObjectKind::Machine, &machines::name_of(old))
     }
 
-    pub(super) fn write_machine(&mut self, old: &str, record: &Record) {
+    pub(super) fn write_machine(&mut self, old: &str, record: &SourceObject) {
         let cards = Card::all_of(record);
         let system = self.blend_system(old, record, &cards, |key| self.texts.words.contains(key));
         let mut record = record.clone();
@@ -116,7 +116,7 @@ impl Reader<'_, '_> {
     fn draft(
         &mut self,
         old: &str,
-        record: &Record,
+        record: &SourceObject,
         cards: &[Card],
         system: &System,
         is_ordered: bool,
@@ -181,7 +181,7 @@ impl Reader<'_, '_> {
     }
 }
 
-fn note_order(draft: &Draft, bootenv: Option<&str>, report: &mut Report) {
+fn note_order(draft: &Draft, bootenv: Option<&str>, report: &mut MigrationReport) {
     let name = &draft.machine.name;
     let order = match bootenv {
         Some(bootenv) => format!("muster machines install {name} --bootenv {bootenv}"),

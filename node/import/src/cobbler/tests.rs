@@ -7,7 +7,7 @@ use std::fs;
 use muster_model::{Machine, Object};
 use serde_json::{Value, json};
 
-use crate::{Imported, Kind, Options, Source};
+use crate::{FindingKind, ImportSource, Imported, MigrationOptions};
 
 const DISTRO: &str = r#"{"name": "rocky", "breed": "redhat", "kernel": "/k", "initrd": "/i"}"#;
 const PROFILE: &str = r#"{"name": "web", "distro": "rocky", "autoinstall": "web.ks"}"#;
@@ -25,10 +25,10 @@ fn imported(files: &[(&str, &str)]) -> Imported {
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
     }
-    let options = Options {
+    let options = MigrationOptions {
         root: Some(root.path().to_owned()),
         offline: true,
-        ..Options::new(Source::Cobbler, vec!["/var/lib/cobbler".into()])
+        ..MigrationOptions::new(ImportSource::Cobbler, vec!["/var/lib/cobbler".into()])
     };
     crate::import(&options).unwrap()
 }
@@ -68,7 +68,8 @@ fn an_upgraded_server_is_read_as_cobbler_3_reads_it() {
     assert_eq!(servers, [json!("10.0.0.5:81")]);
     let report = imported.report();
     assert!(report.contains("left from Cobbler 2"), "{report}");
-    let is_lost = |kind: Kind| kind == Kind::SourceError || kind == Kind::LeftOut;
+    let is_lost =
+        |kind: FindingKind| kind == FindingKind::SourceError || kind == FindingKind::LeftOut;
     assert!(
         !imported.findings.iter().any(|it| is_lost(it.kind)),
         "{report}"
@@ -84,7 +85,10 @@ fn what_only_the_copy_lacks_is_no_error_of_the_source() {
     ]);
     let report = imported.report();
     assert!(report.contains("its distro is missing"), "{report}");
-    assert!(!report.contains(Kind::SourceError.title()), "{report}");
+    assert!(
+        !report.contains(FindingKind::SourceError.title()),
+        "{report}"
+    );
 }
 
 #[test]
@@ -118,7 +122,9 @@ fn a_field_is_reported_unless_it_has_gone_into_the_site() {
         let is_reported = |field: &str| {
             let quoted = format!("`{field}`");
             let mut findings = imported.findings.iter();
-            findings.any(|finding| finding.kind == Kind::LeftOut && finding.text.contains(&quoted))
+            findings.any(|finding| {
+                finding.kind == FindingKind::LeftOut && finding.text.contains(&quoted)
+            })
         };
         let report = imported.report();
         assert!(is_reported("mtu") && is_reported("proxy"), "{report}");
@@ -216,7 +222,7 @@ fn infiniband_is_imported_beside_ethernet() {
     });
     assert_eq!(machine.params.get("network"), Some(&expected));
     let report = imported.report();
-    assert!(!report.contains(Kind::LeftOut.title()), "{report}");
+    assert!(!report.contains(FindingKind::LeftOut.title()), "{report}");
 }
 
 #[test]
@@ -237,7 +243,7 @@ fn the_address_of_an_infiniband_port_is_reserved_once() {
             json!(["00:02:c9:31:78:f2"])
         );
         let report = imported.report();
-        assert!(!report.contains(Kind::LeftOut.title()), "{report}");
+        assert!(!report.contains(FindingKind::LeftOut.title()), "{report}");
     }
 }
 

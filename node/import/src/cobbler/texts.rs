@@ -9,12 +9,12 @@ use regex::Regex;
 use serde_json::{Value, json};
 
 use super::blend::{self, Variables};
-use super::cheetah::{self, Kind, Surroundings, Variable};
+use super::cheetah::{self, CheetahType, Surroundings, Variable};
 use super::own::{self, Format};
-use super::source::Source;
+use super::source::CobblerSource;
 use crate::Import;
 use crate::files::Text;
-use crate::report::Place;
+use crate::report::SourcePlace;
 use crate::site::{is_secret, plain_name};
 
 /// How deeply snippets may call each other.
@@ -31,15 +31,15 @@ static CALL_BACK: LazyLock<Option<Regex>> = LazyLock::new(|| {
 
 /// What the objects of the site say about a variable.
 #[derive(Clone, Copy)]
-struct Known {
-    kind: Kind,
+struct VariableUse {
+    kind: CheetahType,
     /// How many of the systems have it.
     systems: usize,
 }
 
 /// Why a text cannot be translated.
 struct Untranslatable {
-    place: Place,
+    place: SourcePlace,
     problem: String,
 }
 
@@ -51,14 +51,14 @@ struct Open<'a> {
 
 pub struct Texts<'a, 'b> {
     pub import: &'a mut Import<'b>,
-    source: &'a Source,
-    known: BTreeMap<String, Known>,
+    source: &'a CobblerSource,
+    known: BTreeMap<String, VariableUse>,
     systems: usize,
     /// Some object has its tree on NFS.
     has_nfs: bool,
     /// The first line of each text that was looked at.
-    seen: BTreeSet<Place>,
-    fields: BTreeMap<String, Kind>,
+    seen: BTreeSet<SourcePlace>,
+    fields: BTreeMap<String, CheetahType>,
     globals: BTreeSet<String>,
     /// The variables that become params.
     pub used: BTreeSet<String>,
@@ -76,7 +76,7 @@ pub struct Texts<'a, 'b> {
 }
 
 impl<'a, 'b> Texts<'a, 'b> {
-    pub fn new(import: &'a mut Import<'b>, source: &'a Source) -> Self {
+    pub fn new(import: &'a mut Import<'b>, source: &'a CobblerSource) -> Self {
         Self {
             import,
             source,
@@ -109,7 +109,7 @@ impl<'a, 'b> Texts<'a, 'b> {
             .get("tree")
             .is_some_and(|it| blend::text(it).starts_with("nfs://"));
         for (name, value) in variables {
-            let known = self.known.entry(name.clone()).or_insert(Known {
+            let known = self.known.entry(name.clone()).or_insert(VariableUse {
                 kind: kind_of(value),
                 systems: 0,
             });
@@ -205,7 +205,7 @@ impl<'a, 'b> Texts<'a, 'b> {
         system: &str,
         machine: &str,
         variables: &Variables,
-        place: &Place,
+        place: &SourcePlace,
     ) -> Option<Variables> {
         let folder = self.import.options.rendered.as_ref()?;
         let file = self.import.files.read(&folder.join(system)).ok();
@@ -249,7 +249,7 @@ impl<'a, 'b> Texts<'a, 'b> {
     }
 
     /// Returns what includes it.
-    fn add(&mut self, name: &str, contents: String, place: &Place) -> Option<String> {
+    fn add(&mut self, name: &str, contents: String, place: &SourcePlace) -> Option<String> {
         let template = Object::Template(Template {
             name: name.to_owned(),
             description: None,
@@ -302,7 +302,7 @@ impl<'a, 'b> Texts<'a, 'b> {
     }
 
     /// The line that calls a snippet.
-    fn caller(&self, name: &str) -> Place {
+    fn caller(&self, name: &str) -> SourcePlace {
         let Some(Open { text, .. }) = self.open.last() else {
             return self.source.place.clone();
         };
@@ -371,7 +371,12 @@ impl<'a, 'b> Texts<'a, 'b> {
     }
 
     /// A snippet as those get it that have no version of their own.
-    fn usual(&mut self, name: &str, place: &Place, has_overrides: bool) -> Result<String, String> {
+    fn usual(
+        &mut self,
+        name: &str,
+        place: &SourcePlace,
+        has_overrides: bool,
+    ) -> Result<String, String> {
         if let Some((tera, note)) = own::replacement(name) {
             if name == "network_config" {
                 self.used.insert("hostname".to_owned());
@@ -418,11 +423,11 @@ impl Surroundings for Texts<'_, '_> {
         if ["name", "system_name"].contains(&name) && !self.used.contains(name) {
             return Some(Variable {
                 expression: "machine.name".to_owned(),
-                kind: Kind::Text,
+                kind: CheetahType::Text,
                 is_everywhere: true,
             });
         }
-        let Some(Known { kind, systems }) = self.known.get(name).copied() else {
+        let Some(VariableUse { kind, systems }) = self.known.get(name).copied() else {
             self.note_unknown(name);
             return None;
         };
@@ -442,8 +447,11 @@ impl Surroundings for Texts<'_, '_> {
         })
     }
 
-    fn kind_of_field(&self, key: &str) -> Kind {
-        self.fields.get(key).copied().unwrap_or(Kind::Unknown)
+    fn kind_of_field(&self, key: &str) -> CheetahType {
+        self.fields
+            .get(key)
+            .copied()
+            .unwrap_or(CheetahType::Unknown)
     }
 
     fn snippet(&mut self, name: &str) -> Result<String, String> {
@@ -582,21 +590,21 @@ pub fn words_of(text: &str) -> impl Iterator<Item = &str> {
         .filter(|it| !it.is_empty())
 }
 
-fn common(kind: Kind, value: &Value) -> Kind {
+fn common(kind: CheetahType, value: &Value) -> CheetahType {
     if kind == kind_of(value) {
         kind
     } else {
-        Kind::Unknown
+        CheetahType::Unknown
     }
 }
 
-fn kind_of(value: &Value) -> Kind {
+fn kind_of(value: &Value) -> CheetahType {
     match value {
-        Value::String(_) => Kind::Text,
-        Value::Number(_) => Kind::Number,
-        Value::Bool(_) => Kind::Bool,
-        Value::Array(_) => Kind::List,
-        Value::Object(_) => Kind::Map,
-        Value::Null => Kind::Unknown,
+        Value::String(_) => CheetahType::Text,
+        Value::Number(_) => CheetahType::Number,
+        Value::Bool(_) => CheetahType::Bool,
+        Value::Array(_) => CheetahType::List,
+        Value::Object(_) => CheetahType::Map,
+        Value::Null => CheetahType::Unknown,
     }
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::blend::{self, Blend, is_on};
 use super::cards::Card;
-use crate::dhcp::Host;
+use crate::dhcp::ImportedHost;
 
 pub const OF_REPO: [&str; 4] = ["mirror", "mirror_locally", "priority", "yumopts"];
 
@@ -21,7 +21,7 @@ pub fn of_level(blend: &Blend) -> Vec<&'static str> {
 }
 
 /// `network` is its param, or null. `hosts` are its reservations.
-pub fn of_system(blend: &Blend, network: &Value, hosts: &[Host]) -> Vec<&'static str> {
+pub fn of_system(blend: &Blend, network: &Value, hosts: &[ImportedHost]) -> Vec<&'static str> {
     let sections = network.as_object().into_iter().flat_map(|all| all.values());
     let links = Vec::from_iter(
         sections

@@ -43,7 +43,7 @@ impl Clients {
         Self::is(|it| it.reserved = Some(true))
     }
 
-    /// The hosts that have joined a group ([`super::Host::join`]).
+    /// The hosts that have joined a group ([`super::ImportedHost::join`]).
     pub fn group(name: &str) -> Self {
         Self::is(|it| it.groups = vec![plain_name(name)])
     }

@@ -19,9 +19,9 @@ pub enum Sent {
 }
 
 /// Some bytes of it: from where, and how many. None is all that follow.
-pub type Part = (usize, Option<usize>);
+pub type ComparedBytes = (usize, Option<usize>);
 
-pub const WHOLE: Part = (0, None);
+pub const WHOLE: ComparedBytes = (0, None);
 
 /// Why no condition of Muster says the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,7 +67,11 @@ pub fn exists(sent: Sent) -> Result<Clients, NoCondition> {
 }
 
 /// The clients in whose request a part of something has this value.
-pub fn equals(sent: Sent, (start, length): Part, value: &[u8]) -> Result<Clients, NoCondition> {
+pub fn equals(
+    sent: Sent,
+    (start, length): ComparedBytes,
+    value: &[u8],
+) -> Result<Clients, NoCondition> {
     if length.is_some_and(|it| it < value.len()) {
         return Err(NoCondition::Wrong);
     }

@@ -5,11 +5,11 @@ use std::net::Ipv4Addr;
 use std::ops::{Deref, DerefMut};
 
 use super::clients::Clients;
-use crate::report::{Field, Place};
+use crate::report::{Field, SourcePlace};
 
 /// Something that a client can be given.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Key {
+pub enum ScopeKey {
     /// An empty value takes the option away. Option 67 also fills the field `file`, unless the client gets a `File`.
     Option(u8),
     /// The field `file`, for a source that keeps it apart from option 67.
@@ -21,7 +21,7 @@ pub enum Key {
     Ignore,
 }
 
-impl Key {
+impl ScopeKey {
     /// What the report calls it.
     pub fn field(self) -> Field {
         match self {
@@ -40,9 +40,9 @@ impl Key {
 /// statement whose value is taken out, or copied that way, is reported as left out.
 #[derive(Clone, Debug, Default)]
 pub struct Values {
-    bytes: BTreeMap<Key, Vec<u8>>,
+    bytes: BTreeMap<ScopeKey, Vec<u8>>,
     /// They include those that a later one has overridden, as it did in the old server.
-    sources: BTreeMap<Key, Vec<Place>>,
+    sources: BTreeMap<ScopeKey, Vec<SourcePlace>>,
 }
 
 impl Values {
@@ -51,13 +51,13 @@ impl Values {
     }
 
     /// Sets what a statement says. It overrides an earlier value.
-    pub fn set(&mut self, key: Key, value: Vec<u8>, source: &Place) {
+    pub fn set(&mut self, key: ScopeKey, value: Vec<u8>, source: &SourcePlace) {
         self.bytes.insert(key, value);
         self.add_source(key, source);
     }
 
     /// Names a further statement that has a part in a value, such as a sub-option.
-    pub fn add_source(&mut self, key: Key, source: &Place) {
+    pub fn add_source(&mut self, key: ScopeKey, source: &SourcePlace) {
         self.sources.entry(key).or_default().push(source.clone());
     }
 
@@ -70,7 +70,7 @@ impl Values {
     }
 
     /// Takes one value out, with its statements.
-    pub fn take(&mut self, key: Key) -> Self {
+    pub fn take(&mut self, key: ScopeKey) -> Self {
         Self {
             bytes: BTreeMap::from_iter(self.bytes.remove_entry(&key)),
             sources: BTreeMap::from_iter(self.sources.remove_entry(&key)),
@@ -78,7 +78,7 @@ impl Values {
     }
 
     /// Gives a value another key.
-    pub fn rename(&mut self, from: Key, to: Key) {
+    pub fn rename(&mut self, from: ScopeKey, to: ScopeKey) {
         if let Some(value) = self.bytes.remove(&from) {
             self.bytes.insert(to, value);
             let sources = self.sources.remove(&from).unwrap_or_default();
@@ -87,7 +87,7 @@ impl Values {
     }
 
     /// The statements of all values.
-    pub fn sources(&self) -> impl Iterator<Item = (Key, &Place)> {
+    pub fn sources(&self) -> impl Iterator<Item = (ScopeKey, &SourcePlace)> {
         let present = self
             .sources
             .iter()
@@ -97,7 +97,7 @@ impl Values {
 }
 
 impl Deref for Values {
-    type Target = BTreeMap<Key, Vec<u8>>;
+    type Target = BTreeMap<ScopeKey, Vec<u8>>;
 
     fn deref(&self) -> &Self::Target {
         &self.bytes
@@ -110,8 +110,8 @@ impl DerefMut for Values {
     }
 }
 
-impl<const N: usize> From<[(Key, Vec<u8>); N]> for Values {
-    fn from(values: [(Key, Vec<u8>); N]) -> Self {
+impl<const N: usize> From<[(ScopeKey, Vec<u8>); N]> for Values {
+    fn from(values: [(ScopeKey, Vec<u8>); N]) -> Self {
         Self {
             bytes: BTreeMap::from(values),
             sources: BTreeMap::new(),
@@ -120,8 +120,8 @@ impl<const N: usize> From<[(Key, Vec<u8>); N]> for Values {
 }
 
 impl IntoIterator for Values {
-    type Item = (Key, Vec<u8>);
-    type IntoIter = btree_map::IntoIter<Key, Vec<u8>>;
+    type Item = (ScopeKey, Vec<u8>);
+    type IntoIter = btree_map::IntoIter<ScopeKey, Vec<u8>>;
 
     fn into_iter(self) -> Self::IntoIter {
         self.bytes.into_iter()
@@ -129,8 +129,8 @@ impl IntoIterator for Values {
 }
 
 impl<'a> IntoIterator for &'a mut Values {
-    type Item = (&'a Key, &'a mut Vec<u8>);
-    type IntoIter = btree_map::IterMut<'a, Key, Vec<u8>>;
+    type Item = (&'a ScopeKey, &'a mut Vec<u8>);
+    type IntoIter = btree_map::IterMut<'a, ScopeKey, Vec<u8>>;
 
     fn into_iter(self) -> Self::IntoIter {
         self.bytes.iter_mut()
@@ -139,31 +139,31 @@ impl<'a> IntoIterator for &'a mut Values {
 
 /// What some clients get.
 #[derive(Clone, Debug)]
-pub struct Rule {
+pub struct ScopeRule {
     /// For its class. It need not be unique.
     pub name: Option<String>,
     pub clients: Clients,
     pub values: Values,
     /// The statement with the condition.
-    pub place: Place,
+    pub place: SourcePlace,
 }
 
 /// What all clients of something get, and what some get instead. The first rule that sets something counts.
 #[derive(Clone, Debug, Default)]
 pub struct Scope {
     pub values: Values,
-    pub rules: Vec<Rule>,
+    pub rules: Vec<ScopeRule>,
 }
 
 impl Scope {
     /// Sets a lease time that no statement of the ledger says.
     pub fn set_secs(&mut self, secs: u32) {
         self.values
-            .insert(Key::LeaseSecs, secs.to_be_bytes().to_vec());
+            .insert(ScopeKey::LeaseSecs, secs.to_be_bytes().to_vec());
     }
 
     /// Sets addresses that no statement of the ledger says, unless there are none.
-    pub fn set_addresses(&mut self, key: Key, addresses: &[Ipv4Addr]) {
+    pub fn set_addresses(&mut self, key: ScopeKey, addresses: &[Ipv4Addr]) {
         if !addresses.is_empty() {
             let bytes = addresses.iter().flat_map(Ipv4Addr::octets).collect();
             self.values.insert(key, bytes);

@@ -8,17 +8,17 @@ use muster_model::{Mac, MacPattern, Object, Reservation};
 use serde_json::{Value, json};
 
 use super::clients::Clients;
-use super::{BOOT_FILE, Dhcp, Host, Key, Rule, Service, Subnet, Values};
-use crate::report::{Field, Finding, Kind, Place, Report};
-use crate::site::Site;
+use super::{BOOT_FILE, Dhcp, ImportedHost, OldDhcpService, ScopeKey, ScopeRule, Subnet, Values};
+use crate::report::{Field, Finding, FindingKind, MigrationReport, SourcePlace};
+use crate::site::ImportedSite;
 
-const FILE: Key = Key::Option(BOOT_FILE);
+const FILE: ScopeKey = ScopeKey::Option(BOOT_FILE);
 
 /// A server with the subnets 10.0.0.0/16, 10.1.0.0/16 and so on.
 fn server(subnets: u8) -> Dhcp {
     let subnet = |number| {
         let cidr = format!("10.{number}.0.0/16").parse().unwrap();
-        Subnet::new(cidr, Service::Addresses, Place::default())
+        Subnet::new(cidr, OldDhcpService::Addresses, SourcePlace::default())
     };
     Dhcp {
         subnets: (0..subnets).map(subnet).collect(),
@@ -31,30 +31,30 @@ fn mac(number: u16) -> Mac {
     Mac([2, 0, 0, 0, high, low])
 }
 
-fn host(number: u16) -> Host {
+fn host(number: u16) -> ImportedHost {
     let [high, low] = number.to_be_bytes();
-    Host {
+    ImportedHost {
         owner: Reservation {
             mac: Some(mac(number)),
             ..Reservation::default()
         },
         addresses: vec![Ipv4Addr::new(10, 0, high, low)],
-        ..Host::default()
+        ..ImportedHost::default()
     }
 }
 
-fn rule(clients: Clients, key: Key, value: &[u8]) -> Rule {
-    Rule {
+fn rule(clients: Clients, key: ScopeKey, value: &[u8]) -> ScopeRule {
+    ScopeRule {
         name: None,
         clients,
         values: Values::from([(key, value.to_vec())]),
-        place: Place::default(),
+        place: SourcePlace::default(),
     }
 }
 
 /// The fields of all objects, with the settings first if there are any, and the findings.
-fn written(dhcp: Dhcp, mut report: Report) -> (Vec<Value>, Vec<Finding>) {
-    let mut site = Site::new("isc".to_owned());
+fn written(dhcp: Dhcp, mut report: MigrationReport) -> (Vec<Value>, Vec<Finding>) {
+    let mut site = ImportedSite::new("isc".to_owned());
     dhcp.write(false, &mut site, &mut report);
     let objects = site.finish();
     let fields = objects.iter().map(Object::fields).map(Value::Object);
@@ -62,7 +62,7 @@ fn written(dhcp: Dhcp, mut report: Report) -> (Vec<Value>, Vec<Finding>) {
 }
 
 fn text_of(dhcp: Dhcp) -> String {
-    json!(written(dhcp, Report::default()).0).to_string()
+    json!(written(dhcp, MigrationReport::default()).0).to_string()
 }
 
 #[test]
@@ -91,12 +91,14 @@ fn what_many_hosts_share_is_said_once() {
         let mut host = host(number);
         host.scope
             .values
-            .insert(Key::Option(15), b"group.example".to_vec());
+            .insert(ScopeKey::Option(15), b"group.example".to_vec());
         dhcp.hosts.push(host);
     }
     let known = Clients::macs((1000..1100).map(mac).map(MacPattern::from).collect());
     let unknown = Clients::reserved().or(known).negated();
-    dhcp.global.rules.push(rule(unknown, Key::Ignore, &[1]));
+    dhcp.global
+        .rules
+        .push(rule(unknown, ScopeKey::Ignore, &[1]));
 
     let text = text_of(dhcp);
     assert_eq!(text.matches("group.example").count(), 1);
@@ -113,7 +115,7 @@ fn two_hosts_share_an_address_and_keep_their_files() {
         host.scope.values.insert(FILE, file.into());
         dhcp.hosts.push(host);
     }
-    let (objects, _) = written(dhcp, Report::default());
+    let (objects, _) = written(dhcp, MigrationReport::default());
     let reservation = objects.last().unwrap();
     assert_eq!(reservation["other_macs"], json!([mac(2)]));
     for (at, number, file) in [(0_usize, 1, "cable"), (1, 2, "radio")] {
@@ -131,9 +133,9 @@ fn the_field_is_written_only_beside_another_option() {
     ] {
         let mut dhcp = server(1);
         let values = &mut dhcp.subnets[0].scope.values;
-        values.insert(Key::File, b"a.0".to_vec());
+        values.insert(ScopeKey::File, b"a.0".to_vec());
         values.insert(FILE, option.into());
-        let (objects, _) = written(dhcp, Report::default());
+        let (objects, _) = written(dhcp, MigrationReport::default());
         let subnet = objects.last().unwrap();
         assert_eq!(
             json!([subnet["boot_file"], subnet["options"]["bootfile-name"]]),
@@ -144,13 +146,13 @@ fn the_field_is_written_only_beside_another_option() {
 
 #[test]
 fn a_statement_is_reported_unless_its_value_is_written() {
-    let mut report = Report::default();
+    let mut report = MigrationReport::default();
     let mut dhcp = server(1);
-    let mut with_statement = |mut host: Host, statement: &str| {
-        let place = report.statement(&Place::new("a.conf", 1), statement);
+    let mut with_statement = |mut host: ImportedHost, statement: &str| {
+        let place = report.statement(&SourcePlace::new("a.conf", 1), statement);
         host.scope
             .values
-            .set(Key::LeaseSecs, vec![0, 0, 0, 60], &place);
+            .set(ScopeKey::LeaseSecs, vec![0, 0, 0, 60], &place);
         host
     };
     dhcp.hosts.push(with_statement(host(1), "written"));
@@ -161,7 +163,7 @@ fn a_statement_is_reported_unless_its_value_is_written() {
     let (_, findings) = written(dhcp, report);
     let left_out = findings
         .iter()
-        .filter(|it| it.kind == Kind::LeftOut && it.file == "a.conf");
+        .filter(|it| it.kind == FindingKind::LeftOut && it.file == "a.conf");
     let found = Vec::from_iter(left_out.map(|it| (it.statement.as_str(), it.fields.clone())));
     assert_eq!(
         found,

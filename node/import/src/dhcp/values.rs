@@ -5,7 +5,7 @@ use muster_input::options;
 use super::clients::{Clients, PARTS_MAX};
 use super::comparisons::NoCondition;
 use crate::Import;
-use crate::report::{Field, Kind, Place};
+use crate::report::{Field, FindingKind, SourcePlace};
 
 /// Options whose encoding stands for that of a type: a flag, and a list of domains.
 const IP_FORWARDING: u8 = 19;
@@ -84,7 +84,7 @@ impl Import<'_> {
         code: u8,
         types: &[Type],
         items: &[Item],
-        place: &Place,
+        place: &SourcePlace,
         subject: &str,
     ) -> Option<Vec<u8>> {
         let types = match (types, items) {
@@ -111,14 +111,19 @@ impl Import<'_> {
         };
         if value.is_none() {
             let text = "The value does not fit the type of the option, and is left out. A separator may be missing, or Muster needs it in hexadecimal.";
-            self.report
-                .note(Kind::LeftOut, &[Field::Option(code)], place, subject, text);
+            self.report.note(
+                FindingKind::LeftOut,
+                &[Field::Option(code)],
+                place,
+                subject,
+                text,
+            );
         }
         value
     }
 
     /// All addresses that an item stands for.
-    fn address_bytes(&mut self, item: &Item, place: &Place) -> Vec<u8> {
+    fn address_bytes(&mut self, item: &Item, place: &SourcePlace) -> Vec<u8> {
         let found = self
             .lookup
             .addresses(item.text().trim(), place, &mut self.report);
@@ -126,7 +131,12 @@ impl Import<'_> {
     }
 
     /// The fields of a record, or of a list of records.
-    fn record_bytes(&mut self, types: &[Type], items: &[Item], place: &Place) -> Option<Vec<u8>> {
+    fn record_bytes(
+        &mut self,
+        types: &[Type],
+        items: &[Item],
+        place: &SourcePlace,
+    ) -> Option<Vec<u8>> {
         let mut value = Vec::new();
         for (item, of) in items.iter().zip(types.iter().cycle()) {
             let field = match (of, item) {
@@ -149,7 +159,7 @@ impl Import<'_> {
     pub fn clients_or_nobody(
         &mut self,
         clients: Result<Clients, NoCondition>,
-        place: &Place,
+        place: &SourcePlace,
         subject: &str,
     ) -> Clients {
         match clients {
@@ -178,12 +188,17 @@ impl Import<'_> {
     }
 
     /// Whether a site can set an option in Muster. If not, the report says so.
-    pub fn may_set(&mut self, code: u8, place: &Place, subject: &str) -> bool {
+    pub fn may_set(&mut self, code: u8, place: &SourcePlace, subject: &str) -> bool {
         let may = options::code_of(&code.to_string()).is_ok();
         if !may {
             let text = "Muster sets this option itself. Clients renew after half of the lease, and get the options that they ask for.";
-            self.report
-                .note(Kind::LeftOut, &[Field::Option(code)], place, subject, text);
+            self.report.note(
+                FindingKind::LeftOut,
+                &[Field::Option(code)],
+                place,
+                subject,
+                text,
+            );
         }
         may
     }

@@ -18,18 +18,23 @@ mod small_groups;
 mod subnets;
 
 use super::classes::{Owner, SiteClasses};
-use super::{Dhcp, Key, Rule, Scope, Values};
-use crate::report::Report;
-use crate::site::Site;
+use super::{Dhcp, Scope, ScopeKey, ScopeRule, Values};
+use crate::report::MigrationReport;
+use crate::site::ImportedSite;
 use boot::BootData;
 use hosts::Reservations;
-use subnets::Shared;
+use subnets::SubnetDefaults;
 
-const MASK: Key = Key::Option(1);
+const MASK: ScopeKey = ScopeKey::Option(1);
 
 impl Dhcp {
     /// With `per_subnet` the settings get nothing, so other subnets of the cluster stay as they are.
-    pub fn write(mut self, per_subnet: bool, site: &mut Site, report: &mut Report) {
+    pub fn write(
+        mut self,
+        per_subnet: bool,
+        site: &mut ImportedSite,
+        report: &mut MigrationReport,
+    ) {
         ledger::take_over(&mut self, report);
         let always_sent = forced::by_subnet(&mut self, report);
         if self.subnets.is_empty() && self.hosts.is_empty() {
@@ -81,12 +86,12 @@ impl Dhcp {
     }
 
     /// What holds for all subnets, as classes of the site. None if they are too many.
-    fn in_settings(&self, boot: BootData) -> Option<Shared> {
+    fn in_settings(&self, boot: BootData) -> Option<SubnetDefaults> {
         let mut classes = SiteClasses::new(true);
         let mut list = classes.list_for(Owner::Site);
         let overriding = rules::write(&mut list, self.classes.clone());
         rules::write(&mut list, self.global.rules.clone());
-        classes.fit().then(|| Shared {
+        classes.fit().then(|| SubnetDefaults {
             classes,
             overriding,
             first_rules: Vec::new(),
@@ -96,12 +101,12 @@ impl Dhcp {
     }
 
     /// Moves what holds for all subnets into each of them.
-    fn in_each_subnet(&mut self, boot: BootData) -> Shared {
+    fn in_each_subnet(&mut self, boot: BootData) -> SubnetDefaults {
         for subnet in &mut self.subnets {
             let own = std::mem::replace(&mut subnet.scope, self.global.clone());
             subnet.scope.add(own);
         }
-        Shared {
+        SubnetDefaults {
             classes: SiteClasses::new(false),
             overriding: rules::Setters::new(),
             first_rules: self.classes.clone(),
@@ -111,7 +116,7 @@ impl Dhcp {
     }
 
     /// The rules of hosts, of classes, of subnets and of the whole server.
-    fn rule_lists(&mut self) -> Vec<&mut Vec<Rule>> {
+    fn rule_lists(&mut self) -> Vec<&mut Vec<ScopeRule>> {
         let mut lists = vec![&mut self.classes, &mut self.global.rules];
         lists.extend(self.hosts.iter_mut().map(|host| &mut host.scope.rules));
         lists.extend(

@@ -6,7 +6,7 @@ use muster_model::{HIDDEN, Object};
 use serde_json::{Value, json};
 
 use crate::output::documents::Documents;
-use crate::{Imported, Options, Source};
+use crate::{ImportSource, Imported, MigrationOptions};
 
 const SECRET: &str = "c2VjcmV0/+IG9mIHRoZSB0ZXN0IQAA==";
 
@@ -35,22 +35,22 @@ const KEA_DDNS: &str = r#"{"DhcpDdns": {
     "forward-ddns": {"ddns-domains": [{"name": "example.org.", "key-name": "dhcp-key",
         "dns-servers": [{"ip-address": "192.0.2.53"}, {"ip-address": "192.0.2.54", "port": 53}]}]}}}"#;
 
-fn imported(source: Source, files: &[&str]) -> Imported {
+fn imported(source: ImportSource, files: &[&str]) -> Imported {
     let dir = tempfile::tempdir().unwrap();
     for (at, text) in files.iter().enumerate() {
         let path = dir.path().join(format!("{at}.conf"));
         std::fs::write(path, text.replace("SECRET", SECRET)).unwrap();
     }
-    let options = Options {
+    let options = MigrationOptions {
         offline: true,
         server: vec!["10.0.0.2/24".parse().unwrap()],
-        ..Options::new(source, vec![dir.path().to_owned()])
+        ..MigrationOptions::new(source, vec![dir.path().to_owned()])
     };
     crate::import(&options).unwrap()
 }
 
 /// The zones of an import, the entries of its secrets, and its report.
-fn import(source: Source, files: &[&str]) -> (Vec<Value>, Vec<Value>, String) {
+fn import(source: ImportSource, files: &[&str]) -> (Vec<Value>, Vec<Value>, String) {
     let imported = imported(source, files);
     let report = imported.report();
     assert!(!report.contains(&SECRET[..8]), "{report}");
@@ -66,8 +66,12 @@ fn import(source: Source, files: &[&str]) -> (Vec<Value>, Vec<Value>, String) {
 #[test]
 fn both_servers_become_the_same_paused_zones_with_the_secret_apart() {
     for (source, files, mode) in [
-        (Source::Isc, &[DHCPD][..], "`publish: all`"),
-        (Source::Kea, &[KEA, KEA_DDNS][..], "`publish: forward`"),
+        (ImportSource::Isc, &[DHCPD][..], "`publish: all`"),
+        (
+            ImportSource::Kea,
+            &[KEA, KEA_DDNS][..],
+            "`publish: forward`",
+        ),
     ] {
         let (zones, secrets, report) = import(source, files);
         let expected = [
@@ -81,7 +85,7 @@ fn both_servers_become_the_same_paused_zones_with_the_secret_apart() {
                 "update_servers": ["192.0.2.53", "192.0.2.54"],
                 "tsig_key": "dhcp-key", "tsig_algorithm": "hmac-sha512", "tsig_secret": HIDDEN,
             });
-            if source == Source::Isc {
+            if source == ImportSource::Isc {
                 expected["ttl_secs"] = 300.into();
             }
             assert_eq!(*zone, expected);
@@ -106,8 +110,8 @@ fn subnets_without_a_domain_of_their_own_share_the_zone_of_the_global_option() {
             r#""option-data": [{"name": "domain-name", "data": "lab.example.org"}]"#,
         );
     for (source, files) in [
-        (Source::Isc, &[dhcpd.as_str()][..]),
-        (Source::Kea, &[kea.as_str(), KEA_DDNS][..]),
+        (ImportSource::Isc, &[dhcpd.as_str()][..]),
+        (ImportSource::Kea, &[kea.as_str(), KEA_DDNS][..]),
     ] {
         let (zones, _, report) = import(source, files);
         assert_eq!(zones.len(), 1, "{report}");
@@ -120,13 +124,13 @@ fn the_ttl_and_the_reverse_updates_of_a_scope_hold_only_there() {
     let domain = "ddns-domainname \"gpu.example.org.\";";
     let scoped = "ddns-ttl 30; do-reverse-updates off;";
     let apart = DHCPD.replace(domain, &format!("{domain} {scoped}"));
-    let (zones, _, report) = import(Source::Isc, &[&apart]);
+    let (zones, _, report) = import(ImportSource::Isc, &[&apart]);
     assert_eq!([&zones[0]["ttl_secs"], &zones[1]["ttl_secs"]], [30, 300]);
     for said in ["`publish: forward`", "`publish: all`"] {
         assert!(report.contains(said), "{said}: {report}");
     }
 
-    let (zones, _, report) = import(Source::Isc, &[&DHCPD.replace(domain, scoped)]);
+    let (zones, _, report) = import(ImportSource::Isc, &[&DHCPD.replace(domain, scoped)]);
     assert_eq!(zones[0]["ttl_secs"], 30);
     for said in ["get the TTL 30", "get PTR records too", "`publish: all`"] {
         assert!(report.contains(said), "{said}: {report}");
@@ -135,7 +139,10 @@ fn the_ttl_and_the_reverse_updates_of_a_scope_hold_only_there() {
 
 #[test]
 fn a_dns_server_on_the_loopback_gets_the_address_of_the_old_server() {
-    let (zones, ..) = import(Source::Isc, &[&DHCPD.replace("192.0.2.53", "127.0.0.1")]);
+    let (zones, ..) = import(
+        ImportSource::Isc,
+        &[&DHCPD.replace("192.0.2.53", "127.0.0.1")],
+    );
     assert_eq!(
         zones[0]["update_servers"],
         json!(["10.0.0.2", "192.0.2.54"])
@@ -169,10 +176,10 @@ fn what_muster_cannot_publish_is_reported() {
         ),
         ("ddns-ttl", host, "also of these"),
     ] {
-        let (.., report) = import(Source::Isc, &[&DHCPD.replace(from, to)]);
+        let (.., report) = import(ImportSource::Isc, &[&DHCPD.replace(from, to)]);
         assert!(report.contains(said), "{to}: {report}");
     }
-    let (zones, _, report) = import(Source::Kea, &[KEA]);
+    let (zones, _, report) = import(ImportSource::Kea, &[KEA]);
     assert!(
         zones.is_empty() && report.contains("kea-dhcp-ddns.conf"),
         "{report}"
@@ -182,9 +189,9 @@ fn what_muster_cannot_publish_is_reported() {
 #[test]
 fn a_server_that_sends_no_updates_gives_no_zone() {
     let kea = KEA.replace("\"enable-updates\": true", "\"enable-updates\": false");
-    assert!(import(Source::Kea, &[&kea, KEA_DDNS]).0.is_empty());
+    assert!(import(ImportSource::Kea, &[&kea, KEA_DDNS]).0.is_empty());
     assert!(
-        import(Source::Isc, &[&DHCPD.replace("standard", "none")])
+        import(ImportSource::Isc, &[&DHCPD.replace("standard", "none")])
             .0
             .is_empty()
     );
@@ -197,7 +204,7 @@ fn the_names_that_hosts_have_in_dns_are_kept_or_reported() {
         group { host b { hardware ethernet 02:00:00:00:00:02; fixed-address 10.0.0.22; ddns-hostname = "plotter"; option host-name "hp"; } }
         host c { hardware ethernet 02:00:00:00:00:03; ddns-hostname "camera"; }"#;
     let dhcpd = format!("{DHCPD}{hosts}");
-    let reservations = imported(Source::Isc, &[&dhcpd]).objects.into_iter();
+    let reservations = imported(ImportSource::Isc, &[&dhcpd]).objects.into_iter();
     let names = reservations.filter_map(|object| match object {
         Object::Reservation(reservation) => Some((reservation.name?, reservation.options.len())),
         _ => None,
@@ -206,7 +213,7 @@ fn the_names_that_hosts_have_in_dns_are_kept_or_reported() {
         Vec::from_iter(names),
         [("printer".to_owned(), 0), ("plotter".to_owned(), 1)]
     );
-    let (.., report) = import(Source::Isc, &[&dhcpd]);
+    let (.., report) = import(ImportSource::Isc, &[&dhcpd]);
     assert!(
         report.contains("registers the names of all clients itself")
             && !report.contains("misspelled"),
@@ -216,7 +223,7 @@ fn the_names_that_hosts_have_in_dns_are_kept_or_reported() {
     let camera =
         r#""reservations": [{"hw-address": "02:00:00:00:00:03", "hostname": "camera"}], "pools""#;
     let (.., of_kea) = import(
-        Source::Kea,
+        ImportSource::Kea,
         &[&KEA.replacen(r#""pools""#, camera, 1), KEA_DDNS],
     );
     for report in [report, of_kea] {

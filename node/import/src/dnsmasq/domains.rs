@@ -3,14 +3,14 @@
 use ipnet::Ipv4Net;
 use muster_model::Pool;
 
-use super::lines::{Line, Lines};
+use super::lines::{DnsmasqLine, Lines};
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{DOMAIN_NAME, Key, Rule, Values};
+use crate::dhcp::{DOMAIN_NAME, ScopeKey, ScopeRule, Values};
 use crate::lookup;
-use crate::report::{Field, Report};
+use crate::report::{Field, MigrationReport};
 
 pub struct Domain {
-    pub line: Line,
+    pub line: DnsmasqLine,
     pub name: String,
     /// None is for all.
     pub addresses: Option<Pool>,
@@ -18,7 +18,7 @@ pub struct Domain {
     pub is_local: bool,
 }
 
-pub fn read(lines: &mut Lines, report: &mut Report) -> Vec<Domain> {
+pub fn read(lines: &mut Lines, report: &mut MigrationReport) -> Vec<Domain> {
     let mut domains = Vec::new();
     for line in lines.take(&["domain", "domain-suffix"]) {
         report.decides(&line.place, &[Field::Option(DOMAIN_NAME)]);
@@ -35,7 +35,7 @@ pub fn read(lines: &mut Lines, report: &mut Report) -> Vec<Domain> {
 
 impl Domain {
     /// Reads `name[,network[,local]]` or `name,first[,last]`. The name `#` stands for that of `resolv.conf`.
-    fn parse(line: &Line) -> Option<Self> {
+    fn parse(line: &DnsmasqLine) -> Option<Self> {
         let words = line.words();
         let (name, rest) = words.split_first().filter(|(name, _)| *name != "#")?;
         let addresses = match rest.first() {
@@ -87,7 +87,7 @@ pub fn plain(name: &str) -> String {
 }
 
 /// The rules for option 15 in a network. A domain for some addresses counts first, and among equals the last.
-pub fn rules(domains: &[Domain], network: Ipv4Net, report: &mut Report) -> Vec<Rule> {
+pub fn rules(domains: &[Domain], network: Ipv4Net, report: &mut MigrationReport) -> Vec<ScopeRule> {
     let mut reaching = Vec::from_iter(domains.iter().rev().filter(|it| it.reaches(network)));
     reaching.sort_by_key(|domain| domain.addresses.is_none());
     let mut rules = Vec::new();
@@ -98,8 +98,12 @@ pub fn rules(domains: &[Domain], network: Ipv4Net, report: &mut Report) -> Vec<R
         }
         let place = domain.line.place.clone();
         let mut values = Values::new();
-        values.set(Key::Option(DOMAIN_NAME), domain.name.clone().into(), &place);
-        rules.push(Rule {
+        values.set(
+            ScopeKey::Option(DOMAIN_NAME),
+            domain.name.clone().into(),
+            &place,
+        );
+        rules.push(ScopeRule {
             name: None,
             clients: Clients::EVERYONE,
             values,

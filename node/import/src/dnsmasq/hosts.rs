@@ -7,18 +7,18 @@ use std::net::Ipv4Addr;
 use ipnet::Ipv4Net;
 use muster_model::{Mac, MacPattern, Octets};
 
-use super::lines::{Line, Lines};
+use super::lines::{DnsmasqLine, Lines};
 use super::ranges::{self, Networks};
 use super::tags::Tags;
 use super::{system, values};
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{HOST_NAME, Host, Key, Rule, Values};
-use crate::report::{Field, Kind, Place, Report};
-use crate::{Error, Import, lookup, site};
+use crate::dhcp::{HOST_NAME, ImportedHost, ScopeKey, ScopeRule, Values};
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
+use crate::{Import, ImportError, lookup, site};
 
 /// One line. Its fields are told by their form.
-pub struct Entry {
-    line: Line,
+pub struct DnsmasqHostLine {
+    line: DnsmasqLine,
     macs: Vec<Mac>,
     patterns: Vec<MacPattern>,
     client_id: Option<Octets>,
@@ -37,12 +37,15 @@ enum Identity {
     Mac(Mac),
 }
 
-pub fn read(import: &mut Import<'_>, lines: &mut Lines) -> Result<Vec<Entry>, Error> {
+pub fn read(
+    import: &mut Import<'_>,
+    lines: &mut Lines,
+) -> Result<Vec<DnsmasqHostLine>, ImportError> {
     let ethers = system::ethers(import, lines)?;
     let report = &mut import.report;
     let mut entries = Vec::new();
     for line in lines.take(&["dhcp-host"]) {
-        entries.extend(Entry::parse(line, report));
+        entries.extend(DnsmasqHostLine::parse(line, report));
     }
     add_ethers(&mut entries, ethers, report);
 
@@ -59,13 +62,17 @@ pub fn read(import: &mut Import<'_>, lines: &mut Lines) -> Result<Vec<Entry>, Er
 }
 
 /// An entry of `/etc/ethers` completes the host with the same address, name or MAC.
-fn add_ethers(entries: &mut Vec<Entry>, ethers: Vec<Line>, report: &mut Report) {
+fn add_ethers(
+    entries: &mut Vec<DnsmasqHostLine>,
+    ethers: Vec<DnsmasqLine>,
+    report: &mut MigrationReport,
+) {
     let mut positions = BTreeMap::<Identity, usize>::new();
     for (at, entry) in entries.iter().enumerate() {
         positions.extend(entry.identities().into_iter().map(|it| (it, at)));
     }
     for line in ethers {
-        let Some(ether) = Entry::parse(line, report) else {
+        let Some(ether) = DnsmasqHostLine::parse(line, report) else {
             continue;
         };
         let identities = ether.identities();
@@ -82,7 +89,11 @@ fn add_ethers(entries: &mut Vec<Entry>, ethers: Vec<Line>, report: &mut Report) 
 }
 
 /// A host without an address gets that of its name.
-pub fn look_up(entries: &mut [Entry], addresses: &BTreeMap<String, Ipv4Addr>, report: &mut Report) {
+pub fn look_up(
+    entries: &mut [DnsmasqHostLine],
+    addresses: &BTreeMap<String, Ipv4Addr>,
+    report: &mut MigrationReport,
+) {
     for entry in entries.iter_mut().filter(|entry| entry.address.is_none()) {
         let Some(name) = &entry.name else {
             continue;
@@ -99,7 +110,10 @@ pub fn look_up(entries: &mut [Entry], addresses: &BTreeMap<String, Ipv4Addr>, re
 
 /// A client whose host has no name gets that of its address from dnsmasq, but not from Muster. Hosts and subnets must
 /// have been read.
-pub fn report_unsent_names(import: &mut Import<'_>, names: &BTreeMap<Ipv4Addr, (String, Place)>) {
+pub fn report_unsent_names(
+    import: &mut Import<'_>,
+    names: &BTreeMap<Ipv4Addr, (String, SourcePlace)>,
+) {
     let mut nameless = BTreeSet::<Ipv4Addr>::new();
     for (pool, ..) in import.dhcp.subnets.iter().flat_map(|subnet| &subnet.pools) {
         let from_start = names.range(pool.first..).map(|(address, _)| *address);
@@ -119,14 +133,14 @@ pub fn report_unsent_names(import: &mut Import<'_>, names: &BTreeMap<Ipv4Addr, (
     for (name, place) in nameless.iter().filter_map(|address| names.get(address)) {
         import
             .report
-            .note(Kind::Differs, &fields, place, name, text);
+            .note(FindingKind::Differs, &fields, place, name, text);
     }
 }
 
 /// Adds the hosts, and gives them their tags. Returns their addresses.
 pub fn add(
     import: &mut Import<'_>,
-    mut entries: Vec<Entry>,
+    mut entries: Vec<DnsmasqHostLine>,
     networks: &Networks,
     tags: &mut Tags,
 ) -> BTreeSet<Ipv4Addr> {
@@ -154,8 +168,8 @@ pub fn add(
     entries.iter().filter_map(|entry| entry.address).collect()
 }
 
-impl Entry {
-    fn parse(line: Line, report: &mut Report) -> Option<Self> {
+impl DnsmasqHostLine {
+    fn parse(line: DnsmasqLine, report: &mut MigrationReport) -> Option<Self> {
         report.decides(&line.place, &[Field::Everything]);
         let words = line.words();
         let mut entry = Self {
@@ -181,7 +195,7 @@ impl Entry {
         Some(entry)
     }
 
-    fn read_with_colon(&mut self, word: &str, report: &mut Report) {
+    fn read_with_colon(&mut self, word: &str, report: &mut MigrationReport) {
         match word.split_once(':').unwrap_or_default() {
             // A reservation for a MAC holds for any identifier.
             ("id" | "ID", "*") => {}
@@ -207,12 +221,12 @@ impl Entry {
     fn read_plain(&mut self, word: &str) -> bool {
         let place = &self.line.place;
         if word == "ignore" {
-            self.values.set(Key::Ignore, vec![1], place);
+            self.values.set(ScopeKey::Ignore, vec![1], place);
         } else if let Some(address) = lookup::address(word) {
             self.address = Some(address);
         } else if let Some(secs) = ranges::lease_secs(word) {
             let secs = secs.to_be_bytes().to_vec();
-            self.values.set(Key::LeaseSecs, secs, place);
+            self.values.set(ScopeKey::LeaseSecs, secs, place);
         } else if word.chars().all(|c| c.is_ascii_digit() || c == '.') {
             return false;
         } else {
@@ -238,7 +252,7 @@ impl Entry {
     }
 
     /// Whether Muster can tell its client. The report says which clients it cannot tell.
-    fn has_owner(&self, report: &mut Report) -> bool {
+    fn has_owner(&self, report: &mut MigrationReport) -> bool {
         let has_mac = !self.macs.is_empty();
         let has_id = self.client_id.is_some();
         let has_pattern = !self.patterns.is_empty();
@@ -271,11 +285,11 @@ impl Entry {
         true
     }
 
-    fn host(&self) -> Host {
-        let mut host = Host {
+    fn host(&self) -> ImportedHost {
+        let mut host = ImportedHost {
             addresses: Vec::from_iter(self.address),
             place: self.line.place.clone(),
-            ..Host::default()
+            ..ImportedHost::default()
         };
         match self.macs.split_first() {
             Some((first, others)) => {
@@ -294,7 +308,11 @@ impl Entry {
 }
 
 /// Takes out the MACs for which a later line counts. dnsmasq does not merge lines.
-fn without_hidden(entries: Vec<Entry>, networks: &Networks, report: &mut Report) -> Vec<Entry> {
+fn without_hidden(
+    entries: Vec<DnsmasqHostLine>,
+    networks: &Networks,
+    report: &mut MigrationReport,
+) -> Vec<DnsmasqHostLine> {
     // None stands for all networks.
     let mut later = BTreeMap::<Mac, BTreeSet<Option<Ipv4Net>>>::new();
     let mut kept = Vec::new();
@@ -339,11 +357,11 @@ fn network_of(address: Ipv4Addr, networks: &Networks) -> Ipv4Net {
 /// that fit any pattern.
 fn add_patterns(
     import: &mut Import<'_>,
-    entries: &[Entry],
+    entries: &[DnsmasqHostLine],
     named: &Clients,
     tags: &mut Tags,
 ) -> Clients {
-    let mut patterns = Vec::<(MacPattern, &Entry)>::new();
+    let mut patterns = Vec::<(MacPattern, &DnsmasqHostLine)>::new();
     for entry in entries.iter().rev().filter(|entry| entry.address.is_none()) {
         patterns.extend(entry.patterns.iter().map(|pattern| (*pattern, entry)));
     }
@@ -368,13 +386,17 @@ fn add_patterns(
     all
 }
 
-fn rule(entry: &Entry, clients: Clients) -> Rule {
+fn rule(entry: &DnsmasqHostLine, clients: Clients) -> ScopeRule {
     let place = entry.line.place.clone();
     let mut values = entry.values.clone();
     if let Some(name) = &entry.name {
-        values.set(Key::Option(HOST_NAME), name.as_bytes().to_vec(), &place);
+        values.set(
+            ScopeKey::Option(HOST_NAME),
+            name.as_bytes().to_vec(),
+            &place,
+        );
     }
-    Rule {
+    ScopeRule {
         name: entry.name.clone(),
         clients,
         values,

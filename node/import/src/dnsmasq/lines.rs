@@ -3,20 +3,25 @@
 use std::path::{Path, PathBuf};
 
 use crate::dhcp::values::Item;
-use crate::report::{Field, Kind, Place, Report};
-use crate::{Error, Import, files};
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
+use crate::{Import, ImportError, files};
 
 /// `name=value`. The value has fields between commas.
 #[derive(Clone, Debug)]
-pub struct Line {
-    pub place: Place,
+pub struct DnsmasqLine {
+    pub place: SourcePlace,
     pub name: String,
     pub fields: Vec<Item>,
 }
 
-impl Line {
+impl DnsmasqLine {
     /// Enters a line into the ledger.
-    pub fn enter(place: Place, name: &str, fields: Vec<Item>, report: &mut Report) -> Self {
+    pub fn enter(
+        place: SourcePlace,
+        name: &str,
+        fields: Vec<Item>,
+        report: &mut MigrationReport,
+    ) -> Self {
         let mut line = Self {
             place,
             name: name.to_owned(),
@@ -50,21 +55,33 @@ impl Line {
     }
 
     /// Without `fields`, the finding has all that the line decides.
-    pub fn left_out(&self, report: &mut Report, fields: &[Field], text: &str) {
-        report.note(Kind::LeftOut, fields, &self.place, &self.subject(), text);
+    pub fn left_out(&self, report: &mut MigrationReport, fields: &[Field], text: &str) {
+        report.note(
+            FindingKind::LeftOut,
+            fields,
+            &self.place,
+            &self.subject(),
+            text,
+        );
     }
 
     /// Without `fields`, the finding has all that the line decides.
-    pub fn differs(&self, report: &mut Report, fields: &[Field], text: &str) {
-        report.note(Kind::Differs, fields, &self.place, &self.subject(), text);
+    pub fn differs(&self, report: &mut MigrationReport, fields: &[Field], text: &str) {
+        report.note(
+            FindingKind::Differs,
+            fields,
+            &self.place,
+            &self.subject(),
+            text,
+        );
     }
 
-    pub fn check(&self, report: &mut Report, text: &str) {
+    pub fn check(&self, report: &mut MigrationReport, text: &str) {
         report.check(&self.place, &self.subject(), text);
     }
 
     /// Only for what `dnsmasq --test` refuses too.
-    pub fn refused(&self, report: &mut Report, text: &str) {
+    pub fn refused(&self, report: &mut MigrationReport, text: &str) {
         report.old_server_refuses(&self.place, &self.subject(), text);
     }
 }
@@ -72,13 +89,13 @@ impl Line {
 /// The lines that nothing has taken yet, in the order in which dnsmasq reads them.
 #[derive(Default)]
 pub struct Lines {
-    all: Vec<Line>,
+    all: Vec<DnsmasqLine>,
     /// Those of files with only hosts or options. dnsmasq reads these last, wherever they are named.
-    late: Vec<Line>,
+    late: Vec<DnsmasqLine>,
 }
 
 impl Lines {
-    pub fn read(import: &mut Import<'_>) -> Result<Self, Error> {
+    pub fn read(import: &mut Import<'_>) -> Result<Self, ImportError> {
         let mut lines = Self::default();
         let options = import.options;
         for path in &options.paths {
@@ -93,23 +110,23 @@ impl Lines {
     }
 
     /// Where findings about the whole server stand. It marks no statement.
-    pub fn start(&self) -> Option<Place> {
+    pub fn start(&self) -> Option<SourcePlace> {
         let first = &self.all.first()?.place;
         Some(first.at(first.line))
     }
 
-    pub fn named<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Line> {
+    pub fn named<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a DnsmasqLine> {
         self.all.iter().filter(move |line| line.name == name)
     }
 
     /// Takes out the lines with these names. They are still to be marked.
-    pub fn take(&mut self, names: &[&str]) -> Vec<Line> {
-        let is_wanted = |line: &mut Line| names.contains(&line.name.as_str());
+    pub fn take(&mut self, names: &[&str]) -> Vec<DnsmasqLine> {
+        let is_wanted = |line: &mut DnsmasqLine| names.contains(&line.name.as_str());
         self.all.extract_if(.., is_wanted).collect()
     }
 
     /// Takes out a switch of the server, which becomes nothing by itself. Its last line counts.
-    pub fn last_used(&mut self, name: &str, report: &mut Report) -> Option<Line> {
+    pub fn last_used(&mut self, name: &str, report: &mut MigrationReport) -> Option<DnsmasqLine> {
         let mut lines = self.take(&[name]);
         for line in &lines {
             report.used(&line.place);
@@ -117,7 +134,7 @@ impl Lines {
         lines.pop()
     }
 
-    pub fn into_rest(self) -> Vec<Line> {
+    pub fn into_rest(self) -> Vec<DnsmasqLine> {
         self.all
     }
 
@@ -125,8 +142,8 @@ impl Lines {
         &mut self,
         import: &mut Import<'_>,
         path: &Path,
-        from: Option<&Line>,
-    ) -> Result<(), Error> {
+        from: Option<&DnsmasqLine>,
+    ) -> Result<(), ImportError> {
         // dnsmasq reads no file twice. It is opened all the same, because one that includes itself is a mistake.
         let was_read = import.files.has_read(path);
         let file = import.files.open(path, from.map(|line| &line.place))?;
@@ -139,7 +156,7 @@ impl Lines {
             let place = file.at(number);
             match from.and_then(implied_name) {
                 Some(name) => {
-                    let line = Line::enter(place, name, fields(text), &mut import.report);
+                    let line = DnsmasqLine::enter(place, name, fields(text), &mut import.report);
                     self.late.push(line);
                 }
                 None => self.read_line(import, path, place, text)?,
@@ -153,16 +170,16 @@ impl Lines {
         &mut self,
         import: &mut Import<'_>,
         path: &Path,
-        place: Place,
+        place: SourcePlace,
         text: &str,
-    ) -> Result<(), Error> {
+    ) -> Result<(), ImportError> {
         let (name, value) = text.split_once('=').unwrap_or((text, ""));
         let name = name.trim().to_ascii_lowercase();
         if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-') {
             let problem = "this is no option of dnsmasq; check that it is the right file";
             return Err(place.refusal(problem));
         }
-        let line = Line::enter(place, &name, fields(value), &mut import.report);
+        let line = DnsmasqLine::enter(place, &name, fields(value), &mut import.report);
         let has_whole_lines = matches!(name.as_str(), "conf-file" | "conf-dir" | "servers-file");
         if !has_whole_lines && implied_name(&line).is_none() {
             self.all.push(line);
@@ -181,7 +198,7 @@ impl Lines {
 }
 
 /// The option whose values are the lines of an included file.
-fn implied_name(include: &Line) -> Option<&'static str> {
+fn implied_name(include: &DnsmasqLine) -> Option<&'static str> {
     match include.name.as_str() {
         "dhcp-hostsfile" | "dhcp-hostsdir" => Some("dhcp-host"),
         "dhcp-optsfile" | "dhcp-optsdir" => Some("dhcp-option"),
@@ -190,10 +207,10 @@ fn implied_name(include: &Line) -> Option<&'static str> {
 }
 
 /// The file itself, or those of a directory that dnsmasq reads.
-fn listed(path: &Path, include: Option<&Line>) -> Result<Vec<PathBuf>, Error> {
+fn listed(path: &Path, include: Option<&DnsmasqLine>) -> Result<Vec<PathBuf>, ImportError> {
     let mut all = files::below(path)?;
     if path.is_dir() {
-        let words = include.map(Line::words).unwrap_or_default();
+        let words = include.map(DnsmasqLine::words).unwrap_or_default();
         let endings = words.get(1..).unwrap_or_default();
         all.retain(|file| file.parent() == Some(path) && is_wanted(file, endings));
     }

@@ -8,11 +8,11 @@ use muster_model::state::parents;
 use muster_model::{Object, RecordType, Zone, ZoneRecord};
 
 use super::domains::{Domain, plain};
-use super::lines::{Line, Lines};
-use super::records::{self, ForDomains, Record};
+use super::lines::{DnsmasqLine, Lines};
+use super::records::{self, DnsmasqRecord, ForDomains};
 use super::system::HostsEntry;
-use crate::dhcp::{DOMAIN_NAME, Key, Subnet};
-use crate::report::{Place, Report};
+use crate::dhcp::{DOMAIN_NAME, ScopeKey, Subnet};
+use crate::report::{MigrationReport, SourcePlace};
 use crate::site::plain_name;
 use crate::{Import, lookup};
 
@@ -26,20 +26,20 @@ const RECORDS_MAX: usize = 10_000;
 struct Draft {
     zone: Zone,
     /// The statement that has made it, and all that have a part in it.
-    place: Place,
-    sources: Vec<Place>,
+    place: SourcePlace,
+    sources: Vec<SourcePlace>,
     /// The positions of the records of each name.
     by_name: BTreeMap<String, Vec<usize>>,
 }
 
-pub struct Names {
+pub struct DnsmasqNames {
     zones: BTreeMap<String, Draft>,
     upstream: Vec<Ipv4Addr>,
     /// The domain of names without one.
     domain: Option<String>,
 }
 
-impl Names {
+impl DnsmasqNames {
     /// `upstream` are the servers of `resolv.conf`.
     pub fn new(upstream: Vec<Ipv4Addr>) -> Self {
         Self {
@@ -74,7 +74,7 @@ impl Names {
     }
 
     /// Findings about the whole server stand at `start`.
-    pub fn write(self, import: &mut Import<'_>, domains: &[Domain], start: &Place) {
+    pub fn write(self, import: &mut Import<'_>, domains: &[Domain], start: &SourcePlace) {
         let report = &mut import.report;
         if let Some(domain) = domains.last() {
             let text = "Muster answers only for whole names. Clients must search this domain, as those of DHCP do.";
@@ -102,7 +102,7 @@ impl Names {
     }
 
     /// `server=address`, `server=/domain/address`, or `local=/domain/` for a domain that is not forwarded.
-    fn read_server(&mut self, line: &Line, report: &mut Report) {
+    fn read_server(&mut self, line: &DnsmasqLine, report: &mut MigrationReport) {
         let written = ForDomains::parse(line);
         let address = written.value.trim_end_matches("#53");
         let server = lookup::address(address).filter(|it| !it.is_loopback());
@@ -138,18 +138,27 @@ impl Names {
         }
     }
 
-    fn read_entry(&mut self, entry: &HostsEntry, report: &mut Report) {
+    fn read_entry(&mut self, entry: &HostsEntry, report: &mut MigrationReport) {
         // Every hosts file has these. They mean nothing to other hosts.
         if entry.address.is_loopback() || entry.address.is_multicast() {
             return;
         }
         for name in entry.names.iter().filter(|it| !it.starts_with("ip6-")) {
             let place = report.statement(&entry.place, name);
-            self.add(Record::of_address(name, entry.address), &place, report);
+            self.add(
+                DnsmasqRecord::of_address(name, entry.address),
+                &place,
+                report,
+            );
         }
     }
 
-    fn read_records(&mut self, line: &Line, subnets: &[Subnet], report: &mut Report) {
+    fn read_records(
+        &mut self,
+        line: &DnsmasqLine,
+        subnets: &[Subnet],
+        report: &mut MigrationReport,
+    ) {
         let records = records::of(line, self.domain.as_deref(), report);
         if records.is_empty() {
             line.left_out(report, &[], "Muster has no record of this form.");
@@ -179,14 +188,19 @@ impl Names {
     }
 
     /// The zone with this name. A new one asks the servers that dnsmasq would have asked.
-    fn draft(&mut self, name: &str, place: &Place) -> &mut Draft {
+    fn draft(&mut self, name: &str, place: &SourcePlace) -> &mut Draft {
         let outer = self.zone_of(name).map(|zone| &zone.forwarders);
         let forwarders = outer.unwrap_or(&self.upstream).clone();
         self.draft_with(name, forwarders, place)
     }
 
     /// The zone with this name. A new one has these forwarders, and no hosts.
-    fn draft_with(&mut self, name: &str, forwarders: Vec<Ipv4Addr>, place: &Place) -> &mut Draft {
+    fn draft_with(
+        &mut self,
+        name: &str,
+        forwarders: Vec<Ipv4Addr>,
+        place: &SourcePlace,
+    ) -> &mut Draft {
         self.zones.entry(name.to_owned()).or_insert_with(|| Draft {
             zone: Zone {
                 name: name.to_owned(),
@@ -203,13 +217,13 @@ impl Names {
     /// For a PTR record of an address in a subnet, the zone that answers for that address. Nodes choose it as here.
     fn draft_for_pointer(
         &mut self,
-        record: &Record,
+        record: &DnsmasqRecord,
         subnets: &[Subnet],
     ) -> Option<(&mut Draft, Ipv4Addr)> {
         let address = record.named_address()?;
         let subnet = subnets.iter().find(|it| it.cidr.contains(&address))?;
         let name = name_of(subnet);
-        let domain = subnet.scope.values.get(&Key::Option(DOMAIN_NAME));
+        let domain = subnet.scope.values.get(&ScopeKey::Option(DOMAIN_NAME));
         let covering = self.zones.values_mut().filter(|draft| {
             let listed = draft.zone.subnets.as_ref();
             listed.is_none_or(|names| names.contains(&name))
@@ -221,7 +235,7 @@ impl Names {
         Some((closest?, address))
     }
 
-    fn add(&mut self, record: Record, place: &Place, report: &mut Report) {
+    fn add(&mut self, record: DnsmasqRecord, place: &SourcePlace, report: &mut MigrationReport) {
         let name = match &self.domain {
             _ if record.name.contains('.') => plain(&record.name),
             Some(domain) => format!("{}.{domain}", plain(&record.name)),
@@ -251,7 +265,13 @@ impl Names {
 
 impl Draft {
     /// `name` is that of the record in this zone.
-    fn add(&mut self, name: String, written: Record, place: &Place, report: &mut Report) {
+    fn add(
+        &mut self,
+        name: String,
+        written: DnsmasqRecord,
+        place: &SourcePlace,
+        report: &mut MigrationReport,
+    ) {
         let record = ZoneRecord {
             name,
             record_type: written.record_type,

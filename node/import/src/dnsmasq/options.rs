@@ -4,15 +4,15 @@ use std::net::Ipv4Addr;
 
 use muster_input::options;
 
-use super::lines::{Line, Lines};
+use super::lines::{DnsmasqLine, Lines};
 use super::raspberry_pi;
 use super::tags::{self, Need, VENDOR_CLASS};
 use super::values::{self, SERVER_ADDRESS};
 use crate::Import;
 use crate::dhcp::clients::Clients;
 use crate::dhcp::values::Item;
-use crate::dhcp::{BOOT_FILE, ForcedOption, Key, SERVER_NAME, VENDOR_OPTIONS, Values};
-use crate::report::{Field, Kind, Report};
+use crate::dhcp::{BOOT_FILE, ForcedOption, SERVER_NAME, ScopeKey, VENDOR_OPTIONS, Values};
+use crate::report::{Field, FindingKind, MigrationReport};
 
 /// In a list of addresses, this stands for the old server.
 pub const ITSELF: [u8; 4] = [0; 4];
@@ -55,7 +55,7 @@ pub enum Origin {
 
 /// What a line gives, and to whom.
 pub struct Setting {
-    pub line: Line,
+    pub line: DnsmasqLine,
     pub origin: Origin,
     pub needs: Vec<Need>,
     /// What the line asks of a client beside its tags.
@@ -66,8 +66,8 @@ pub struct Setting {
 /// With `keeps_fields`, boot files do not go into option 67.
 pub fn read(import: &mut Import<'_>, lines: &mut Lines, keeps_fields: bool) -> Vec<Setting> {
     let file_key = match keeps_fields {
-        true => Key::File,
-        false => Key::Option(BOOT_FILE),
+        true => ScopeKey::File,
+        false => ScopeKey::Option(BOOT_FILE),
     };
     let mut settings = Vec::new();
     for line in lines.take(&["dhcp-ignore"]) {
@@ -90,7 +90,7 @@ pub fn read(import: &mut Import<'_>, lines: &mut Lines, keeps_fields: bool) -> V
 }
 
 impl Setting {
-    pub fn new(line: Line, origin: Origin, needs: Vec<Need>) -> Self {
+    pub fn new(line: DnsmasqLine, origin: Origin, needs: Vec<Need>) -> Self {
         Self {
             line,
             origin,
@@ -105,7 +105,7 @@ impl Setting {
         self.values.keys().map(|key| key.field()).collect()
     }
 
-    pub fn set(&mut self, key: Key, value: Vec<u8>) {
+    pub fn set(&mut self, key: ScopeKey, value: Vec<u8>) {
         self.values.set(key, value, &self.line.place);
     }
 
@@ -117,11 +117,11 @@ impl Setting {
             found = import.lookup.addresses(server, &self.line.place, report);
         }
         let address = found.first().map_or(ITSELF, Ipv4Addr::octets);
-        self.set(Key::NextServer, address.to_vec());
+        self.set(ScopeKey::NextServer, address.to_vec());
     }
 }
 
-fn ignore(line: Line, report: &mut Report) -> Option<Setting> {
+fn ignore(line: DnsmasqLine, report: &mut MigrationReport) -> Option<Setting> {
     report.decides(&line.place, &[Field::Answer]);
     let words = line.words();
     let needs = Vec::from_iter(words.iter().map(|it| Need::new(tags::without_prefix(it))));
@@ -130,12 +130,12 @@ fn ignore(line: Line, report: &mut Report) -> Option<Setting> {
         return None;
     }
     let mut setting = Setting::new(line, Origin::Ignore, needs);
-    setting.set(Key::Ignore, vec![1]);
+    setting.set(ScopeKey::Ignore, vec![1]);
     Some(setting)
 }
 
 /// The tags at the beginning of a line, and the words after them.
-fn split_needs(line: &Line) -> (Vec<Need>, Vec<String>) {
+fn split_needs(line: &DnsmasqLine) -> (Vec<Need>, Vec<String>) {
     let mut needs = Vec::new();
     let mut rest = Vec::new();
     for word in line.words() {
@@ -148,7 +148,7 @@ fn split_needs(line: &Line) -> (Vec<Need>, Vec<String>) {
 }
 
 /// `dhcp-boot=[tags,]file[,server name[,server address]]`.
-fn boot(import: &mut Import<'_>, line: Line, file_key: Key) -> Option<Setting> {
+fn boot(import: &mut Import<'_>, line: DnsmasqLine, file_key: ScopeKey) -> Option<Setting> {
     let report = &mut import.report;
     report.decides(&line.place, &BOOT_FIELDS);
     let (needs, words) = split_needs(&line);
@@ -162,7 +162,7 @@ fn boot(import: &mut Import<'_>, line: Line, file_key: Key) -> Option<Setting> {
         let text =
             "Muster sends the name of the boot server only as option 66, not in the field `sname`.";
         setting.line.differs(report, &[Field::ServerName], text);
-        setting.set(Key::Option(SERVER_NAME), name.as_bytes().to_vec());
+        setting.set(ScopeKey::Option(SERVER_NAME), name.as_bytes().to_vec());
     }
     setting.set_server(import, words.get(2));
     Some(setting)
@@ -170,14 +170,14 @@ fn boot(import: &mut Import<'_>, line: Line, file_key: Key) -> Option<Setting> {
 
 /// `pxe-service=[tags,]architecture,text[,file|type[,server]]`.
 pub struct MenuItem {
-    pub line: Line,
+    pub line: DnsmasqLine,
     pub needs: Vec<Need>,
     /// Those after the tags.
     words: Vec<String>,
 }
 
 impl MenuItem {
-    fn of(line: Line) -> Self {
+    fn of(line: DnsmasqLine) -> Self {
         let (needs, words) = split_needs(&line);
         Self { line, needs, words }
     }
@@ -203,7 +203,7 @@ impl MenuItem {
 }
 
 /// The file and the server of a menu item.
-fn menu_file(import: &mut Import<'_>, item: MenuItem, file_key: Key) -> Option<Setting> {
+fn menu_file(import: &mut Import<'_>, item: MenuItem, file_key: ScopeKey) -> Option<Setting> {
     let (file, architecture) = (item.file().cloned(), item.architecture());
     let MenuItem { line, needs, words } = item;
     let report = &mut import.report;
@@ -240,7 +240,7 @@ fn architecture(word: &str) -> Option<u16> {
 
 /// `dhcp-option=[tags,][vendor:class,|encap:option,]code[,value]`.
 #[derive(Default)]
-struct Written<'a> {
+struct DnsmasqOption<'a> {
     needs: Vec<Need>,
     vendor_class: Option<String>,
     /// The option in which it is a sub-option.
@@ -249,7 +249,7 @@ struct Written<'a> {
     value: &'a [Item],
 }
 
-impl<'a> Written<'a> {
+impl<'a> DnsmasqOption<'a> {
     fn parse(fields: &'a [Item]) -> Option<Self> {
         let mut written = Self::default();
         for (at, field) in fields.iter().enumerate() {
@@ -283,19 +283,19 @@ impl<'a> Written<'a> {
     }
 }
 
-fn option(import: &mut Import<'_>, line: &Line) -> Option<Setting> {
+fn option(import: &mut Import<'_>, line: &DnsmasqLine) -> Option<Setting> {
     if line.words().iter().any(|it| it.starts_with("option6:")) {
         line.left_out(&mut import.report, &[], "Muster serves no IPv6.");
         return None;
     }
-    let Some(written) = Written::parse(&line.fields) else {
+    let Some(written) = DnsmasqOption::parse(&line.fields) else {
         let text = "Muster does not know this option, and clients do not get it.";
         line.left_out(&mut import.report, &[Field::AnyOption], text);
         return None;
     };
     let key = match written.outer.unwrap_or(written.code) {
-        SERVER_ADDRESS => Key::NextServer,
-        code if import.may_set(code, &line.place, &line.subject()) => Key::Option(code),
+        SERVER_ADDRESS => ScopeKey::NextServer,
+        code if import.may_set(code, &line.place, &line.subject()) => ScopeKey::Option(code),
         _ => return None,
     };
     import.report.decides(&line.place, &[key.field()]);
@@ -316,7 +316,7 @@ fn option(import: &mut Import<'_>, line: &Line) -> Option<Setting> {
     if let Some(class) = &written.vendor_class {
         setting.clients = of_vendor(import, class, line)?;
     }
-    if let Key::Option(code) = key {
+    if let ScopeKey::Option(code) = key {
         report_differences(line, code, &bytes, &mut import.report);
         if line.name == "dhcp-option-force" {
             import.dhcp.forced.push(ForcedOption {
@@ -331,7 +331,7 @@ fn option(import: &mut Import<'_>, line: &Line) -> Option<Setting> {
 }
 
 /// The clients that get the sub-options of a vendor. None if Muster does not send them.
-fn of_vendor(import: &mut Import<'_>, class: &str, line: &Line) -> Option<Clients> {
+fn of_vendor(import: &mut Import<'_>, class: &str, line: &DnsmasqLine) -> Option<Clients> {
     let report = &mut import.report;
     if class.starts_with("PXEClient") {
         let text = "Muster tells PXE firmware by itself to load its file immediately.";
@@ -349,7 +349,7 @@ fn of_vendor(import: &mut Import<'_>, class: &str, line: &Line) -> Option<Client
 }
 
 /// Says where Muster sends an option otherwise than dnsmasq.
-fn report_differences(line: &Line, code: u8, bytes: &[u8], report: &mut Report) {
+fn report_differences(line: &DnsmasqLine, code: u8, bytes: &[u8], report: &mut MigrationReport) {
     if bytes.is_empty() {
         return;
     }
@@ -362,6 +362,12 @@ fn report_differences(line: &Line, code: u8, bytes: &[u8], report: &mut Report) 
     if code == SERVER_NAME {
         let text = "A client that does not ask for this option got it in the field `sname`, which Muster leaves empty.";
         let fields = [Field::ServerName];
-        report.note(Kind::Check, &fields, &line.place, &line.subject(), text);
+        report.note(
+            FindingKind::Check,
+            &fields,
+            &line.place,
+            &line.subject(),
+            text,
+        );
     }
 }

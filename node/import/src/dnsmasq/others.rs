@@ -1,9 +1,9 @@
 //! Says what becomes of the lines that no other part has taken.
 
-use super::lines::Line;
+use super::lines::DnsmasqLine;
 use super::records;
 use crate::dhcp::{HOST_NAME, VENDOR_OPTIONS};
-use crate::report::{Field, Report};
+use crate::report::{Field, MigrationReport};
 
 /// Options that change nothing that a client sees, or that say what Muster does anyway.
 const NO_EFFECT: &str = "no-daemon keep-in-foreground log-queries log-dhcp log-facility log-async quiet-dhcp quiet-dhcp6 quiet-ra \
@@ -15,7 +15,7 @@ const NO_EFFECT: &str = "no-daemon keep-in-foreground log-queries log-dhcp log-f
 /// With `port=0` dnsmasq follows neither these nor its records.
 const FOR_DNS: &str = "server local rev-server no-hosts addn-hosts hostsdir no-resolv resolv-file";
 
-pub fn explain(line: &Line, serves_dns: bool, report: &mut Report) {
+pub fn explain(line: &DnsmasqLine, serves_dns: bool, report: &mut MigrationReport) {
     let name = line.name.as_str();
     let is_in = |names: &str| names.split_whitespace().any(|it| it == name);
     let is_for_dns = is_in(FOR_DNS) || records::LINES.contains(&name);

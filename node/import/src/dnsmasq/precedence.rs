@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::options::{Origin, Setting};
 use super::tags::{Holders, Need};
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{Key, Rule, SERVER_NAME, Scope, Values};
-use crate::report::Report;
+use crate::dhcp::{SERVER_NAME, Scope, ScopeKey, ScopeRule, Values};
+use crate::report::MigrationReport;
 
 /// The lines of a server, as they count in one subnet.
 pub struct Precedence<'a> {
@@ -19,13 +19,13 @@ pub struct Precedence<'a> {
 
 impl Precedence<'_> {
     /// All that a proxy does.
-    pub fn for_proxy(&self) -> Vec<Rule> {
+    pub fn for_proxy(&self) -> Vec<ScopeRule> {
         let mut rules = self.for_booting();
         rules.extend(self.rules_of(Origin::Fallback));
         rules
     }
 
-    pub fn for_addresses(&self, report: &mut Report) -> Vec<Rule> {
+    pub fn for_addresses(&self, report: &mut MigrationReport) -> Vec<ScopeRule> {
         let mut rules = self.for_booting();
         rules.extend(self.rules_of(Origin::WithoutMenu));
         rules.extend(self.sub_options(report));
@@ -36,7 +36,7 @@ impl Precedence<'_> {
     }
 
     /// Who gets an answer, and what they boot.
-    fn for_booting(&self) -> Vec<Rule> {
+    fn for_booting(&self) -> Vec<ScopeRule> {
         let mut rules = Vec::new();
         for setting in self.of(Origin::Ignore) {
             rules.push(rule(setting, self.early.fitting(&setting.needs)));
@@ -48,7 +48,7 @@ impl Precedence<'_> {
     }
 
     /// For lines of which the first counts.
-    fn rules_of(&self, origin: Origin) -> Vec<Rule> {
+    fn rules_of(&self, origin: Origin) -> Vec<ScopeRule> {
         let settings = self.of(origin);
         Vec::from_iter(settings.map(|setting| rule(setting, self.clients(setting))))
     }
@@ -63,7 +63,7 @@ impl Precedence<'_> {
     }
 
     /// The last line with tags that fits counts, and else the last without any.
-    fn boots(&self) -> Vec<Rule> {
+    fn boots(&self) -> Vec<ScopeRule> {
         let mut boots = Vec::from_iter(self.of(Origin::Boot).rev());
         boots.sort_by_key(|boot| boot.needs.is_empty());
         let rules = boots.into_iter().map(|it| rule(it, self.clients(it)));
@@ -72,7 +72,7 @@ impl Precedence<'_> {
 
     /// Lines whose tags fit without that of the range count first, then those that need it, then those without tags.
     /// Among equals the last counts.
-    fn options(&self) -> Vec<Rule> {
+    fn options(&self) -> Vec<ScopeRule> {
         let mut for_clients = Vec::new();
         let mut for_ranges = Vec::new();
         let mut for_all = Vec::new();
@@ -92,8 +92,8 @@ impl Precedence<'_> {
     }
 
     /// A client gets all sub-options that fit, in one option. So those for everyone are added to each other rule.
-    fn sub_options(&self, report: &mut Report) -> Vec<Rule> {
-        let mut by_option = BTreeMap::<Key, BTreeMap<Clients, Vec<&Setting>>>::new();
+    fn sub_options(&self, report: &mut MigrationReport) -> Vec<ScopeRule> {
+        let mut by_option = BTreeMap::<ScopeKey, BTreeMap<Clients, Vec<&Setting>>>::new();
         for setting in self.of(Origin::SubOption).rev() {
             let clients = self.clients(setting);
             if clients == Clients::NOBODY {
@@ -125,10 +125,10 @@ impl Precedence<'_> {
     }
 
     /// An option of `dhcp-option` does not give way to one that dnsmasq makes of other lines.
-    fn report_doubles(&self, stronger: &[Rule], report: &mut Report) {
-        let mut receivers = BTreeMap::<Key, Vec<&Clients>>::new();
+    fn report_doubles(&self, stronger: &[ScopeRule], report: &mut MigrationReport) {
+        let mut receivers = BTreeMap::<ScopeKey, Vec<&Clients>>::new();
         for rule in stronger {
-            for key in rule.values.keys().filter(|it| **it != Key::NextServer) {
+            for key in rule.values.keys().filter(|it| **it != ScopeKey::NextServer) {
                 receivers.entry(*key).or_default().push(&rule.clients);
             }
         }
@@ -144,8 +144,8 @@ impl Precedence<'_> {
     }
 }
 
-fn rule(setting: &Setting, clients: Clients) -> Rule {
-    Rule {
+fn rule(setting: &Setting, clients: Clients) -> ScopeRule {
+    ScopeRule {
         name: class_name(&setting.needs),
         clients,
         values: setting.values.clone(),
@@ -163,7 +163,7 @@ fn class_name(needs: &[Need]) -> Option<String> {
 }
 
 /// One rule that gives all these sub-options. None if there are none.
-fn joined(key: Key, clients: Clients, parts: &[&Setting]) -> Option<Rule> {
+fn joined(key: ScopeKey, clients: Clients, parts: &[&Setting]) -> Option<ScopeRule> {
     let mut joined = rule(parts.first()?, clients);
     for part in parts.iter().skip(1) {
         let bytes = part.values.get(&key).into_iter().flatten();
@@ -174,8 +174,8 @@ fn joined(key: Key, clients: Clients, parts: &[&Setting]) -> Option<Rule> {
 }
 
 /// One `dhcp-boot` counts as a whole. So if it names no server, its clients must not get the name from a weaker one.
-fn with_own_server_names(boots: Vec<Rule>) -> Vec<Rule> {
-    let key = Key::Option(SERVER_NAME);
+fn with_own_server_names(boots: Vec<ScopeRule>) -> Vec<ScopeRule> {
+    let key = ScopeKey::Option(SERVER_NAME);
     if !boots.iter().any(|boot| boot.values.contains_key(&key)) {
         return boots;
     }
@@ -186,7 +186,7 @@ fn with_own_server_names(boots: Vec<Rule>) -> Vec<Rule> {
         if name.is_empty() {
             without_name = without_name.or(boot.clients.clone());
         } else {
-            rules.push(Rule {
+            rules.push(ScopeRule {
                 clients: boot.clients.clone().and(without_name.clone().negated()),
                 values: name,
                 ..boot.clone()
@@ -198,7 +198,7 @@ fn with_own_server_names(boots: Vec<Rule>) -> Vec<Rule> {
 }
 
 /// The first rule for everyone gives the value of the scope. Later ones stay with it, as overridden statements.
-pub fn scope(rules: Vec<Rule>) -> Scope {
+pub fn scope(rules: Vec<ScopeRule>) -> Scope {
     let mut scope = Scope::default();
     for mut rule in rules {
         if rule.clients == Clients::NOBODY {

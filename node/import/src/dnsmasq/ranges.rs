@@ -7,11 +7,11 @@ use ipnet::Ipv4Net;
 use muster_model::Pool;
 
 use super::lacks_server;
-use super::lines::{Line, Lines};
+use super::lines::{DnsmasqLine, Lines};
 use super::tags::{self, Need, Tags};
 use crate::dhcp::clients::Clients;
 use crate::report::Field;
-use crate::{Error, Import, lookup};
+use crate::{Import, ImportError, lookup};
 
 /// Why a range is left out if `--server` is wrong.
 pub const OUTSIDE_SERVERS: &str = "The range has no mask, and no --server is in its network, so it is left out. Give the address that the old server has there.";
@@ -32,7 +32,7 @@ pub enum Mode {
 }
 
 pub struct Range {
-    pub line: Line,
+    pub line: DnsmasqLine,
     pub mode: Mode,
     pub lease_secs: u32,
     /// Those that it gives to its clients.
@@ -42,7 +42,7 @@ pub struct Range {
     mask: Option<Ipv4Addr>,
 }
 
-pub fn read(import: &mut Import<'_>, lines: &mut Lines) -> Result<Networks, Error> {
+pub fn read(import: &mut Import<'_>, lines: &mut Lines) -> Result<Networks, ImportError> {
     let mut networks = Networks::new();
     for line in lines.take(&["dhcp-range"]) {
         let report = &mut import.report;
@@ -71,7 +71,7 @@ pub fn enter_needs(networks: &Networks, tags: &mut Tags) {
 
 impl Range {
     /// Reads `[tags,]start,end|static|proxy[,mask[,broadcast]][,lease time]`.
-    fn parse(line: &Line) -> Option<Self> {
+    fn parse(line: &DnsmasqLine) -> Option<Self> {
         let words = line.words();
         let at = words.iter().position(|it| lookup::address(it).is_some())?;
         let (before, [start, end, rest @ ..]) = words.split_at(at) else {
@@ -103,7 +103,7 @@ impl Range {
     }
 
     /// None if the report says why it has none.
-    fn network(&self, import: &mut Import<'_>) -> Result<Option<Ipv4Net>, Error> {
+    fn network(&self, import: &mut Import<'_>) -> Result<Option<Ipv4Net>, ImportError> {
         let servers = &import.options.server;
         let network = match self.mask {
             Some(mask) => Ipv4Net::with_netmask(self.start, mask).ok(),

@@ -5,7 +5,7 @@ use super::options::{ITSELF, MenuItem, Origin, Setting};
 use super::tags::VENDOR_CLASS;
 use crate::Import;
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{ForcedOption, Key, SERVER_NAME, VENDOR_OPTIONS};
+use crate::dhcp::{ForcedOption, SERVER_NAME, ScopeKey, VENDOR_OPTIONS};
 use crate::report::Field;
 
 const BIOS: u16 = 0;
@@ -47,7 +47,7 @@ pub fn settings(import: &mut Import<'_>, menu: &[MenuItem]) -> Vec<Setting> {
             item.line.differs(&mut import.report, &fields, text);
         }
         let mut setting = for_pi(item, Origin::Menu);
-        setting.set(Key::Option(VENDOR_OPTIONS), option);
+        setting.set(ScopeKey::Option(VENDOR_OPTIONS), option);
         settings.push(setting);
         settings.extend(old_server(import, item));
     }
@@ -91,7 +91,7 @@ fn old_server(import: &mut Import<'_>, item: &MenuItem) -> Option<Setting> {
                 the old server, which must stay up.";
     item.line.differs(&mut import.report, &fields, text);
     let mut setting = for_pi(item, Origin::Fallback);
-    setting.set(Key::Option(SERVER_NAME), ITSELF.into());
+    setting.set(ScopeKey::Option(SERVER_NAME), ITSELF.into());
     Some(setting)
 }
 
@@ -103,8 +103,8 @@ fn for_all_pxe_clients(import: &mut Import<'_>, item: &MenuItem) -> Setting {
     let mut option = vec![DISCOVERY_CONTROL, 1, FILE_FIRST];
     option.extend(DEFAULT_PROMPT);
     option.push(END);
-    setting.set(Key::Option(VENDOR_OPTIONS), option);
-    setting.set(Key::Option(VENDOR_CLASS), PXE_CLIENT.into());
+    setting.set(ScopeKey::Option(VENDOR_OPTIONS), option);
+    setting.set(ScopeKey::Option(VENDOR_CLASS), PXE_CLIENT.into());
     import.dhcp.forced.push(ForcedOption {
         code: VENDOR_CLASS,
         place: line.place.clone(),

@@ -6,10 +6,10 @@ use std::net::{IpAddr, Ipv4Addr};
 use muster_model::RecordType;
 
 use super::domains::plain;
-use super::lines::{Line, Lines};
+use super::lines::{DnsmasqLine, Lines};
 use super::system::HostsEntry;
 use crate::lookup;
-use crate::report::{Place, Report};
+use crate::report::{MigrationReport, SourcePlace};
 
 pub const LINES: [&str; 7] = [
     "address",
@@ -22,13 +22,13 @@ pub const LINES: [&str; 7] = [
 ];
 
 /// A record that has no zone yet. A name without a dot is in the domain of the site.
-pub struct Record {
+pub struct DnsmasqRecord {
     pub name: String,
     pub record_type: RecordType,
     pub value: String,
 }
 
-impl Record {
+impl DnsmasqRecord {
     fn new(name: &str, record_type: RecordType, value: String) -> Self {
         Self {
             name: name.to_owned(),
@@ -64,7 +64,7 @@ pub struct ForDomains {
 }
 
 impl ForDomains {
-    pub fn parse(line: &Line) -> Self {
+    pub fn parse(line: &DnsmasqLine) -> Self {
         let text = line.value();
         let (domains, value) = match text.rsplit_once('/') {
             Some(parts) if text.starts_with('/') => parts,
@@ -107,9 +107,9 @@ pub fn addresses_by_name(entries: &[HostsEntry], lines: &Lines) -> BTreeMap<Stri
 pub fn names_by_address(
     entries: &[HostsEntry],
     lines: &Lines,
-) -> BTreeMap<Ipv4Addr, (String, Place)> {
+) -> BTreeMap<Ipv4Addr, (String, SourcePlace)> {
     let mut names = BTreeMap::new();
-    let mut add = |name: &str, address: IpAddr, place: &Place| {
+    let mut add = |name: &str, address: IpAddr, place: &SourcePlace| {
         if let IpAddr::V4(address) = address {
             let named = || (name.to_owned(), place.at(place.line));
             names.entry(address).or_insert_with(named);
@@ -129,7 +129,11 @@ pub fn names_by_address(
 }
 
 /// The records of a line. It has none if Muster has no record for its form.
-pub fn of(line: &Line, domain: Option<&str>, report: &mut Report) -> Vec<Record> {
+pub fn of(
+    line: &DnsmasqLine,
+    domain: Option<&str>,
+    report: &mut MigrationReport,
+) -> Vec<DnsmasqRecord> {
     let words = line.words();
     let has_ttl = words.last().is_some_and(|word| is_number(word));
     if has_ttl && matches!(line.name.as_str(), "host-record" | "cname") {
@@ -140,45 +144,49 @@ pub fn of(line: &Line, domain: Option<&str>, report: &mut Report) -> Vec<Record>
         ("address", _) => with_subdomains(line),
         ("host-record", _) => {
             let pairs = pairs_of_host(&words).into_iter();
-            Vec::from_iter(pairs.map(|(name, address)| Record::of_address(name, address)))
+            Vec::from_iter(pairs.map(|(name, address)| DnsmasqRecord::of_address(name, address)))
         }
         ("cname", _) => aliases(&words),
         ("txt-record", [name, texts @ ..]) => {
             if texts.len() > 1 {
                 line.differs(report, &[], "The texts are joined into one.");
             }
-            vec![Record::new(name, RecordType::Txt, texts.concat())]
+            vec![DnsmasqRecord::new(name, RecordType::Txt, texts.concat())]
         }
         ("mx-host", [name, host, ..]) => {
             let value = format!("{} {}", word_or(2, "1"), target(host));
-            vec![Record::new(name, RecordType::Mx, value)]
+            vec![DnsmasqRecord::new(name, RecordType::Mx, value)]
         }
         ("srv-host", [name, host, ..]) => {
             let port = word_or(2, "1");
             let priority = word_or(3, "0");
             let weight = word_or(4, "0");
             let value = format!("{priority} {weight} {port} {}", target(host));
-            vec![Record::new(&service(name, domain), RecordType::Srv, value)]
+            vec![DnsmasqRecord::new(
+                &service(name, domain),
+                RecordType::Srv,
+                value,
+            )]
         }
         // The name is whole even without a dot, because the zone may be a reverse one.
         ("ptr-record", [name, host]) => {
             let value = format!("{}.", plain(host));
-            vec![Record::new(name, RecordType::Ptr, value)]
+            vec![DnsmasqRecord::new(name, RecordType::Ptr, value)]
         }
         _ => Vec::new(),
     }
 }
 
 /// `address=/a/b/address` is for these domains and for all names below them.
-fn with_subdomains(line: &Line) -> Vec<Record> {
+fn with_subdomains(line: &DnsmasqLine) -> Vec<DnsmasqRecord> {
     let written = ForDomains::parse(line);
     let mut records = Vec::new();
     if let Ok(address) = written.value.parse::<IpAddr>()
         && written.are_zones()
     {
         for domain in &written.domains {
-            records.push(Record::of_address(&format!("{domain}."), address));
-            records.push(Record::of_address(&format!("*.{domain}"), address));
+            records.push(DnsmasqRecord::of_address(&format!("{domain}."), address));
+            records.push(DnsmasqRecord::of_address(&format!("*.{domain}"), address));
         }
     }
     records
@@ -197,12 +205,12 @@ fn pairs_of_host(words: &[String]) -> Vec<(&str, IpAddr)> {
 }
 
 /// `cname=alias[,alias…],target[,TTL]`.
-fn aliases(words: &[String]) -> Vec<Record> {
+fn aliases(words: &[String]) -> Vec<DnsmasqRecord> {
     let mut names = Vec::from_iter(words.iter().filter(|word| !is_number(word)));
     let Some(host) = names.pop() else {
         return Vec::new();
     };
-    let record = |alias: &String| Record::new(alias, RecordType::Cname, target(host));
+    let record = |alias: &String| DnsmasqRecord::new(alias, RecordType::Cname, target(host));
     names.into_iter().map(record).collect()
 }
 

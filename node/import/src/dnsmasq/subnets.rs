@@ -12,10 +12,11 @@ use super::ranges::{self, Admitting, Mode, Range};
 use super::{Configuration, domains, lacks_server};
 use crate::dhcp::clients::Clients;
 use crate::dhcp::{
-    BOOT_FILE, DNS_SERVERS, Key, ROUTERS, Rule, SERVER_NAME, Scope, Service, Subnet, Values,
+    BOOT_FILE, DNS_SERVERS, OldDhcpService, ROUTERS, SERVER_NAME, Scope, ScopeKey, ScopeRule,
+    Subnet, Values,
 };
-use crate::report::{Field, Kind, Place, Report};
-use crate::{Error, Import};
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
+use crate::{Import, ImportError};
 
 impl Configuration<'_> {
     pub fn subnet(
@@ -23,7 +24,7 @@ impl Configuration<'_> {
         import: &mut Import<'_>,
         network: Ipv4Net,
         ranges: &[Range],
-    ) -> Result<Subnet, Error> {
+    ) -> Result<Subnet, ImportError> {
         let report = &mut import.report;
         let interfaces = self.interfaces_of(ranges).into_iter();
         let mut own = BTreeMap::from_iter(interfaces.map(|name| (name, Clients::EVERYONE)));
@@ -81,8 +82,8 @@ impl Configuration<'_> {
     /// It has its pools, but gives nothing else yet.
     fn empty_subnet(&self, network: Ipv4Net, is_proxy: bool, served: &[Admitting<'_>]) -> Subnet {
         let service = match is_proxy {
-            true => Service::Proxy,
-            false => Service::Addresses,
+            true => OldDhcpService::Proxy,
+            false => OldDhcpService::Addresses,
         };
         let place = served.first().map(|first| first.range.line.place.clone());
         let mut subnet = Subnet::new(network, service, place.unwrap_or_default());
@@ -103,23 +104,23 @@ impl Configuration<'_> {
     }
 
     /// Even a host with an address gets no answer unless some range admits it.
-    fn without_range(&self, network: Ipv4Net, served: &[Admitting<'_>]) -> Option<Rule> {
+    fn without_range(&self, network: Ipv4Net, served: &[Admitting<'_>]) -> Option<ScopeRule> {
         // A range for nobody is reported. Its condition may be one that Muster cannot say, so the hosts are spared.
         let is_unsure = served.iter().any(|it| it.clients == Clients::NOBODY);
         if is_unsure || !self.has_hosts(network.network(), network.broadcast()) {
             return None;
         }
         let excluded = served.iter().map(|it| it.clients.clone().negated());
-        Some(Rule {
+        Some(ScopeRule {
             name: Some("without-range".to_owned()),
             clients: excluded.fold(Clients::reserved(), Clients::and),
-            values: Values::from([(Key::Ignore, vec![1])]),
-            place: Place::default(),
+            values: Values::from([(ScopeKey::Ignore, vec![1])]),
+            place: SourcePlace::default(),
         })
     }
 
     /// In dnsmasq the lease time and the tag go with the address, in Muster with the client.
-    fn report_unlike(&self, served: &[Admitting<'_>], report: &mut Report) {
+    fn report_unlike(&self, served: &[Admitting<'_>], report: &mut MigrationReport) {
         let for_hosts = ranges::order_for_hosts(served).first().copied();
         for (at, Admitting { range, clients }) in served.iter().enumerate() {
             let Some(pool) = range.pool() else {
@@ -146,16 +147,18 @@ impl Configuration<'_> {
         let is_relayed = !servers.is_empty() && on_link(servers, subnet.cidr).is_none();
         let values = &mut subnet.scope.values;
         if !is_relayed {
-            values.entry(Key::Option(ROUTERS)).or_insert(ITSELF.into());
-        } else if !values.contains_key(&Key::Option(ROUTERS)) {
+            values
+                .entry(ScopeKey::Option(ROUTERS))
+                .or_insert(ITSELF.into());
+        } else if !values.contains_key(&ScopeKey::Option(ROUTERS)) {
             let text = "dnsmasq gave the address of the relay as router, and the files do not have it. Set `routers`.";
             let fields = [Field::Option(ROUTERS)];
             let subject = subnet.cidr.to_string();
             let report = &mut import.report;
-            report.note(Kind::Differs, &fields, &subnet.place, &subject, text);
+            report.note(FindingKind::Differs, &fields, &subnet.place, &subject, text);
         }
         if self.server.offers_dns {
-            let key = Key::Option(DNS_SERVERS);
+            let key = ScopeKey::Option(DNS_SERVERS);
             values.entry(key).or_insert(ITSELF.into());
         }
     }
@@ -164,21 +167,21 @@ impl Configuration<'_> {
     /// Where nothing shows that clients load from it, the subnet is not tied to a server that may go away.
     fn add_next_server(&self, import: &mut Import<'_>, subnet: &mut Subnet) {
         let Scope { values, rules } = &mut subnet.scope;
-        if values.contains_key(&Key::NextServer) {
+        if values.contains_key(&ScopeKey::NextServer) {
             return;
         }
         let has_file =
             lacks_boot_server(values) || rules.iter().any(|rule| lacks_boot_server(&rule.values));
         if has_file || self.server.serves_tftp && !import.options.server.is_empty() {
-            values.insert(Key::NextServer, ITSELF.into());
+            values.insert(ScopeKey::NextServer, ITSELF.into());
             return;
         }
         let (kind, text) = if self.server.serves_tftp {
             let text = "dnsmasq named itself as next server, and the files do not have its address. Set `next_server`, or import again with --server.";
-            (Kind::Differs, text)
+            (FindingKind::Differs, text)
         } else {
             let text = "dnsmasq named itself as next server even to clients without a boot file. If they load from another TFTP server on its host, set `next_server`.";
-            (Kind::Check, text)
+            (FindingKind::Check, text)
         };
         let subject = subnet.cidr.to_string();
         let report = &mut import.report;
@@ -213,7 +216,7 @@ fn add_tags_of_ranges(
 }
 
 /// The subnet gets the lease time of its first pool for all, and other times go into classes.
-fn lease_times(served: &[Admitting<'_>], members: &[Clients]) -> Vec<Rule> {
+fn lease_times(served: &[Admitting<'_>], members: &[Clients]) -> Vec<ScopeRule> {
     let is_open_pool = |it: &&Admitting<'_>| it.range.pool().is_some() && it.range.needs.is_empty();
     let usual = served.iter().find(is_open_pool).or(served.first());
     let usual_secs = usual.map(|it| it.range.lease_secs);
@@ -222,11 +225,11 @@ fn lease_times(served: &[Admitting<'_>], members: &[Clients]) -> Vec<Rule> {
         let place = range.line.place.clone();
         let mut values = Values::new();
         values.set(
-            Key::LeaseSecs,
+            ScopeKey::LeaseSecs,
             range.lease_secs.to_be_bytes().into(),
             &place,
         );
-        rules.push(Rule {
+        rules.push(ScopeRule {
             name: range.tags.first().cloned(),
             clients: match Some(range.lease_secs) == usual_secs {
                 true => Clients::EVERYONE,
@@ -241,7 +244,7 @@ fn lease_times(served: &[Admitting<'_>], members: &[Clients]) -> Vec<Rule> {
 }
 
 /// Says what clients of a range get otherwise, because Muster treats them as those of another.
-fn report_difference(range: &Range, other: &Range, text: &str, report: &mut Report) {
+fn report_difference(range: &Range, other: &Range, text: &str, report: &mut MigrationReport) {
     let mut fields = Vec::new();
     if range.lease_secs != other.lease_secs {
         fields.push(Field::LeaseTime);
@@ -255,7 +258,7 @@ fn report_difference(range: &Range, other: &Range, text: &str, report: &mut Repo
 }
 
 /// The subnet stands for all these ranges.
-fn report_proxies(served: &[Admitting<'_>], report: &mut Report) {
+fn report_proxies(served: &[Admitting<'_>], report: &mut MigrationReport) {
     for Admitting { range, clients } in served {
         report.used(&range.line.place);
         if *clients != Clients::EVERYONE {
@@ -266,8 +269,8 @@ fn report_proxies(served: &[Admitting<'_>], report: &mut Report) {
 }
 
 fn lacks_boot_server(values: &Values) -> bool {
-    let file = values.get(&Key::Option(BOOT_FILE));
-    file.is_some_and(|it| !it.is_empty()) && !values.contains_key(&Key::NextServer)
+    let file = values.get(&ScopeKey::Option(BOOT_FILE));
+    file.is_some_and(|it| !it.is_empty()) && !values.contains_key(&ScopeKey::NextServer)
 }
 
 /// The old server's address in a network.
@@ -277,7 +280,7 @@ fn on_link(servers: &[Ipv4Net], network: Ipv4Net) -> Option<Ipv4Addr> {
 }
 
 /// Puts the old server's address in the place of `0.0.0.0`, and says what it is then still needed for.
-fn put_in_server(import: &mut Import<'_>, subnet: &mut Subnet) -> Result<(), Error> {
+fn put_in_server(import: &mut Import<'_>, subnet: &mut Subnet) -> Result<(), ImportError> {
     let servers = &import.options.server;
     let own = on_link(servers, subnet.cidr).or(servers.first().map(Ipv4Net::addr));
     let mut keys = BTreeSet::new();
@@ -291,31 +294,37 @@ fn put_in_server(import: &mut Import<'_>, subnet: &mut Subnet) -> Result<(), Err
     }
     for key in keys {
         let text = match key {
-            Key::Option(ROUTERS) => {
+            ScopeKey::Option(ROUTERS) => {
                 "The old server is the router here. It must stay up, and keep its address."
             }
-            Key::Option(DNS_SERVERS) => {
+            ScopeKey::Option(DNS_SERVERS) => {
                 "Clients ask the old server's address for names. Make it a virtual IP, or set `dns_servers` to the nodes."
             }
             _ => continue,
         };
         let subject = subnet.cidr.to_string();
         let report = &mut import.report;
-        report.note(Kind::Check, &[key.field()], &subnet.place, &subject, text);
+        report.note(
+            FindingKind::Check,
+            &[key.field()],
+            &subnet.place,
+            &subject,
+            text,
+        );
     }
     Ok(())
 }
 
 /// Returns the keys whose values have changed.
-fn replace_itself(values: &mut Values, own: Ipv4Addr) -> Vec<Key> {
+fn replace_itself(values: &mut Values, own: Ipv4Addr) -> Vec<ScopeKey> {
     let mut changed = Vec::new();
     for (key, value) in values.iter_mut() {
-        if *key == Key::Option(SERVER_NAME) && *value == ITSELF {
+        if *key == ScopeKey::Option(SERVER_NAME) && *value == ITSELF {
             *value = own.to_string().into_bytes();
             changed.push(*key);
         }
-        let is_list = matches!(key, Key::Option(code) if has_addresses(*code));
-        if !is_list && *key != Key::NextServer {
+        let is_list = matches!(key, ScopeKey::Option(code) if has_addresses(*code));
+        if !is_list && *key != ScopeKey::NextServer {
             continue;
         }
         let (addresses, _) = value.as_chunks_mut::<4>();

@@ -3,16 +3,16 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 
-use super::lines::{Line, Lines};
+use super::lines::{DnsmasqLine, Lines};
 use crate::dhcp::values::Item;
 use crate::files::{self, Text};
-use crate::report::Place;
-use crate::{Error, Import, lookup};
+use crate::report::SourcePlace;
+use crate::{Import, ImportError, lookup};
 
 /// An entry of a hosts file.
 pub struct HostsEntry {
     /// It is not in the ledger yet.
-    pub place: Place,
+    pub place: SourcePlace,
     pub address: IpAddr,
     pub names: Vec<String>,
 }
@@ -21,8 +21,8 @@ pub struct HostsEntry {
 pub fn hosts(
     import: &mut Import<'_>,
     lines: &mut Lines,
-    start: &Place,
-) -> Result<Vec<HostsEntry>, Error> {
+    start: &SourcePlace,
+) -> Result<Vec<HostsEntry>, ImportError> {
     let mut texts = Vec::new();
     if lines.last_used("no-hosts", &mut import.report).is_none() {
         texts.extend(own_file(import, "/etc/hosts", start)?);
@@ -56,7 +56,7 @@ fn entries_in(file: &Text) -> Vec<HostsEntry> {
 }
 
 /// The entries of `/etc/ethers` as lines of `dhcp-host`, if dnsmasq reads that file.
-pub fn ethers(import: &mut Import<'_>, lines: &mut Lines) -> Result<Vec<Line>, Error> {
+pub fn ethers(import: &mut Import<'_>, lines: &mut Lines) -> Result<Vec<DnsmasqLine>, ImportError> {
     let Some(switch) = lines.last_used("read-ethers", &mut import.report) else {
         return Ok(Vec::new());
     };
@@ -67,7 +67,7 @@ pub fn ethers(import: &mut Import<'_>, lines: &mut Lines) -> Result<Vec<Line>, E
     for (number, mac, others) in lookup::hosts_in(&file.text) {
         let words = std::iter::once(mac).chain(others);
         let fields = words.map(|word| Item::Word(word.to_owned())).collect();
-        let line = Line::enter(file.at(number), "dhcp-host", fields, &mut import.report);
+        let line = DnsmasqLine::enter(file.at(number), "dhcp-host", fields, &mut import.report);
         hosts.push(line);
     }
     Ok(hosts)
@@ -77,8 +77,8 @@ pub fn ethers(import: &mut Import<'_>, lines: &mut Lines) -> Result<Vec<Line>, E
 pub fn name_servers(
     import: &mut Import<'_>,
     lines: &mut Lines,
-    start: &Place,
-) -> Result<Vec<Ipv4Addr>, Error> {
+    start: &SourcePlace,
+) -> Result<Vec<Ipv4Addr>, ImportError> {
     let named = lines.last_used("resolv-file", &mut import.report);
     if lines.last_used("no-resolv", &mut import.report).is_some() {
         return Ok(Vec::new());
@@ -98,7 +98,11 @@ pub fn name_servers(
 }
 
 /// A file that dnsmasq reads without being told. That of this host counts only if this is the old server.
-fn own_file(import: &mut Import<'_>, path: &str, from: &Place) -> Result<Option<Text>, Error> {
+fn own_file(
+    import: &mut Import<'_>,
+    path: &str,
+    from: &SourcePlace,
+) -> Result<Option<Text>, ImportError> {
     let options = import.options;
     let mut candidates = Vec::new();
     if options.root.is_some() || options.paths.iter().any(|it| it.starts_with("/etc")) {

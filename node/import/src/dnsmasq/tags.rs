@@ -6,13 +6,13 @@ use std::ops::RangeInclusive;
 
 use ipnet::Ipv4Net;
 
-use super::lines::{Line, Lines};
+use super::lines::{DnsmasqLine, Lines};
 use super::values;
 use crate::Import;
 use crate::dhcp::clients::{Clients, PARTS_MAX};
 use crate::dhcp::comparisons::{self, IPXE, NoCondition, Sent, WHOLE};
 use crate::dhcp::values::Item;
-use crate::report::{Field, Report};
+use crate::report::{Field, MigrationReport};
 
 pub const VENDOR_CLASS: u8 = 60;
 const USER_CLASS: u8 = 77;
@@ -76,7 +76,7 @@ struct Members {
 
 /// `tag-if`.
 struct Derived {
-    line: Line,
+    line: DnsmasqLine,
     tags: Vec<String>,
     needs: Vec<Need>,
 }
@@ -115,7 +115,7 @@ impl Tags {
         }
     }
 
-    fn read_derived(&mut self, line: Line, report: &mut Report) {
+    fn read_derived(&mut self, line: DnsmasqLine, report: &mut MigrationReport) {
         let mut tags = Vec::new();
         let mut needs = Vec::new();
         for word in line.words() {
@@ -136,7 +136,7 @@ impl Tags {
         self.derived.push(Derived { line, tags, needs });
     }
 
-    fn read_matcher(&mut self, import: &mut Import<'_>, line: &Line) {
+    fn read_matcher(&mut self, import: &mut Import<'_>, line: &DnsmasqLine) {
         let first = line.fields.first().map(Item::text).unwrap_or_default();
         let tag = without_prefix(&first);
         // It is a definition. The lines that need the tag are marked by what they become.
@@ -173,7 +173,7 @@ impl Tags {
     }
 
     /// Reports a line that needs a tag which nothing sets. It may be the name of an interface.
-    pub fn check(&self, line: &Line, needs: &[Need], report: &mut Report) {
+    pub fn check(&self, line: &DnsmasqLine, needs: &[Need], report: &mut MigrationReport) {
         for need in needs {
             if self.is_of_clients(&need.tag) || self.of_networks.contains(&need.tag) {
                 continue;
@@ -186,7 +186,7 @@ impl Tags {
         }
     }
 
-    pub fn check_derived(&self, report: &mut Report) {
+    pub fn check_derived(&self, report: &mut MigrationReport) {
         for derived in &self.derived {
             self.check(&derived.line, &derived.needs, report);
         }
@@ -197,7 +197,7 @@ impl Tags {
         &self,
         network: Ipv4Net,
         own: BTreeMap<String, Clients>,
-        report: &mut Report,
+        report: &mut MigrationReport,
     ) -> Holders<'_> {
         let mut holders = Holders {
             tags: self,
@@ -260,7 +260,7 @@ impl Holders<'_> {
 }
 
 /// The clients to which a line gives its tag.
-fn matched(line: &Line, report: &mut Report) -> Result<Clients, NoCondition> {
+fn matched(line: &DnsmasqLine, report: &mut MigrationReport) -> Result<Clients, NoCondition> {
     let fields = line.fields.get(1..).unwrap_or_default();
     let text = values::joined(fields);
     match line.name.as_str() {
@@ -281,8 +281,8 @@ fn matched(line: &Line, report: &mut Report) -> Result<Clients, NoCondition> {
 pub fn with_class(
     code: u8,
     text: &str,
-    line: &Line,
-    report: &mut Report,
+    line: &DnsmasqLine,
+    report: &mut MigrationReport,
 ) -> Result<Clients, NoCondition> {
     let start = (0, Some(text.len()));
     let clients = comparisons::equals(Sent::Option(code), start, text.as_bytes())?;
@@ -299,7 +299,11 @@ fn with_agent_id(code: u8, text: &str) -> Result<Clients, NoCondition> {
 }
 
 /// `dhcp-match`: an option, and perhaps its value.
-fn with_option(fields: &[Item], line: &Line, report: &mut Report) -> Result<Clients, NoCondition> {
+fn with_option(
+    fields: &[Item],
+    line: &DnsmasqLine,
+    report: &mut MigrationReport,
+) -> Result<Clients, NoCondition> {
     let (option, value) = fields.split_first().ok_or(NoCondition::Unknown)?;
     let code = values::code_of(&option.text()).ok_or(NoCondition::Unknown)?;
     if value.is_empty() {

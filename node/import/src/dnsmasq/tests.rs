@@ -7,16 +7,16 @@ use std::net::Ipv4Addr;
 use muster_input::options::name_of;
 use muster_model::{Class, Object, RecordType, Reservation, Subnet, Zone};
 
-use crate::{Field, Imported, Kind, Options, Source};
+use crate::{Field, FindingKind, ImportSource, Imported, MigrationOptions};
 
 const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 
 /// A server without DNS and with one network. Further lines begin at number 3.
 const LAB: &str = "port=0\ndhcp-range=set:lab,10.0.0.100,10.0.0.199,12h\n";
 
-struct Site(Imported);
+struct DnsmasqTestImport(Imported);
 
-impl Site {
+impl DnsmasqTestImport {
     fn of(text: &str) -> Self {
         Self::with_hosts(text, None)
     }
@@ -29,11 +29,11 @@ impl Site {
         }
         let path = root.path().join("main.conf");
         std::fs::write(&path, text).unwrap();
-        let options = Options {
+        let options = MigrationOptions {
             root: Some(root.path().to_owned()),
             server: vec![format!("{SERVER}/24").parse().unwrap()],
             offline: true,
-            ..Options::new(Source::Dnsmasq, vec![path])
+            ..MigrationOptions::new(ImportSource::Dnsmasq, vec![path])
         };
         Self(crate::import(&options).unwrap())
     }
@@ -71,10 +71,10 @@ impl Site {
     }
 
     /// The findings that say that the site is not what the old server was: kind, line and fields.
-    fn warnings(&self) -> Vec<(Kind, usize, Vec<Field>)> {
+    fn warnings(&self) -> Vec<(FindingKind, usize, Vec<Field>)> {
         let mut warnings = Vec::new();
         for finding in &self.0.findings {
-            if !matches!(finding.kind, Kind::Check | Kind::NoEffect) {
+            if !matches!(finding.kind, FindingKind::Check | FindingKind::NoEffect) {
                 warnings.push((finding.kind, finding.line, finding.fields.clone()));
             }
         }
@@ -96,7 +96,7 @@ fn values_of(classes: &[Class], code: u8) -> Vec<&str> {
 
 #[test]
 fn a_pattern_ignores_only_those_without_a_line() {
-    let site = Site::in_lab(&[
+    let site = DnsmasqTestImport::in_lab(&[
         "dhcp-host=02:00:00:00:00:01,10.0.0.11",
         "dhcp-host=*:*:*:*:*:*,ignore",
     ]);
@@ -109,7 +109,7 @@ fn a_pattern_ignores_only_those_without_a_line() {
 
 #[test]
 fn option_66_is_kept_beside_the_old_servers_address() {
-    let site = Site::in_lab(&["dhcp-option=66,10.9.0.1", "dhcp-option=67,a.cfg"]);
+    let site = DnsmasqTestImport::in_lab(&["dhcp-option=66,10.9.0.1", "dhcp-option=67,a.cfg"]);
     site.assert_exact();
     let lab = site.lab();
     assert_eq!(lab.options[&name_of(66)], "10.9.0.1");
@@ -125,19 +125,21 @@ fn tftp_and_a_raspberry_pi_do_not_need_the_old_servers_address() {
     let text = "port=0\ndhcp-range=10.0.0.100,10.0.0.199,255.255.255.0\ndhcp-option=3,10.0.0.1\n\
         enable-tftp\npxe-service=0,\"Raspberry Pi Boot\"";
     std::fs::write(&path, text).unwrap();
-    let site = Site(crate::import(&Options::new(Source::Dnsmasq, vec![path])).unwrap());
+    let site = DnsmasqTestImport(
+        crate::import(&MigrationOptions::new(ImportSource::Dnsmasq, vec![path])).unwrap(),
+    );
     let mut warnings = site.warnings();
     warnings.sort();
     let expected = [
-        (Kind::Differs, 2, vec![Field::NextServer]),
-        (Kind::Differs, 5, vec![Field::Option(66)]),
+        (FindingKind::Differs, 2, vec![Field::NextServer]),
+        (FindingKind::Differs, 5, vec![Field::Option(66)]),
     ];
     assert_eq!(warnings, expected);
 }
 
 #[test]
 fn the_tag_of_a_client_counts_before_that_of_its_range() {
-    let site = Site::in_lab(&[
+    let site = DnsmasqTestImport::in_lab(&[
         "dhcp-mac=set:maker,00:04:f2:*:*:*",
         "dhcp-option=tag:maker,42,10.9.0.1",
         "dhcp-option=tag:lab,42,10.9.0.2",
@@ -150,7 +152,7 @@ fn the_tag_of_a_client_counts_before_that_of_its_range() {
 
 #[test]
 fn the_last_boot_file_with_tags_counts() {
-    let site = Site::in_lab(&[
+    let site = DnsmasqTestImport::in_lab(&[
         "dhcp-match=set:uefi,option:client-arch,7",
         "dhcp-boot=tag:uefi,a.efi",
         "dhcp-boot=tag:lab,b.0",
@@ -163,7 +165,7 @@ fn the_last_boot_file_with_tags_counts() {
 
 #[test]
 fn hosts_get_the_lease_time_of_a_static_range() {
-    let site = Site::in_lab(&["dhcp-range=10.0.0.0,static,2h"]);
+    let site = DnsmasqTestImport::in_lab(&["dhcp-range=10.0.0.0,static,2h"]);
     site.assert_exact();
     assert_eq!(site.lab().lease_secs, Some(12 * 3600));
     let class = &site.lab().classes[0];
@@ -173,7 +175,7 @@ fn hosts_get_the_lease_time_of_a_static_range() {
 
 #[test]
 fn only_the_last_line_for_a_mac_counts() {
-    let site = Site::in_lab(&[
+    let site = DnsmasqTestImport::in_lab(&[
         "dhcp-host=02:00:00:00:00:01,10.0.0.11",
         "dhcp-host=02:00:00:00:00:01,02:00:00:00:01:01,10.0.0.12",
     ]);
@@ -192,7 +194,7 @@ fn tagged_hosts_are_a_group_in_their_own_subnet() {
         let line = format!("dhcp-host=02:00:00:00:00:{number},set:rack,10.0.0.{number}\n");
         text.push_str(&line);
     }
-    let site = Site::of(&text);
+    let site = DnsmasqTestImport::of(&text);
     site.assert_exact();
     assert!(site.reservations().iter().all(|it| it.groups == ["rack"]));
     let condition = &site.lab().classes[0].condition;
@@ -215,7 +217,7 @@ fn values_are_told_by_their_form() {
         ("119,a.example,example", 119, "a.example, example"),
         ("121,0.0.0.0/0,10.0.0.1", 121, "0.0.0.0/0 10.0.0.1"),
     ] {
-        let site = Site::in_lab(&[&format!("dhcp-option={written}")]);
+        let site = DnsmasqTestImport::in_lab(&[&format!("dhcp-option={written}")]);
         site.assert_exact();
         assert_eq!(site.lab().options[&name_of(code)], expected, "{written}");
     }
@@ -223,7 +225,7 @@ fn values_are_told_by_their_form() {
 
 #[test]
 fn a_forced_option_is_always_sent() {
-    let site = Site::in_lab(&[
+    let site = DnsmasqTestImport::in_lab(&[
         "dhcp-option-force=7,10.9.0.1",
         "dhcp-option-force=209,menu.cfg",
         "dhcp-option=42,10.9.0.1",
@@ -255,11 +257,13 @@ fn what_is_not_exact_names_its_field() {
         ("dhcp-name-match=a,tv*\ndhcp-ignore=a", Field::Answer),
     ];
     for (lines, field) in cases {
-        let warnings = Site::in_lab(&[lines]).warnings();
+        let warnings = DnsmasqTestImport::in_lab(&[lines]).warnings();
         let mut of_first_line = warnings.iter().filter(|(_, line, _)| *line == 3);
         let is_named = of_first_line.any(|(_, _, fields)| fields.contains(&field));
         assert!(is_named, "{lines}: {warnings:?}");
-        let has_error = warnings.iter().any(|(kind, ..)| *kind == Kind::SourceError);
+        let has_error = warnings
+            .iter()
+            .any(|(kind, ..)| *kind == FindingKind::SourceError);
         assert!(!has_error, "{lines}: {warnings:?}");
     }
 }
@@ -273,15 +277,15 @@ fn errors_are_what_dnsmasq_refuses() {
         "tag-if=set:a,b",
         "dhcp-host=02:00:00:00:00:01,10.0.0.11\ndhcp-host=02:00:00:00:00:02,10.0.0.11",
     ] {
-        let warnings = Site::in_lab(&[lines]).warnings();
+        let warnings = DnsmasqTestImport::in_lab(&[lines]).warnings();
         let kinds = Vec::from_iter(warnings.iter().map(|(kind, ..)| *kind));
-        assert_eq!(kinds, [Kind::SourceError], "{lines}");
+        assert_eq!(kinds, [FindingKind::SourceError], "{lines}");
     }
 }
 
 #[test]
 fn a_ptr_record_goes_to_the_zone_that_answers_for_its_address() {
-    let site = Site::of(
+    let site = DnsmasqTestImport::of(
         "domain=lab.example\ndhcp-range=10.0.0.100,10.0.0.199\n\
          ptr-record=1.0.0.10.in-addr.arpa,gw.lab.example\nptr-record=7.2.0.192.in-addr.arpa,far.example",
     );
@@ -301,7 +305,7 @@ fn a_name_that_dnsmasq_takes_from_an_address_is_reported() {
     let hosts = "10.0.0.10 bare\n10.0.0.11 named\n10.0.0.12 server\n10.0.0.150 pooled alias\n";
     let text = "dhcp-range=10.0.0.100,10.0.0.199\ndomain=lab.example\nhost-record=record,10.0.0.151\n\
         dhcp-host=02:00:00:00:00:01,10.0.0.10\ndhcp-host=02:00:00:00:00:02,10.0.0.11,own\n";
-    let site = Site::with_hosts(text, Some(hosts));
+    let site = DnsmasqTestImport::with_hosts(text, Some(hosts));
     let findings = site.0.findings.iter();
     let unsent = findings.filter(|finding| finding.fields == [Field::Option(12)]);
     let mut names = Vec::from_iter(unsent.map(|finding| finding.statement.as_str()));

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::Reader;
+use super::IscTranslator;
 use super::conditions::{self, Data};
-use super::declarations::{Class, Declared, Server};
+use super::declarations::{Class, Declared, IscDeclarations};
 use super::layers::{Layer, fields_of};
 use super::syntax::Statement;
 use crate::dhcp::clients::Clients;
@@ -28,8 +28,8 @@ struct Membership {
     spawned: Clients,
 }
 
-impl Reader<'_, '_> {
-    pub(super) fn classes(&mut self, server: &Server<'_>) -> Classes {
+impl IscTranslator<'_, '_> {
+    pub(super) fn classes(&mut self, server: &IscDeclarations<'_>) -> Classes {
         let mut classes = Classes::default();
         for class in &server.classes {
             let members = self.class(server, class, &mut classes.layers);
@@ -41,7 +41,7 @@ impl Reader<'_, '_> {
     /// Adds the layers of a class, and returns its members.
     fn class(
         &mut self,
-        server: &Server<'_>,
+        server: &IscDeclarations<'_>,
         class: &Class<'_>,
         layers: &mut Vec<Layer>,
     ) -> Clients {
@@ -155,7 +155,11 @@ impl Reader<'_, '_> {
     }
 
     /// Reports what a class, or a host without an address, takes along from the subnet or the pool in which it stands.
-    pub(super) fn report_inherited(&mut self, server: &Server<'_>, declared: Declared<'_>) {
+    pub(super) fn report_inherited(
+        &mut self,
+        server: &IscDeclarations<'_>,
+        declared: Declared<'_>,
+    ) {
         let fields = fields_of(server.brought_elsewhere(declared.block));
         if !fields.is_empty() {
             let text = "With an address from elsewhere, dhcpd still gave these clients the settings of the subnet or the pool around this. In Muster the address decides.";
@@ -165,7 +169,7 @@ impl Reader<'_, '_> {
 }
 
 /// What depends on who is in a class.
-fn fields_of_class(server: &Server<'_>, class: &Class<'_>) -> Vec<Field> {
+fn fields_of_class(server: &IscDeclarations<'_>, class: &Class<'_>) -> Vec<Field> {
     let declarations = class.declarations.iter().chain(&class.subclasses);
     let layers = declarations.flat_map(|declared| server.brought_everywhere(declared.block));
     let mut fields = fields_of(layers);

@@ -1,10 +1,10 @@
 //! The expressions of dhcp-eval(5), as far as a class of Muster can say them.
 
-use super::Reader;
+use super::IscTranslator;
 use super::definitions::Definitions;
 use super::syntax::Statement;
 use crate::dhcp::clients::{Clients, PARTS_MAX};
-use crate::dhcp::comparisons::{self, NoCondition, Part, Sent, WHOLE};
+use crate::dhcp::comparisons::{self, ComparedBytes, NoCondition, Sent, WHOLE};
 use crate::dhcp::values::{self, Item};
 use crate::report::Field;
 
@@ -20,12 +20,12 @@ const HEXADECIMAL_BYTES: (usize, usize) = (16, 8);
 #[derive(Clone, Debug)]
 pub enum Data {
     Constant(Vec<u8>),
-    Sent(Sent, Part),
+    Sent(Sent, ComparedBytes),
     /// Bytes as text, as `binary-to-ascii(16, 8, ":", …)` gives them.
-    Printed(Sent, Part),
+    Printed(Sent, ComparedBytes),
 }
 
-impl Reader<'_, '_> {
+impl IscTranslator<'_, '_> {
     /// The clients that meet the condition with which a statement ends, from the item `start` on. `fields` depend on it.
     pub(super) fn condition(
         &mut self,

@@ -8,9 +8,9 @@ use ipnet::Ipv4Net;
 
 use super::layers::Layer;
 use super::syntax::Statement;
-use super::{Reader, definitions, hosts, pools};
+use super::{IscTranslator, definitions, hosts, pools};
 
-/// The position of a block in [`Server`].
+/// The position of a block in [`IscDeclarations`].
 pub type BlockId = usize;
 
 /// The block that is the whole file.
@@ -64,7 +64,7 @@ pub struct Class<'s> {
 
 /// All that the files declare, in their order.
 #[derive(Default)]
-pub struct Server<'s> {
+pub struct IscDeclarations<'s> {
     blocks: Vec<Block>,
     pub subnets: Vec<Subnet<'s>>,
     pub pools: Vec<Pool<'s>>,
@@ -73,7 +73,7 @@ pub struct Server<'s> {
     class_positions: BTreeMap<String, usize>,
 }
 
-impl<'s> Server<'s> {
+impl<'s> IscDeclarations<'s> {
     /// A block and those around it, from the inside out, without the root.
     pub fn chain(&self, block: BlockId) -> impl Iterator<Item = BlockId> {
         std::iter::successors(Some(block), move |inner| self.blocks[*inner].parent)
@@ -227,14 +227,14 @@ struct Position<'s> {
     shared_network: Option<Declared<'s>>,
 }
 
-impl Reader<'_, '_> {
+impl IscTranslator<'_, '_> {
     /// With a `subnet`, the statements stand in that one.
     pub(super) fn server<'s>(
         &mut self,
         statements: &'s [Statement],
         subnet: Option<Ipv4Net>,
-    ) -> Server<'s> {
-        let mut server = Server::default();
+    ) -> IscDeclarations<'s> {
+        let mut server = IscDeclarations::default();
         let mut position = Position {
             block: server.add_block(None, Role::Other),
             network: None,
@@ -250,7 +250,7 @@ impl Reader<'_, '_> {
     /// Reads the statements of a block. `keyword` is the word that has opened it.
     fn fill<'s>(
         &mut self,
-        server: &mut Server<'s>,
+        server: &mut IscDeclarations<'s>,
         position: Position<'s>,
         keyword: &str,
         statements: &'s [Statement],

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use super::formulas::{Formula, Inputs, LeaseTimes};
 use super::layers::{Layer, Variable};
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{Rule, Values};
-use crate::report::{Field, Kind, Place, Report};
+use crate::dhcp::{ScopeRule, Values};
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
 
 /// How many more combinations than layers a scope may have. Sites have a few; each independent `if` can double them.
 const FURTHER_CASES_MAX: usize = 1000;
@@ -29,8 +29,8 @@ pub struct SubnetLayers<'a> {
 
 /// Rules for clients that can be in any subnet.
 pub enum Spread {
-    Same(Vec<Rule>),
-    BySubnet(Vec<Vec<Rule>>),
+    Same(Vec<ScopeRule>),
+    BySubnet(Vec<Vec<ScopeRule>>),
 }
 
 pub struct Derivation<'a> {
@@ -38,7 +38,7 @@ pub struct Derivation<'a> {
     /// Only the layers that have an input.
     scopes: Scopes<'a>,
     /// The statements that have a part in any rule.
-    pub used: BTreeSet<Place>,
+    pub used: BTreeSet<SourcePlace>,
 }
 
 impl<'a> Derivation<'a> {
@@ -64,18 +64,18 @@ impl<'a> Derivation<'a> {
         matches!(self.formula, Formula::HostName)
     }
 
-    pub fn of_site(&mut self, report: &mut Report) -> Vec<Rule> {
+    pub fn of_site(&mut self, report: &mut MigrationReport) -> Vec<ScopeRule> {
         let own = self.scopes.global.clone();
         self.rules(&own, &[], "", report)
     }
 
-    pub fn of_subnet(&mut self, subnet: usize, report: &mut Report) -> Vec<Rule> {
+    pub fn of_subnet(&mut self, subnet: usize, report: &mut MigrationReport) -> Vec<ScopeRule> {
         let own = self.in_subnet(subnet);
         let weaker = self.scopes.global.clone();
         self.rules(&own, &weaker, "", report)
     }
 
-    pub fn of_classes(&mut self, report: &mut Report) -> Spread {
+    pub fn of_classes(&mut self, report: &mut MigrationReport) -> Spread {
         let own = self.scopes.classes.clone();
         self.in_all_subnets(&own, &[], "", report)
     }
@@ -86,8 +86,8 @@ impl<'a> Derivation<'a> {
         own: &[&Layer],
         label: &str,
         subnet: Option<usize>,
-        report: &mut Report,
-    ) -> Vec<Rule> {
+        report: &mut MigrationReport,
+    ) -> Vec<ScopeRule> {
         let own = with_inputs(&self.formula, own);
         if own.is_empty() && !self.is_only_for_hosts() {
             return Vec::new();
@@ -100,7 +100,12 @@ impl<'a> Derivation<'a> {
         self.rules(&own, &weaker, label, report)
     }
 
-    pub fn of_roaming_host(&mut self, own: &[&Layer], label: &str, report: &mut Report) -> Spread {
+    pub fn of_roaming_host(
+        &mut self,
+        own: &[&Layer],
+        label: &str,
+        report: &mut MigrationReport,
+    ) -> Spread {
         let own = with_inputs(&self.formula, own);
         let classes = self.scopes.classes.clone();
         self.in_all_subnets(&own, &classes, label, report)
@@ -117,7 +122,7 @@ impl<'a> Derivation<'a> {
         own: &[&Layer],
         between: &[&Layer],
         label: &str,
-        report: &mut Report,
+        report: &mut MigrationReport,
     ) -> Spread {
         if own.is_empty() && !self.is_only_for_hosts() {
             return Spread::Same(Vec::new());
@@ -143,8 +148,8 @@ impl<'a> Derivation<'a> {
         own: &[&Layer],
         weaker: &[&Layer],
         label: &str,
-        report: &mut Report,
-    ) -> Vec<Rule> {
+        report: &mut MigrationReport,
+    ) -> Vec<ScopeRule> {
         let mut layers = own.to_vec();
         layers.extend(weaker.iter().copied());
         // No weaker scope has rules for what only hosts get.
@@ -167,7 +172,7 @@ impl<'a> Derivation<'a> {
         without_repeats(rules)
     }
 
-    fn rules_of(&mut self, case: &Case<'_>, label: &str) -> Vec<Rule> {
+    fn rules_of(&mut self, case: &LayerCase<'_>, label: &str) -> Vec<ScopeRule> {
         let key = self.formula.key();
         let mut rules = Vec::new();
         for outcome in self.formula.outcomes(&case.inputs, label) {
@@ -176,24 +181,24 @@ impl<'a> Derivation<'a> {
                 values.add_source(key, &setting.place);
                 self.used.insert(setting.place.clone());
             }
-            rules.push(Rule {
+            rules.push(ScopeRule {
                 name: case.name.map(str::to_owned),
                 clients: case.clients.clone().and(outcome.clients),
                 values,
-                place: Place::default(),
+                place: SourcePlace::default(),
             });
         }
         rules.retain(|rule| rule.clients != Clients::NOBODY);
         rules
     }
 
-    fn give_up(&mut self, own: &[&Layer], report: &mut Report) {
+    fn give_up(&mut self, own: &[&Layer], report: &mut MigrationReport) {
         let text = "Too many conditions together decide this value, so it is left out.";
         let fields = [self.formula.key().field()];
         for setting in own.iter().flat_map(|layer| &layer.settings) {
             if self.formula.needs(&setting.variable, &Inputs::new()) {
                 report.note(
-                    Kind::LeftOut,
+                    FindingKind::LeftOut,
                     &fields,
                     &setting.place,
                     &setting.subject,
@@ -214,7 +219,7 @@ fn with_inputs<'a>(formula: &Formula, layers: &[&'a Layer]) -> Vec<&'a Layer> {
     layers.iter().copied().filter(has_input).collect()
 }
 
-fn report_longer_leases(inputs: &Inputs<'_>, report: &mut Report) {
+fn report_longer_leases(inputs: &Inputs<'_>, report: &mut MigrationReport) {
     let times = LeaseTimes::of(inputs);
     if let Some(setting) = inputs.get(&Variable::DefaultLease)
         && times.is_raised
@@ -227,7 +232,7 @@ fn report_longer_leases(inputs: &Inputs<'_>, report: &mut Report) {
         && times.longest > times.usual
     {
         report.note(
-            Kind::Differs,
+            FindingKind::Differs,
             &[Field::LeaseTime],
             &setting.place,
             &setting.subject,
@@ -238,7 +243,7 @@ fn report_longer_leases(inputs: &Inputs<'_>, report: &mut Report) {
 
 /// Clients that meet the same layers.
 #[derive(Clone)]
-struct Case<'a> {
+struct LayerCase<'a> {
     name: Option<&'a str>,
     clients: Clients,
     inputs: Inputs<'a>,
@@ -249,13 +254,17 @@ struct Search<'f, 'a> {
     formula: &'f Formula,
     /// All that the layers set.
     variables: BTreeSet<&'a Variable>,
-    cases: Vec<Case<'a>>,
+    cases: Vec<LayerCase<'a>>,
     cases_max: usize,
 }
 
 impl<'f, 'a> Search<'f, 'a> {
     /// The cases that have one of the first `starts` layers. None if they are too many.
-    fn run(formula: &'f Formula, layers: &[&'a Layer], starts: usize) -> Option<Vec<Case<'a>>> {
+    fn run(
+        formula: &'f Formula,
+        layers: &[&'a Layer],
+        starts: usize,
+    ) -> Option<Vec<LayerCase<'a>>> {
         let settings = layers.iter().copied().flat_map(|layer| &layer.settings);
         let mut search = Self {
             formula,
@@ -263,7 +272,7 @@ impl<'f, 'a> Search<'f, 'a> {
             cases: Vec::new(),
             cases_max: layers.len() + FURTHER_CASES_MAX,
         };
-        let everyone = Case {
+        let everyone = LayerCase {
             name: None,
             clients: Clients::EVERYONE,
             inputs: Inputs::new(),
@@ -273,7 +282,7 @@ impl<'f, 'a> Search<'f, 'a> {
     }
 
     /// Splits a case by each of the first `count` layers.
-    fn split(&mut self, case: Case<'a>, layers: &[&'a Layer], count: usize) -> Option<()> {
+    fn split(&mut self, case: LayerCase<'a>, layers: &[&'a Layer], count: usize) -> Option<()> {
         let mut variables = self.variables.iter();
         let is_open = variables.any(|variable| self.formula.needs(variable, &case.inputs));
         // Thousands of subclasses would otherwise each look at all the others.
@@ -296,7 +305,7 @@ impl<'f, 'a> Search<'f, 'a> {
     }
 
     /// Those of a case that meet a weaker layer too. None if there are none, or if the layer changes nothing.
-    fn with(&self, case: &Case<'a>, layer: &'a Layer) -> Option<Case<'a>> {
+    fn with(&self, case: &LayerCase<'a>, layer: &'a Layer) -> Option<LayerCase<'a>> {
         let mut added = Inputs::new();
         for setting in &layer.settings {
             if self.formula.needs(&setting.variable, &case.inputs) {
@@ -315,8 +324,8 @@ impl<'f, 'a> Search<'f, 'a> {
 }
 
 /// Drops each rule whose clients get the same from the next one.
-fn without_repeats(rules: Vec<Rule>) -> Vec<Rule> {
-    let mut kept = Vec::<Rule>::new();
+fn without_repeats(rules: Vec<ScopeRule>) -> Vec<ScopeRule> {
+    let mut kept = Vec::<ScopeRule>::new();
     for rule in rules.into_iter().rev() {
         match kept.last_mut() {
             Some(next) if *next.values == *rule.values && rule.clients.implies(&next.clients) => {
@@ -330,7 +339,7 @@ fn without_repeats(rules: Vec<Rule>) -> Vec<Rule> {
 }
 
 /// One list for all subnets if theirs say the same.
-fn spread(lists: Vec<Vec<Rule>>) -> Spread {
+fn spread(lists: Vec<Vec<ScopeRule>>) -> Spread {
     if !lists
         .windows(2)
         .all(|pair| say_the_same(&pair[0], &pair[1]))
@@ -348,8 +357,9 @@ fn spread(lists: Vec<Vec<Rule>>) -> Spread {
     Spread::Same(common)
 }
 
-fn say_the_same(one: &[Rule], other: &[Rule]) -> bool {
-    let is_same =
-        |(one, other): (&Rule, &Rule)| one.clients == other.clients && *one.values == *other.values;
+fn say_the_same(one: &[ScopeRule], other: &[ScopeRule]) -> bool {
+    let is_same = |(one, other): (&ScopeRule, &ScopeRule)| {
+        one.clients == other.clients && *one.values == *other.values
+    };
     one.len() == other.len() && one.iter().zip(other).all(is_same)
 }

@@ -9,8 +9,8 @@ use super::definitions;
 use super::syntax::Statement;
 use crate::Import;
 use crate::dhcp::values::Item;
-use crate::dns_updates::{DNS_PORT, HostDeclaration, Sender, Target, TsigKey, domain};
-use crate::report::Kind;
+use crate::dns_updates::{DNS_PORT, HostDeclaration, Sender, TsigKey, UpdatedZone, domain};
+use crate::report::FindingKind;
 
 /// The statements of a `zone` that name servers, in the order in which they are tried.
 const SERVER_STATEMENTS: [&str; 4] = ["primary", "primary6", "secondary", "secondary6"];
@@ -177,7 +177,7 @@ impl DnsReader<'_, '_> {
             }
         }
         let key = with("key").find_map(|inner| self.keys.get(&domain(&inner.text(1))));
-        self.import.dns_updates.targets.push(Target {
+        self.import.dns_updates.targets.push(UpdatedZone {
             domain: domain(&statement.text(1)),
             servers,
             key: key.cloned(),
@@ -205,7 +205,7 @@ impl DnsReader<'_, '_> {
             if matches!(statement.words()[..], ["ddns-updates", flag] if is_off(flag)) {
                 let text =
                     "A zone publishes the names of all clients in its subnets, also of these.";
-                statement.settle(Kind::LeftOut, &[], text, &mut self.import.report);
+                statement.settle(FindingKind::LeftOut, &[], text, &mut self.import.report);
                 return false;
             }
             if let Some(inner) = &mut statement.block {

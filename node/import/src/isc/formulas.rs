@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::definitions::Definitions;
 use super::layers::{Layer, Setting, Variable};
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{HOST_NAME, Key, VENDOR_OPTIONS, values};
+use crate::dhcp::{HOST_NAME, ScopeKey, VENDOR_OPTIONS, values};
 
 /// What counts without `default-lease-time`, `max-lease-time` and `min-lease-time`.
 pub const DEFAULT_LEASE_SECS: u32 = 43_200;
@@ -19,7 +19,7 @@ const SITE_CODES: std::ops::Range<u8> = 128..255;
 pub type Inputs<'a> = BTreeMap<&'a Variable, &'a Setting>;
 
 /// What some of these clients get.
-pub struct Outcome {
+pub struct FormulaOutcome {
     pub clients: Clients,
     pub value: Vec<u8>,
 }
@@ -85,12 +85,14 @@ impl Formula {
     }
 
     /// What it computes.
-    pub fn key(&self) -> Key {
+    pub fn key(&self) -> ScopeKey {
         match self {
-            Self::LeaseTime => Key::LeaseSecs,
-            Self::Answer { .. } => Key::Ignore,
-            Self::HostName => Key::Option(HOST_NAME),
-            Self::Encapsulated { code, .. } | Self::SiteOption { code, .. } => Key::Option(*code),
+            Self::LeaseTime => ScopeKey::LeaseSecs,
+            Self::Answer { .. } => ScopeKey::Ignore,
+            Self::HostName => ScopeKey::Option(HOST_NAME),
+            Self::Encapsulated { code, .. } | Self::SiteOption { code, .. } => {
+                ScopeKey::Option(*code)
+            }
         }
     }
 
@@ -123,7 +125,7 @@ impl Formula {
     }
 
     /// What clients with these inputs get. The first outcome that fits counts. `label` is that of their host.
-    pub fn outcomes(&self, inputs: &Inputs<'_>, label: &str) -> Vec<Outcome> {
+    pub fn outcomes(&self, inputs: &Inputs<'_>, label: &str) -> Vec<FormulaOutcome> {
         let whole = value_of(inputs, &Variable::Sent(self.key()));
         let value = match self {
             Self::Answer { unknown } => return answers(inputs, unknown),
@@ -206,14 +208,14 @@ impl LeaseTimes {
 }
 
 /// `allow booting` does not take `deny unknown-clients` back, nor the other way round.
-fn answers(inputs: &Inputs<'_>, unknown: &Clients) -> Vec<Outcome> {
+fn answers(inputs: &Inputs<'_>, unknown: &Clients) -> Vec<FormulaOutcome> {
     let ignored = vec![1];
     if denies(inputs, &Variable::AllowsBooting) {
         return vec![for_everyone(ignored)];
     }
     let mut outcomes = Vec::new();
     if denies(inputs, &Variable::AllowsUnknown) {
-        outcomes.push(Outcome {
+        outcomes.push(FormulaOutcome {
             clients: unknown.clone(),
             value: ignored,
         });
@@ -227,8 +229,8 @@ fn site_option(inputs: &Inputs<'_>, code: u8) -> Option<Vec<u8>> {
     value_of(inputs, &Variable::SubOption { space, code })
 }
 
-fn for_everyone(value: Vec<u8>) -> Outcome {
-    Outcome {
+fn for_everyone(value: Vec<u8>) -> FormulaOutcome {
+    FormulaOutcome {
         clients: Clients::EVERYONE,
         value,
     }

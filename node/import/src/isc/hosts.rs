@@ -6,9 +6,9 @@ use std::net::Ipv4Addr;
 use muster_model::{Octets, Reservation, TextOctets};
 
 use super::syntax::Statement;
-use super::{Reader, conditions, dns};
-use crate::dhcp::Host;
-use crate::report::{Field, Kind};
+use super::{IscTranslator, conditions, dns};
+use crate::dhcp::ImportedHost;
+use crate::report::{Field, FindingKind};
 use crate::site;
 
 /// Whether a statement of a host says which client it is.
@@ -20,9 +20,9 @@ pub fn identifies(statement: &Statement) -> bool {
     )
 }
 
-impl Reader<'_, '_> {
+impl IscTranslator<'_, '_> {
     /// A host without its settings. None if Muster cannot have it.
-    pub(super) fn host(&mut self, statement: &Statement) -> Option<Host> {
+    pub(super) fn host(&mut self, statement: &Statement) -> Option<ImportedHost> {
         let owner = self.owner(statement);
         let addresses = self.fixed_addresses(statement);
         if owner.mac.is_none() && !has_other_identifier(&owner) {
@@ -42,12 +42,12 @@ impl Reader<'_, '_> {
             self.differs(statement, &[Field::Answer, Field::Address], text);
         }
         let dns_names = &self.import.dns_updates.host_names;
-        Some(Host {
+        Some(ImportedHost {
             owner,
             dns_name: dns_names.get(&dns::declaration_of(statement)).cloned(),
             addresses,
             place: statement.place.clone(),
-            ..Host::default()
+            ..ImportedHost::default()
         })
     }
 
@@ -68,7 +68,7 @@ impl Reader<'_, '_> {
                 let subject = format!("{mac}: {earlier} and {address}");
                 let text = "This MAC has two addresses in one subnet. dhcpd gives the first in the file, Muster the lowest, each with the settings of its host. Delete the reservation that you do not want.";
                 import.report.note(
-                    Kind::Differs,
+                    FindingKind::Differs,
                     &[Field::Everything],
                     &host.place,
                     &subject,

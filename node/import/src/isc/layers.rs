@@ -4,14 +4,14 @@
 use std::collections::BTreeSet;
 
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{HOST_NAME, Key, Rule, Scope, VENDOR_OPTIONS};
-use crate::report::{Field, Place};
+use crate::dhcp::{HOST_NAME, Scope, ScopeKey, ScopeRule, VENDOR_OPTIONS};
+use crate::report::{Field, SourcePlace};
 
 /// Something that a statement sets. Each is inherited by itself.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Variable {
     /// An option or a field of the reply.
-    Sent(Key),
+    Sent(ScopeKey),
     SubOption {
         space: String,
         code: u8,
@@ -50,7 +50,7 @@ pub struct Setting {
     pub variable: Variable,
     /// As in a packet. A flag is one byte, and an option space is its name.
     pub value: Vec<u8>,
-    pub place: Place,
+    pub place: SourcePlace,
     pub subject: String,
 }
 
@@ -100,7 +100,7 @@ pub fn fields_of<'a>(layers: impl IntoIterator<Item = &'a Layer>) -> Vec<Field> 
 }
 
 /// The scope that gives the same as these rules, of which the first counts.
-pub fn scope_of(rules: Vec<Rule>) -> Scope {
+pub fn scope_of(rules: Vec<ScopeRule>) -> Scope {
     let mut scope = Scope::default();
     for rule in rules.into_iter().rev() {
         if rule.clients == Clients::EVERYONE {

@@ -1,6 +1,6 @@
 //! Says what becomes of the statements that have no translation.
 
-use super::Reader;
+use super::IscTranslator;
 use super::syntax::Statement;
 use crate::report::Field;
 
@@ -17,7 +17,7 @@ const ABOUT_DNS: [&str; 4] = [
     "do-reverse-updates",
 ];
 
-impl Reader<'_, '_> {
+impl IscTranslator<'_, '_> {
     /// Reports a statement that is not carried over, together with its block.
     pub(super) fn other(&mut self, statement: &Statement) {
         let words = statement.words();

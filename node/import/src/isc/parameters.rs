@@ -1,12 +1,12 @@
 //! The statements of a block that say what its clients get: options, parameters and `if`.
 
-use super::Reader;
+use super::IscTranslator;
 use super::conditions::{self, is_word};
 use super::layers::{Layer, Setting, Variable, fields_of};
 use super::syntax::Statement;
 use crate::dhcp::clients::Clients;
 use crate::dhcp::values::{self, Item, Type};
-use crate::dhcp::{BOOT_FILE, Key, SERVER_NAME};
+use crate::dhcp::{BOOT_FILE, SERVER_NAME, ScopeKey};
 use crate::report::Field;
 
 /// The option with which a client asks for options. A server that sets it sends those instead.
@@ -18,7 +18,7 @@ struct Assignment {
     value: Vec<u8>,
 }
 
-impl Reader<'_, '_> {
+impl IscTranslator<'_, '_> {
     /// What these statements set, the last one first.
     pub(super) fn layers(&mut self, statements: &[&Statement]) -> Vec<Layer> {
         let mut layers = Vec::new();
@@ -120,7 +120,7 @@ impl Reader<'_, '_> {
     fn file(&mut self, statement: &Statement, items: &[Item]) -> Option<Assignment> {
         self.import.report.decides(&statement.place, &[Field::File]);
         Some(Assignment {
-            variable: Variable::Sent(Key::File),
+            variable: Variable::Sent(ScopeKey::File),
             value: self.value(statement, BOOT_FILE, &[], items)?,
         })
     }
@@ -136,7 +136,7 @@ impl Reader<'_, '_> {
             self.differs(statement, &fields, text);
         }
         Some(Assignment {
-            variable: Variable::Sent(Key::NextServer),
+            variable: Variable::Sent(ScopeKey::NextServer),
             value: first.to_vec(),
         })
     }
@@ -150,7 +150,7 @@ impl Reader<'_, '_> {
             }
             None => {
                 let code = self.option_code(statement, name)?;
-                (Variable::Sent(Key::Option(code)), code)
+                (Variable::Sent(ScopeKey::Option(code)), code)
             }
         };
         self.import

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use muster_model as model;
 
-use super::Reader;
-use super::declarations::{Pool, Server};
+use super::IscTranslator;
+use super::declarations::{IscDeclarations, Pool};
 use super::layers::{Layer, fields_of};
 use super::syntax::Statement;
 use crate::dhcp::clients::Clients;
 use crate::dhcp::comparisons::NoCondition;
 use crate::lookup;
-use crate::report::{Field, Place};
+use crate::report::{Field, SourcePlace};
 
 /// What a permit decides.
 const PERMITTED: [Field; 2] = [Field::Answer, Field::Address];
@@ -19,7 +19,7 @@ const PERMITTED: [Field; 2] = [Field::Answer, Field::Address];
 /// The pools of one subnet.
 #[derive(Default)]
 pub struct Pools {
-    pub ranges: Vec<(model::Pool, Clients, Place)>,
+    pub ranges: Vec<(model::Pool, Clients, SourcePlace)>,
     /// Their settings, each for the clients that get an address from that pool.
     pub layers: Vec<Layer>,
 }
@@ -36,11 +36,11 @@ pub fn is_permit(statement: &Statement) -> bool {
     matches!(statement.first(), "allow" | "deny")
 }
 
-impl Reader<'_, '_> {
+impl IscTranslator<'_, '_> {
     /// For each subnet, in their order. `members` are those of the classes.
     pub(super) fn pools(
         &mut self,
-        server: &Server<'_>,
+        server: &IscDeclarations<'_>,
         members: &BTreeMap<String, Clients>,
     ) -> Vec<Pools> {
         let mut all = Vec::from_iter(server.subnets.iter().map(|_| Pools::default()));
@@ -75,7 +75,7 @@ impl Reader<'_, '_> {
     /// The position of its subnet, and its addresses.
     fn range(
         &mut self,
-        server: &Server<'_>,
+        server: &IscDeclarations<'_>,
         pool: &Pool<'_>,
         statement: &Statement,
     ) -> Option<(usize, model::Pool)> {
@@ -187,7 +187,7 @@ fn addresses(words: &[&str]) -> Option<model::Pool> {
 }
 
 /// The position of the subnet that has a range, among those of the network in which the pool stands.
-fn subnet_of(server: &Server<'_>, pool: &Pool<'_>, range: model::Pool) -> Option<usize> {
+fn subnet_of(server: &IscDeclarations<'_>, pool: &Pool<'_>, range: model::Pool) -> Option<usize> {
     let network = pool.network?;
     server.subnets.iter().position(|subnet| {
         subnet.cidr.contains(&range.first)

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use crate::dhcp::values::Item;
 use crate::lease_files::isc::tokens::{Token, Tokens, unescaped};
-use crate::report::{Field, Kind, Place, Report};
-use crate::{Error, Import};
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
+use crate::{Import, ImportError};
 
 /// How deeply blocks may be nested.
 const DEPTH_MAX: usize = 64;
@@ -19,7 +19,7 @@ const BEFORE_SECRETS: [&str; 3] = ["pass", "secret", "execute"];
 /// Words that end with `;` or with a block.
 #[derive(Debug)]
 pub struct Statement {
-    pub place: Place,
+    pub place: SourcePlace,
     pub items: Vec<Item>,
     pub block: Option<Vec<Statement>>,
     /// The items in lower case. One in quotes is `"`.
@@ -27,7 +27,7 @@ pub struct Statement {
 }
 
 impl Statement {
-    fn new(place: Place, items: Vec<Item>) -> Self {
+    fn new(place: SourcePlace, items: Vec<Item>) -> Self {
         let word = |item: &Item| match item {
             Item::Word(word) => word.to_ascii_lowercase(),
             Item::Quoted(_) => "\"".to_owned(),
@@ -93,24 +93,36 @@ impl Statement {
             .replace(" )", ")")
     }
 
-    pub fn note(&self, kind: Kind, fields: &[Field], text: &str, report: &mut Report) {
+    pub fn note(
+        &self,
+        kind: FindingKind,
+        fields: &[Field],
+        text: &str,
+        report: &mut MigrationReport,
+    ) {
         report.note(kind, fields, &self.place, &self.subject(), text);
     }
 
     /// Makes one finding that stands for it and for all in its block.
-    pub fn settle(&self, kind: Kind, fields: &[Field], text: &str, report: &mut Report) {
+    pub fn settle(
+        &self,
+        kind: FindingKind,
+        fields: &[Field],
+        text: &str,
+        report: &mut MigrationReport,
+    ) {
         self.note(kind, fields, text, report);
         self.mark_all(report);
     }
 
     /// Marks it and all in its block.
-    pub fn mark_all(&self, report: &mut Report) {
+    pub fn mark_all(&self, report: &mut MigrationReport) {
         self.visit(&mut |statement| report.used(&statement.place));
     }
 }
 
 /// Enters statements into the ledger, and all in their blocks.
-pub fn enter(statements: &mut [Statement], report: &mut Report) {
+pub fn enter(statements: &mut [Statement], report: &mut MigrationReport) {
     for statement in statements {
         statement.place = report.statement(&statement.place, &statement.subject());
         if let Some(block) = &mut statement.block {
@@ -123,9 +135,9 @@ pub fn enter(statements: &mut [Statement], report: &mut Report) {
 pub fn read_file(
     import: &mut Import<'_>,
     path: &Path,
-    from: Option<&Place>,
+    from: Option<&SourcePlace>,
     depth: usize,
-) -> Result<Vec<Statement>, Error> {
+) -> Result<Vec<Statement>, ImportError> {
     let file = import.files.open(path, from)?;
     let statements = read(import, &file.text, path, &|line| file.at(line), depth)?;
     import.files.close();
@@ -137,9 +149,9 @@ pub fn read(
     import: &mut Import<'_>,
     text: &str,
     path: &Path,
-    at: &dyn Fn(usize) -> Place,
+    at: &dyn Fn(usize) -> SourcePlace,
     depth: usize,
-) -> Result<Vec<Statement>, Error> {
+) -> Result<Vec<Statement>, ImportError> {
     let mut tree = Tree::default();
     for (line, token) in Tokens::of(text) {
         if tree.items.is_empty() {
@@ -172,7 +184,7 @@ fn expanded(
     statement: Statement,
     path: &Path,
     depth: usize,
-) -> Result<Vec<Statement>, Error> {
+) -> Result<Vec<Statement>, ImportError> {
     if statement.items.is_empty() {
         return Ok(Vec::new());
     }
@@ -195,7 +207,7 @@ struct Tree {
     statements: Vec<Statement>,
     /// The statement that has not ended yet, and where it has begun.
     items: Vec<Item>,
-    begun: Place,
+    begun: SourcePlace,
 }
 
 struct OpenBlock {
@@ -225,7 +237,7 @@ impl Tree {
         self.open.push(OpenBlock { head, earlier });
     }
 
-    fn close_block(&mut self) -> Result<(), Error> {
+    fn close_block(&mut self) -> Result<(), ImportError> {
         self.check_end()?;
         let Some(OpenBlock { head, earlier }) = self.open.pop() else {
             return Err(self.begun.refusal("this `}` closes no block"));
@@ -235,7 +247,7 @@ impl Tree {
         Ok(())
     }
 
-    fn check_end(&self) -> Result<(), Error> {
+    fn check_end(&self) -> Result<(), ImportError> {
         if self.items.is_empty() {
             return Ok(());
         }
@@ -243,7 +255,7 @@ impl Tree {
         Err(self.begun.refusal(problem))
     }
 
-    fn finish(self) -> Result<Vec<Statement>, Error> {
+    fn finish(self) -> Result<Vec<Statement>, ImportError> {
         self.check_end()?;
         if let Some(block) = self.open.last() {
             let problem = "this block has no `}`; the file may be cut off";

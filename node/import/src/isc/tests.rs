@@ -4,7 +4,7 @@
 
 use muster_model::{Class, Object, Reservation, Subnet};
 
-use crate::{Field, Finding, Kind, Options, Source};
+use crate::{Field, Finding, FindingKind, ImportSource, MigrationOptions};
 
 /// Without this, each import says that clients cannot ask for longer leases.
 const ONE_LEASE_TIME: &str = "max-lease-time 43200;";
@@ -17,22 +17,22 @@ const PHONES: &str = r#"class "phones" { match if option vendor-class-identifier
 
 /// An import in which each subnet has all that counts in it.
 #[derive(Debug, Default)]
-struct Site {
+struct IscTestImport {
     subnets: Vec<Subnet>,
     reservations: Vec<Reservation>,
     findings: Vec<Finding>,
 }
 
-impl Site {
+impl IscTestImport {
     fn of(text: &str) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("dhcpd.conf");
         std::fs::write(&path, format!("{ONE_LEASE_TIME} {text}")).unwrap();
-        let options = Options {
+        let options = MigrationOptions {
             root: Some(dir.path().to_owned()),
             offline: true,
             per_subnet: true,
-            ..Options::new(Source::Isc, vec![path])
+            ..MigrationOptions::new(ImportSource::Isc, vec![path])
         };
         let imported = crate::import(&options).unwrap();
         let mut site = Self {
@@ -56,10 +56,10 @@ impl Site {
         site
     }
 
-    fn warnings(&self) -> Vec<(Kind, Vec<Field>)> {
+    fn warnings(&self) -> Vec<(FindingKind, Vec<Field>)> {
         let findings = self.findings.iter();
         findings
-            .filter(|finding| !matches!(finding.kind, Kind::Check | Kind::NoEffect))
+            .filter(|finding| !matches!(finding.kind, FindingKind::Check | FindingKind::NoEffect))
             .map(|finding| (finding.kind, finding.fields.clone()))
             .collect()
     }
@@ -74,7 +74,7 @@ fn phones_in(subnet: &Subnet) -> &Class {
 
 #[test]
 fn a_host_in_a_pool_keeps_its_address_and_inherits_from_the_pool() {
-    let site = Site::exactly(&format!(
+    let site = IscTestImport::exactly(&format!(
         "{SUBNET} {{ pool {{ {RANGE} host a {{ {CARD} fixed-address 10.0.0.7; }} option ntp-servers 10.9.0.1; }} }}"
     ));
     let host = &site.reservations[0];
@@ -101,17 +101,17 @@ fn the_lease_time_is_the_default_within_its_limits() {
         ("default-lease-time 60;", 300, true),
         ("max-lease-time 86400;", 43_200, true),
     ] {
-        let site = Site::of(&format!("{SUBNET} {{ {RANGE} {statements} }}"));
+        let site = IscTestImport::of(&format!("{SUBNET} {{ {RANGE} {statements} }}"));
         assert_eq!(site.subnets[0].lease_secs, Some(secs), "{statements}");
         let expected =
-            Vec::from_iter(can_be_longer.then(|| (Kind::Differs, vec![Field::LeaseTime])));
+            Vec::from_iter(can_be_longer.then(|| (FindingKind::Differs, vec![Field::LeaseTime])));
         assert_eq!(site.warnings(), expected, "{statements}");
     }
 }
 
 #[test]
 fn the_lease_time_of_a_class_is_limited_by_each_subnet() {
-    let site = Site::exactly(&format!(
+    let site = IscTestImport::exactly(&format!(
         "{PHONES} default-lease-time 604800; }} {SUBNET} {{ max-lease-time 7200; }} {OTHER_SUBNET} {{ }}"
     ));
     assert_eq!(phones_in(&site.subnets[0]).lease_secs, Some(7200));
@@ -120,7 +120,7 @@ fn the_lease_time_of_a_class_is_limited_by_each_subnet() {
 
 #[test]
 fn the_file_and_its_option_are_two_values() {
-    let site = Site::exactly(&format!(
+    let site = IscTestImport::exactly(&format!(
         r#"{SUBNET} {{ {RANGE} filename "pxelinux.0"; option bootfile-name "switch.cfg"; }}"#
     ));
     let subnet = &site.subnets[0];
@@ -130,7 +130,7 @@ fn the_file_and_its_option_are_two_values() {
 
 #[test]
 fn a_class_chooses_the_vendor_space_and_each_subnet_has_its_values() {
-    let site = Site::exactly(&format!(
+    let site = IscTestImport::exactly(&format!(
         "option space ap; option ap.controller code 241 = ip-address; {PHONES} vendor-option-space ap; }}
         {SUBNET} {{ option ap.controller 10.9.0.1; }}
         {OTHER_SUBNET} {{ option ap.controller 10.9.0.2; option vendor-encapsulated-options 01:01:ff; }}"
@@ -146,7 +146,7 @@ fn a_class_chooses_the_vendor_space_and_each_subnet_has_its_values() {
 
 #[test]
 fn two_hosts_share_an_address() {
-    let site = Site::exactly(&format!(
+    let site = IscTestImport::exactly(&format!(
         "{SUBNET} {{ }} host cable {{ {CARD} fixed-address 10.0.0.7; }}
         host radio {{ hardware ethernet 02:00:00:00:00:02; fixed-address 10.0.0.7; }}"
     ));
@@ -156,7 +156,7 @@ fn two_hosts_share_an_address() {
 
 #[test]
 fn a_host_gets_its_label_as_name_if_its_subnet_says_so() {
-    let site = Site::exactly(&format!(
+    let site = IscTestImport::exactly(&format!(
         "{SUBNET} {{ use-host-decl-names on; }} {OTHER_SUBNET} {{ }}
         host a {{ {CARD} fixed-address 10.0.0.7, 10.0.1.7; }}"
     ));
@@ -166,7 +166,7 @@ fn a_host_gets_its_label_as_name_if_its_subnet_says_so() {
 
 #[test]
 fn allow_booting_does_not_let_unknown_clients_in() {
-    let site = Site::exactly(&format!(
+    let site = IscTestImport::exactly(&format!(
         "deny unknown-clients; {SUBNET} {{ {RANGE} allow booting; }}"
     ));
     let mut classes = site.subnets[0].classes.iter();
@@ -178,9 +178,9 @@ fn allow_booting_does_not_let_unknown_clients_in() {
 fn pools_differ_only_if_a_client_may_use_two() {
     for (permit, expected) in [
         (r#"deny members of "phones";"#, vec![]),
-        ("", vec![(Kind::Differs, vec![Field::Address])]),
+        ("", vec![(FindingKind::Differs, vec![Field::Address])]),
     ] {
-        let site = Site::of(&format!(
+        let site = IscTestImport::of(&format!(
             r#"{PHONES} }} {SUBNET} {{ pool {{ {permit} {RANGE} }}
             pool {{ allow members of "phones"; range 10.0.0.150 10.0.0.199; }} }}"#
         ));
@@ -196,22 +196,26 @@ fn what_is_not_exact_names_its_fields() {
     let unknown_condition =
         r#"if option host-name = "a" { } else { option ntp-servers 10.9.0.1; }"#;
     for (text, kind, field) in [
-        (roaming.as_str(), Kind::Differs, Field::Option(3)),
-        (routes, Kind::Differs, Field::Option(121)),
-        (unknown_condition, Kind::LeftOut, Field::Option(42)),
+        (roaming.as_str(), FindingKind::Differs, Field::Option(3)),
+        (routes, FindingKind::Differs, Field::Option(121)),
+        (unknown_condition, FindingKind::LeftOut, Field::Option(42)),
         (
             "group { option ntp-servers 10.9.0.1; }",
-            Kind::LeftOut,
+            FindingKind::LeftOut,
             Field::Option(42),
         ),
         (
             "filename = concat(option host-name, \".0\");",
-            Kind::LeftOut,
+            FindingKind::LeftOut,
             Field::File,
         ),
-        ("server-name = \"boot\";", Kind::LeftOut, Field::ServerName),
+        (
+            "server-name = \"boot\";",
+            FindingKind::LeftOut,
+            Field::ServerName,
+        ),
     ] {
-        let site = Site::of(&format!("{SUBNET} {{ {RANGE} }} {text}"));
+        let site = IscTestImport::of(&format!("{SUBNET} {{ {RANGE} }} {text}"));
         assert_eq!(site.warnings(), [(kind, vec![field])], "{text}");
     }
 }
@@ -233,9 +237,11 @@ fn an_error_is_only_what_dhcpd_refuses() {
         ),
         ("option fqdn.rcode2 255;", false),
     ] {
-        let warnings = Site::of(&format!("{SUBNET} {{ {RANGE} }} {text}")).warnings();
+        let warnings = IscTestImport::of(&format!("{SUBNET} {{ {RANGE} }} {text}")).warnings();
         assert!(!warnings.is_empty(), "{text}");
-        let has_error = warnings.iter().any(|(kind, _)| *kind == Kind::SourceError);
+        let has_error = warnings
+            .iter()
+            .any(|(kind, _)| *kind == FindingKind::SourceError);
         assert_eq!(has_error, is_refused, "{text}");
     }
 }
@@ -254,8 +260,8 @@ fn a_condition_that_muster_only_comes_close_to_is_reported() {
         format!("if {picked} = {card} {{ {ntp} }}"),
         format!(r#"class "a" {{ match {picked}; {ntp} }} subclass "a" {card};"#),
     ] {
-        let site = Site::of(&format!("{text} {SUBNET} {{ {RANGE} }}"));
-        let expected = [(Kind::Differs, vec![Field::Option(42)])];
+        let site = IscTestImport::of(&format!("{text} {SUBNET} {{ {RANGE} }}"));
+        let expected = [(FindingKind::Differs, vec![Field::Option(42)])];
         assert_eq!(site.warnings(), expected, "{text}");
     }
 }

@@ -6,18 +6,18 @@ use std::net::Ipv4Addr;
 
 use muster_model::{MacPattern, Match};
 
-use super::Reader;
-use super::declarations::{self, Declared, ROOT, Server};
+use super::IscTranslator;
+use super::declarations::{self, Declared, IscDeclarations, ROOT};
 use super::derivation::{Derivation, LONGER_LEASE, Scopes, Spread, SubnetLayers};
 use super::formulas::Formula;
 use super::layers::{Layer, Setting, Variable, scope_of};
 use super::pools::Pools;
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{Host, Key, Rule, Scope, Service, Subnet, Values};
-use crate::report::{Field, Kind, Place, Report};
+use crate::dhcp::{ImportedHost, OldDhcpService, Scope, ScopeKey, ScopeRule, Subnet, Values};
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
 
-impl Reader<'_, '_> {
-    pub(super) fn translate(&mut self, server: &Server<'_>) {
+impl IscTranslator<'_, '_> {
+    pub(super) fn translate(&mut self, server: &IscDeclarations<'_>) {
         let classes = self.classes(server);
         let pools = self.pools(server, &classes.members);
         let scopes = scopes_of(server, &classes.layers, &pools);
@@ -52,7 +52,7 @@ impl Reader<'_, '_> {
 
     fn add_subnet(
         &mut self,
-        server: &Server<'_>,
+        server: &IscDeclarations<'_>,
         declared: &declarations::Subnet<'_>,
         scope: Scope,
         pools: &Pools,
@@ -81,7 +81,11 @@ impl Reader<'_, '_> {
             scope,
             matching,
             checks_conflicts,
-            ..Subnet::new(declared.cidr, Service::Addresses, statement.place.clone())
+            ..Subnet::new(
+                declared.cidr,
+                OldDhcpService::Addresses,
+                statement.place.clone(),
+            )
         });
     }
 
@@ -99,7 +103,7 @@ impl Reader<'_, '_> {
         &mut self,
         networks: &Networks<'_>,
         declared: Declared<'_>,
-        host: &Host,
+        host: &ImportedHost,
         rules: &mut Rules<'_>,
     ) {
         let label = declared.statement.text(1);
@@ -109,10 +113,12 @@ impl Reader<'_, '_> {
             let report = &mut self.import.report;
             if networks.is_in_other_subnet(declared, subnet) {
                 let text = "The host stands in another subnet than that of its address. As before, it gets the settings of both.";
-                declared.statement.note(Kind::Check, &[], text, report);
+                declared
+                    .statement
+                    .note(FindingKind::Check, &[], text, report);
             }
             let scope = scope_of(rules.of_fixed_host(&own, &label, subnet, report));
-            self.import.dhcp.hosts.push(Host {
+            self.import.dhcp.hosts.push(ImportedHost {
                 addresses: vec![*address],
                 scope,
                 ..host.clone()
@@ -122,9 +128,9 @@ impl Reader<'_, '_> {
 
     fn add_roaming_host(
         &mut self,
-        server: &Server<'_>,
+        server: &IscDeclarations<'_>,
         declared: Declared<'_>,
-        host: Host,
+        host: ImportedHost,
         rules: &mut Rules<'_>,
     ) {
         self.report_inherited(server, declared);
@@ -138,11 +144,15 @@ impl Reader<'_, '_> {
             }
         }
         let scope = scope_of(own_rules);
-        self.import.dhcp.hosts.push(Host { scope, ..host });
+        self.import.dhcp.hosts.push(ImportedHost { scope, ..host });
     }
 }
 
-fn scopes_of<'a>(server: &'a Server<'_>, classes: &'a [Layer], pools: &'a [Pools]) -> Scopes<'a> {
+fn scopes_of<'a>(
+    server: &'a IscDeclarations<'_>,
+    classes: &'a [Layer],
+    pools: &'a [Pools],
+) -> Scopes<'a> {
     let mut subnets = Vec::new();
     for (subnet, pools) in server.subnets.iter().zip(pools) {
         subnets.push(SubnetLayers {
@@ -171,7 +181,7 @@ fn for_everyone<'a>(layers: &[&'a Layer], variable: &Variable) -> Vec<&'a Settin
 
 /// Finds the subnets of addresses.
 struct Networks<'a> {
-    server: &'a Server<'a>,
+    server: &'a IscDeclarations<'a>,
     /// The positions of the subnets, by their first addresses.
     positions: BTreeMap<Ipv4Addr, usize>,
     /// The blocks of all subnets.
@@ -179,7 +189,7 @@ struct Networks<'a> {
 }
 
 impl<'a> Networks<'a> {
-    fn of(server: &'a Server<'a>) -> Self {
+    fn of(server: &'a IscDeclarations<'a>) -> Self {
         let mut positions = BTreeMap::new();
         for (position, subnet) in server.subnets.iter().enumerate() {
             positions.entry(subnet.cidr.network()).or_insert(position);
@@ -225,9 +235,9 @@ impl<'a> Networks<'a> {
 struct Rules<'a> {
     derivations: Vec<Derivation<'a>>,
     /// What only a formula may give.
-    computed: BTreeSet<Key>,
+    computed: BTreeSet<ScopeKey>,
     /// The statements that were left to the formulas, with their subjects.
-    inputs: BTreeMap<Place, String>,
+    inputs: BTreeMap<SourcePlace, String>,
 }
 
 impl<'a> Rules<'a> {
@@ -250,7 +260,7 @@ impl<'a> Rules<'a> {
         all.filter(|derivation| !derivation.is_only_for_hosts())
     }
 
-    fn of_site(&mut self, layers: &[&Layer], report: &mut Report) -> Vec<Rule> {
+    fn of_site(&mut self, layers: &[&Layer], report: &mut MigrationReport) -> Vec<ScopeRule> {
         let mut rules = self.plain(layers);
         for derivation in self.for_all_clients() {
             rules.extend(derivation.of_site(report));
@@ -258,7 +268,12 @@ impl<'a> Rules<'a> {
         rules
     }
 
-    fn of_subnet(&mut self, scopes: &Scopes<'_>, subnet: usize, report: &mut Report) -> Vec<Rule> {
+    fn of_subnet(
+        &mut self,
+        scopes: &Scopes<'_>,
+        subnet: usize,
+        report: &mut MigrationReport,
+    ) -> Vec<ScopeRule> {
         let mut rules = self.plain(&scopes.subnets[subnet].pools);
         rules.extend(self.plain(&scopes.subnets[subnet].own));
         for derivation in self.for_all_clients() {
@@ -271,8 +286,8 @@ impl<'a> Rules<'a> {
     fn of_classes(
         &mut self,
         scopes: &Scopes<'_>,
-        report: &mut Report,
-    ) -> (Vec<Rule>, Vec<Vec<Rule>>) {
+        report: &mut MigrationReport,
+    ) -> (Vec<ScopeRule>, Vec<Vec<ScopeRule>>) {
         let mut rules = self.plain(&scopes.classes);
         let mut in_subnets = vec![Vec::new(); scopes.subnets.len()];
         for derivation in self.for_all_clients() {
@@ -293,8 +308,8 @@ impl<'a> Rules<'a> {
         own: &[&Layer],
         label: &str,
         subnet: Option<usize>,
-        report: &mut Report,
-    ) -> Vec<Rule> {
+        report: &mut MigrationReport,
+    ) -> Vec<ScopeRule> {
         let mut rules = Vec::new();
         for derivation in &mut self.derivations {
             rules.extend(derivation.of_fixed_host(own, label, subnet, report));
@@ -307,8 +322,8 @@ impl<'a> Rules<'a> {
         &mut self,
         own: &[&Layer],
         host: Declared<'_>,
-        report: &mut Report,
-    ) -> Vec<Rule> {
+        report: &mut MigrationReport,
+    ) -> Vec<ScopeRule> {
         let label = host.statement.text(1);
         let mut rules = Vec::new();
         for derivation in &mut self.derivations {
@@ -317,7 +332,8 @@ impl<'a> Rules<'a> {
                 Spread::BySubnet(lists) => {
                     let text = "This depends on the subnet in which the host asks. Muster gives it the same in all.";
                     let fields = [derivation.formula.key().field()];
-                    host.statement.note(Kind::Differs, &fields, text, report);
+                    host.statement
+                        .note(FindingKind::Differs, &fields, text, report);
                     let first = lists.into_iter().find(|list| !list.is_empty());
                     rules.extend(first.unwrap_or_default());
                 }
@@ -328,16 +344,16 @@ impl<'a> Rules<'a> {
     }
 
     /// A rule for each layer, with what it sends as it is.
-    fn plain(&mut self, layers: &[&Layer]) -> Vec<Rule> {
+    fn plain(&mut self, layers: &[&Layer]) -> Vec<ScopeRule> {
         let mut rules = Vec::new();
         for layer in layers {
             let values = self.values_of(layer);
             if !values.is_empty() {
-                rules.push(Rule {
+                rules.push(ScopeRule {
                     name: layer.name.clone(),
                     clients: layer.clients.clone(),
                     values,
-                    place: Place::default(),
+                    place: SourcePlace::default(),
                 });
             }
         }
@@ -364,12 +380,12 @@ impl<'a> Rules<'a> {
     }
 
     /// Reports the inputs that no formula has needed.
-    fn finish(self, report: &mut Report) {
+    fn finish(self, report: &mut MigrationReport) {
         let text = "No client gets this: other statements override it, or it lacks the host, the option space or the values that it is for.";
         for (place, subject) in &self.inputs {
             let mut derivations = self.derivations.iter();
             if !derivations.any(|derivation| derivation.used.contains(place)) {
-                report.note(Kind::NoEffect, &[], place, subject, text);
+                report.note(FindingKind::NoEffect, &[], place, subject, text);
             }
         }
     }

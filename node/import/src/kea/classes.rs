@@ -12,9 +12,9 @@ use super::options::{self, Definition};
 use crate::Import;
 use crate::dhcp::clients::Clients;
 use crate::dhcp::comparisons::{self, Sent, WHOLE};
-use crate::dhcp::{Key, Rule, Values};
-use crate::record::Record;
-use crate::report::{Field, Kind, Place, Report};
+use crate::dhcp::{ScopeKey, ScopeRule, Values};
+use crate::record::SourceObject;
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
 
 /// The clients of this class get no answer. It need not be defined.
 pub const DROP: &str = "DROP";
@@ -42,7 +42,7 @@ struct Class {
     /// Those whom its test puts into it.
     tested: Clients,
     depends_on_known: bool,
-    keys: BTreeSet<Key>,
+    keys: BTreeSet<ScopeKey>,
 }
 
 /// The classes of a server.
@@ -51,15 +51,15 @@ pub struct Classes {
     /// Those whom reservations put into a class, by the name of their group.
     reserved: BTreeMap<String, Clients>,
     defined: BTreeMap<String, Class>,
-    rules: Vec<(Turn, Rule)>,
+    rules: Vec<(Turn, ScopeRule)>,
     /// The classes that are tested only where a network requires them.
-    on_demand: BTreeMap<String, Rule>,
+    on_demand: BTreeMap<String, ScopeRule>,
     /// The classes on which something depends. `KNOWN` stands for `UNKNOWN` too.
     named: BTreeSet<String>,
     /// The tests that Muster cannot say, by their classes.
-    untranslated: BTreeMap<String, Place>,
+    untranslated: BTreeMap<String, SourcePlace>,
     /// The tests that it only comes close to.
-    inexact: BTreeMap<String, Place>,
+    inexact: BTreeMap<String, SourcePlace>,
 }
 
 impl Classes {
@@ -97,7 +97,12 @@ impl Classes {
         }
     }
 
-    pub fn read(&mut self, server: &mut Record, defined: &[Definition], import: &mut Import<'_>) {
+    pub fn read(
+        &mut self,
+        server: &mut SourceObject,
+        defined: &[Definition],
+        import: &mut Import<'_>,
+    ) {
         for mut record in server.children("client-classes", &mut import.report) {
             let own = options::definitions(&mut record, &mut import.report);
             let mut values =
@@ -111,11 +116,11 @@ impl Classes {
         self.rules.sort_by_key(|(turn, _)| *turn);
     }
 
-    fn define(&mut self, record: &mut Record, values: Values, report: &mut Report) {
+    fn define(&mut self, record: &mut SourceObject, values: Values, report: &mut MigrationReport) {
         let name = record.text("name").unwrap_or_default();
         let is_additional = record.flag("only-in-additional-list") == Some(true);
         let is_on_demand = record.flag("only-if-required") == Some(true) || is_additional;
-        let mut rule = Rule {
+        let mut rule = ScopeRule {
             name: Some(name.clone()),
             // Since Kea has called them additional, such a class needs no test.
             clients: if is_additional {
@@ -158,8 +163,8 @@ impl Classes {
         name: &str,
         text: &str,
         is_on_demand: bool,
-        place: &Place,
-        report: &mut Report,
+        place: &SourcePlace,
+        report: &mut MigrationReport,
     ) -> Clients {
         let members = |other: &str| {
             let late = self
@@ -197,7 +202,7 @@ impl Classes {
     }
 
     /// Adds a rule for each way into a class. `tested` is that for the clients of its test.
-    fn add_rules(&mut self, name: &str, tested: &Rule, report: &mut Report) {
+    fn add_rules(&mut self, name: &str, tested: &ScopeRule, report: &mut MigrationReport) {
         self.note_use_of_known(name);
         let turn = if self.depends_on_known(name) {
             Turn::TestAfterKnown
@@ -230,7 +235,7 @@ impl Classes {
         if name.starts_with(OF_PEER) {
             let text = "All clients get what the first peer gave to its share of them.";
             report.note(
-                Kind::Differs,
+                FindingKind::Differs,
                 &fields::decided_by(&tested.values),
                 &tested.place,
                 &subject,
@@ -243,7 +248,7 @@ impl Classes {
             } else {
                 tested.clone()
             };
-            self.rules.push((turn, Rule { clients, ..rule }));
+            self.rules.push((turn, ScopeRule { clients, ..rule }));
         }
     }
 
@@ -304,12 +309,12 @@ impl Classes {
     }
 
     /// The rules of the classes that are tested for each client, in their order.
-    pub fn usual_rules(&self) -> impl Iterator<Item = &Rule> {
+    pub fn usual_rules(&self) -> impl Iterator<Item = &ScopeRule> {
         self.rules.iter().map(|(_, rule)| rule)
     }
 
     /// The rule of a class that is tested only where a network requires it.
-    pub fn required_rule(&self, name: &str) -> Option<&Rule> {
+    pub fn required_rule(&self, name: &str) -> Option<&ScopeRule> {
         self.on_demand.get(name)
     }
 
@@ -330,7 +335,7 @@ impl Classes {
     }
 
     /// The fields of a class override a subnet, and its options do not.
-    pub fn write(self, server: &Place, import: &mut Import<'_>) {
+    pub fn write(self, server: &SourcePlace, import: &mut Import<'_>) {
         for rule in self.usual_rules() {
             import
                 .dhcp
@@ -339,10 +344,10 @@ impl Classes {
             import.dhcp.global.rules.extend(part_of(rule, is_option));
         }
         if let Some(clients) = self.members(DROP) {
-            import.dhcp.classes.push(Rule {
+            import.dhcp.classes.push(ScopeRule {
                 name: Some(DROP.to_owned()),
                 clients,
-                values: Values::from([(Key::Ignore, vec![1])]),
+                values: Values::from([(ScopeKey::Ignore, vec![1])]),
                 place: server.at(server.line),
             });
         }
@@ -353,30 +358,41 @@ impl Classes {
     }
 
     /// Reports those of some tests on whose classes something else depends.
-    fn report_named(&self, tests: &BTreeMap<String, Place>, text: &str, report: &mut Report) {
+    fn report_named(
+        &self,
+        tests: &BTreeMap<String, SourcePlace>,
+        text: &str,
+        report: &mut MigrationReport,
+    ) {
         for (name, place) in tests {
             if self.named.contains(name) {
                 let subject = format!("class {name}");
-                report.note(Kind::Differs, &[Field::Everything], place, &subject, text);
+                report.note(
+                    FindingKind::Differs,
+                    &[Field::Everything],
+                    place,
+                    &subject,
+                    text,
+                );
             }
         }
     }
 }
 
-pub fn is_option(key: &Key) -> bool {
-    matches!(key, Key::Option(_))
+pub fn is_option(key: &ScopeKey) -> bool {
+    matches!(key, ScopeKey::Option(_))
 }
 
 /// What a rule says about some keys, if that is anything.
-pub fn part_of(rule: &Rule, is_kept: impl Fn(&Key) -> bool) -> Option<Rule> {
+pub fn part_of(rule: &ScopeRule, is_kept: impl Fn(&ScopeKey) -> bool) -> Option<ScopeRule> {
     let mut part = rule.clone();
     part.values.retain(|key, _| is_kept(key));
     (!part.values.is_empty()).then_some(part)
 }
 
 /// The rule for clients that join its class when their lease time is already decided.
-fn after_allocation(rule: &Rule) -> Rule {
+fn after_allocation(rule: &ScopeRule) -> ScopeRule {
     let mut rule = rule.clone();
-    rule.values.remove(&Key::LeaseSecs);
+    rule.values.remove(&ScopeKey::LeaseSecs);
     rule
 }

@@ -6,7 +6,7 @@ use regex::Regex;
 
 use super::options::{code_of, unquoted};
 use crate::dhcp::clients::{Clients, PARTS_MAX};
-use crate::dhcp::comparisons::{self, NoCondition, Part, Sent, WHOLE};
+use crate::dhcp::comparisons::{self, ComparedBytes, NoCondition, Sent, WHOLE};
 use crate::dhcp::values;
 use crate::lookup;
 
@@ -75,9 +75,9 @@ pub fn read(text: &str, members: &dyn Fn(&str) -> Option<Clients>) -> Option<Tes
 /// One side of a comparison.
 enum Data {
     Constant(Vec<u8>),
-    Sent(Sent, Part),
+    Sent(Sent, ComparedBytes),
     /// Bytes as `hexstring` gives them, with this mark between them.
-    Printed(Sent, Part, String),
+    Printed(Sent, ComparedBytes, String),
     Exists(Sent),
 }
 

@@ -4,12 +4,12 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
-use super::networks::Network;
+use super::networks::KeaNetwork;
 use super::source;
 use crate::Import;
-use crate::dns_updates::{DNS_PORT, Sender, Target, TsigKey, domain};
-use crate::record::Record;
-use crate::report::Report;
+use crate::dns_updates::{DNS_PORT, Sender, TsigKey, UpdatedZone, domain};
+use crate::record::SourceObject;
+use crate::report::MigrationReport;
 
 /// Fields that are only about how kea-dhcp-ddns runs.
 const NO_EFFECT: &str = "ip-address port dns-server-timeout ncr-protocol ncr-format control-socket control-sockets \
@@ -17,8 +17,8 @@ const NO_EFFECT: &str = "ip-address port dns-server-timeout ncr-protocol ncr-for
 
 /// Reads `dhcp-ddns` of the DHCP server. `has_daemon` says whether the configuration of kea-dhcp-ddns is known.
 pub fn read_senders(
-    server: &mut Record,
-    networks: &[Network],
+    server: &mut SourceObject,
+    networks: &[KeaNetwork],
     has_daemon: bool,
     import: &mut Import<'_>,
 ) {
@@ -83,7 +83,7 @@ pub fn read_daemon(path: &Path, import: &mut Import<'_>) {
     finish(daemon, &mut import.report);
 }
 
-fn key(mut record: Record, report: &mut Report) -> TsigKey {
+fn key(mut record: SourceObject, report: &mut MigrationReport) -> TsigKey {
     let key = TsigKey {
         name: record.text("name").unwrap_or_default(),
         algorithm: record.text("algorithm").unwrap_or_default(),
@@ -95,11 +95,11 @@ fn key(mut record: Record, report: &mut Report) -> TsigKey {
 }
 
 fn targets(
-    daemon: &mut Record,
+    daemon: &mut SourceObject,
     direction: &str,
     keys: &[TsigKey],
-    report: &mut Report,
-) -> Vec<Target> {
+    report: &mut MigrationReport,
+) -> Vec<UpdatedZone> {
     let mut targets = Vec::new();
     for mut catalog in daemon.children(direction, report) {
         for record in catalog.children("ddns-domains", report) {
@@ -110,7 +110,7 @@ fn targets(
     targets
 }
 
-fn target(mut record: Record, keys: &[TsigKey], report: &mut Report) -> Target {
+fn target(mut record: SourceObject, keys: &[TsigKey], report: &mut MigrationReport) -> UpdatedZone {
     let (mut servers, mut key_name) = (Vec::new(), record.text("key-name"));
     for mut server in record.children("dns-servers", report) {
         // A server can have a key of its own. A zone has one key, so it is that of the first server.
@@ -122,7 +122,7 @@ fn target(mut record: Record, keys: &[TsigKey], report: &mut Report) -> Target {
         servers.extend(address.map(|address| SocketAddr::new(address, port)));
         finish(server, report);
     }
-    let target = Target {
+    let target = UpdatedZone {
         domain: domain(&record.text("name").unwrap_or_default()),
         servers,
         key: keys
@@ -136,7 +136,7 @@ fn target(mut record: Record, keys: &[TsigKey], report: &mut Report) -> Target {
 }
 
 /// The ledger reports the fields that nothing has taken.
-fn finish(mut record: Record, report: &mut Report) {
+fn finish(mut record: SourceObject, report: &mut MigrationReport) {
     record.skip(NO_EFFECT, report);
     report.used(&record.place);
     record.close(report);

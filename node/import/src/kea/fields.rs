@@ -3,9 +3,9 @@
 use std::net::Ipv4Addr;
 use std::str::FromStr;
 
-use crate::dhcp::{Key, Values};
-use crate::record::{self, Record};
-use crate::report::{Field, Place, Report};
+use crate::dhcp::{ScopeKey, Values};
+use crate::record::{self, SourceObject};
+use crate::report::{Field, MigrationReport, SourcePlace};
 
 const RENEWAL_TIME: Field = Field::Option(58);
 const REBINDING_TIME: Field = Field::Option(59);
@@ -22,7 +22,7 @@ const NO_EFFECT: &str = "interfaces-config control-socket control-sockets expire
     hostname-char-set hostname-char-replacement";
 
 /// Something that Kea lets a site choose, and Muster does not.
-struct Choice {
+struct KeaChoice {
     name: &'static str,
     /// The value with which Kea does what Muster does.
     same: Option<&'static str>,
@@ -30,44 +30,44 @@ struct Choice {
     instead: &'static str,
 }
 
-const CHOICES: [Choice; 7] = [
-    Choice {
+const CHOICES: [KeaChoice; 7] = [
+    KeaChoice {
         name: "renew-timer",
         same: None,
         field: RENEWAL_TIME,
         instead: TIMERS,
     },
-    Choice {
+    KeaChoice {
         name: "rebind-timer",
         same: None,
         field: REBINDING_TIME,
         instead: TIMERS,
     },
-    Choice {
+    KeaChoice {
         name: "t1-percent",
         same: Some("0.5"),
         field: RENEWAL_TIME,
         instead: TIMERS,
     },
-    Choice {
+    KeaChoice {
         name: "t2-percent",
         same: Some("0.875"),
         field: REBINDING_TIME,
         instead: TIMERS,
     },
-    Choice {
+    KeaChoice {
         name: "server-hostname",
         same: None,
         field: Field::ServerName,
         instead: "Muster leaves the field `sname` empty. Most clients take option 66 as well.",
     },
-    Choice {
+    KeaChoice {
         name: "echo-client-id",
         same: Some("true"),
         field: Field::Option(61),
         instead: "Muster repeats the identifier of each client.",
     },
-    Choice {
+    KeaChoice {
         name: "ddns-replace-client-name",
         same: Some("never"),
         field: Field::Option(12),
@@ -78,22 +78,26 @@ const CHOICES: [Choice; 7] = [
 /// The lease time, the boot server and the boot file that an object sets.
 ///
 /// The boot server 0.0.0.0 takes away one that a subnet `inherits_server`. Anywhere else it says nothing.
-pub fn values(owner: &mut Record, inherits_server: bool, report: &mut Report) -> Values {
+pub fn values(
+    owner: &mut SourceObject,
+    inherits_server: bool,
+    report: &mut MigrationReport,
+) -> Values {
     let mut values = Values::new();
     let lease = take::<u32>(owner, "valid-lifetime", Field::LeaseTime, report);
     if let Some((place, secs)) = &lease {
-        values.set(Key::LeaseSecs, secs.to_be_bytes().to_vec(), place);
+        values.set(ScopeKey::LeaseSecs, secs.to_be_bytes().to_vec(), place);
     }
     if let Some((place, server)) = take::<Ipv4Addr>(owner, "next-server", Field::NextServer, report)
     {
         if server.is_unspecified() && !inherits_server {
             report.used(&place);
         } else {
-            values.set(Key::NextServer, server.octets().to_vec(), &place);
+            values.set(ScopeKey::NextServer, server.octets().to_vec(), &place);
         }
     }
     if let Some((place, file)) = take::<String>(owner, "boot-file-name", Field::File, report) {
-        values.set(Key::File, file.into_bytes(), &place);
+        values.set(ScopeKey::File, file.into_bytes(), &place);
     }
     report_lease_limits(owner, lease.map(|(_, secs)| secs), report);
     report_choices(owner, report);
@@ -101,25 +105,29 @@ pub fn values(owner: &mut Record, inherits_server: bool, report: &mut Report) ->
 }
 
 /// Takes a text with its place. If it is something else, the ledger reports it.
-pub fn take_text(owner: &mut Record, name: &str) -> Option<(Place, String)> {
+pub fn take_text(owner: &mut SourceObject, name: &str) -> Option<(SourcePlace, String)> {
     let (place, node) = owner.take(name)?;
     Some((place, record::text_of(&node)?))
 }
 
 /// Takes a field that decides something for clients. If it cannot be parsed, the ledger reports it.
 fn take<T: FromStr>(
-    owner: &mut Record,
+    owner: &mut SourceObject,
     name: &str,
     decided: Field,
-    report: &mut Report,
-) -> Option<(Place, T)> {
+    report: &mut MigrationReport,
+) -> Option<(SourcePlace, T)> {
     let (place, node) = owner.take(name)?;
     report.decides(&place, &[decided]);
     let value = record::text_of(&node)?.parse().ok()?;
     Some((place, value))
 }
 
-fn report_lease_limits(owner: &mut Record, usual_secs: Option<u32>, report: &mut Report) {
+fn report_lease_limits(
+    owner: &mut SourceObject,
+    usual_secs: Option<u32>,
+    report: &mut MigrationReport,
+) {
     for name in ["min-valid-lifetime", "max-valid-lifetime"] {
         let Some((place, secs)) = take::<u32>(owner, name, Field::LeaseTime, report) else {
             continue;
@@ -132,7 +140,7 @@ fn report_lease_limits(owner: &mut Record, usual_secs: Option<u32>, report: &mut
     }
 }
 
-fn report_choices(owner: &mut Record, report: &mut Report) {
+fn report_choices(owner: &mut SourceObject, report: &mut MigrationReport) {
     for choice in CHOICES {
         let Some((place, value)) = take::<String>(owner, choice.name, choice.field, report) else {
             continue;
@@ -149,13 +157,13 @@ fn report_choices(owner: &mut Record, report: &mut Report) {
 }
 
 /// Ends an object that is translated. The ledger reports the fields that nothing has taken.
-pub fn finish(mut record: Record, report: &mut Report) {
+pub fn finish(mut record: SourceObject, report: &mut MigrationReport) {
     record.skip(NO_EFFECT, report);
     record.close(report);
 }
 
 /// Marks values that Kea gives to nobody either.
-pub fn mark_unused(values: &Values, report: &mut Report) {
+pub fn mark_unused(values: &Values, report: &mut MigrationReport) {
     for (_, source) in values.sources() {
         report.used(source);
     }

@@ -5,11 +5,11 @@ use std::net::Ipv4Addr;
 
 use muster_model::{Mac, Octets, Reservation, TextOctets};
 
-use super::networks::{Network, Reader, Settings};
+use super::networks::{KeaNetwork, KeaNetworkReader, Settings};
 use super::{fields, options};
-use crate::dhcp::{HOST_NAME, Host, Key, values};
-use crate::record::Record;
-use crate::report::{Field, Kind, Report};
+use crate::dhcp::{HOST_NAME, ImportedHost, ScopeKey, values};
+use crate::record::SourceObject;
+use crate::report::{Field, FindingKind, MigrationReport};
 use crate::{lookup, site};
 
 /// The fields that say whom a reservation is for. It has one of them.
@@ -18,7 +18,7 @@ const IDENTIFIERS: [&str; 5] = ["hw-address", "client-id", "circuit-id", "duid",
 /// A reservation of Kea. It need not have an address.
 #[derive(Clone)]
 pub struct Reserved {
-    pub host: Host,
+    pub host: ImportedHost,
     /// What the report calls it.
     pub subject: String,
     pub classes: Vec<String>,
@@ -56,14 +56,20 @@ impl Reserved {
         self.classes.iter().map(group).collect()
     }
 
-    pub fn note(&self, kind: Kind, fields: &[Field], text: &str, report: &mut Report) {
+    pub fn note(
+        &self,
+        kind: FindingKind,
+        fields: &[Field],
+        text: &str,
+        report: &mut MigrationReport,
+    ) {
         report.note(kind, fields, &self.host.place, &self.subject, text);
     }
 
-    pub fn report_as_ignored(&self, report: &mut Report) {
+    pub fn report_as_ignored(&self, report: &mut MigrationReport) {
         let text = "Kea does not use this reservation, so it is left out. See `reservations-global`, \
             `reservations-in-subnet` and `host-reservation-identifiers`.";
-        self.note(Kind::Check, &[], text, report);
+        self.note(FindingKind::Check, &[], text, report);
         report.used(&self.host.place);
         fields::mark_unused(&self.host.scope.values, report);
     }
@@ -71,9 +77,9 @@ impl Reserved {
 
 /// None if the report says why there is none.
 pub fn read(
-    mut record: Record,
+    mut record: SourceObject,
     settings: &Settings,
-    reader: &mut Reader<'_, '_>,
+    reader: &mut KeaNetworkReader<'_, '_>,
 ) -> Option<Reserved> {
     let is_searched = |name: &String| record.has(name);
     let is_used = reader.identifiers.is_empty() || reader.identifiers.iter().any(is_searched);
@@ -92,7 +98,7 @@ pub fn read(
     values.add(fields::values(&mut record, false, report));
     // In Kea the name overrides the option.
     if let Some(name) = &host.owner.name
-        && let Some(option) = values.get_mut(&Key::Option(HOST_NAME))
+        && let Some(option) = values.get_mut(&ScopeKey::Option(HOST_NAME))
     {
         *option = name.clone().into_bytes();
     }
@@ -109,7 +115,7 @@ pub fn read(
     is_used.then_some(reserved)
 }
 
-fn subject_of(record: &Record) -> String {
+fn subject_of(record: &SourceObject) -> String {
     let text_in = |name: &str| record.peek(name).filter(|text| !text.is_empty());
     let mut names = ["ip-address", "hostname"].into_iter().chain(IDENTIFIERS);
     format!(
@@ -119,7 +125,11 @@ fn subject_of(record: &Record) -> String {
 }
 
 /// A host with its owner and its address. None if Muster cannot tell its client from others.
-fn identified(record: &mut Record, subject: &str, report: &mut Report) -> Option<Host> {
+fn identified(
+    record: &mut SourceObject,
+    subject: &str,
+    report: &mut MigrationReport,
+) -> Option<ImportedHost> {
     let place = record.place.clone();
     report.decides(&place, &[Field::Everything]);
     let mut addresses = Vec::new();
@@ -156,16 +166,16 @@ fn identified(record: &mut Record, subject: &str, report: &mut Report) -> Option
         report.left_out(&place, subject, text);
         return None;
     }
-    Some(Host {
+    Some(ImportedHost {
         owner,
         addresses,
         place,
-        ..Host::default()
+        ..ImportedHost::default()
     })
 }
 
 /// An identifier, which is hexadecimal or a text in single quotes.
-fn bytes_in(record: &mut Record, name: &str) -> Option<Vec<u8>> {
+fn bytes_in(record: &mut SourceObject, name: &str) -> Option<Vec<u8>> {
     let text = record.text(name)?;
     options::unquoted(&text)
         .map(Vec::from)
@@ -186,8 +196,8 @@ fn qualified(name: &str, suffix: Option<&str>) -> String {
 /// Gives each global reservation to the subnets in which it counts. Returns those without an address that count in all.
 pub fn distribute(
     global: Vec<Reserved>,
-    networks: &mut [Network],
-    report: &mut Report,
+    networks: &mut [KeaNetwork],
+    report: &mut MigrationReport,
 ) -> Vec<Reserved> {
     let own_macs = Vec::from_iter(networks.iter().map(macs_of));
     let count = networks.len();
@@ -220,7 +230,7 @@ pub fn distribute(
     everywhere
 }
 
-fn macs_of(network: &Network) -> BTreeSet<Mac> {
+fn macs_of(network: &KeaNetwork) -> BTreeSet<Mac> {
     network
         .hosts
         .iter()
@@ -231,8 +241,8 @@ fn macs_of(network: &Network) -> BTreeSet<Mac> {
 fn give_to_its_subnet(
     reserved: Reserved,
     address: Ipv4Addr,
-    takers: Vec<&mut Network>,
-    report: &mut Report,
+    takers: Vec<&mut KeaNetwork>,
+    report: &mut MigrationReport,
 ) {
     let has_others = takers.len() > 1;
     let Some(network) = takers
@@ -241,12 +251,12 @@ fn give_to_its_subnet(
     else {
         let text =
             "No subnet that uses this global reservation has its address, so it is left out.";
-        reserved.note(Kind::LeftOut, &[Field::Everything], text, report);
+        reserved.note(FindingKind::LeftOut, &[Field::Everything], text, report);
         return;
     };
     if has_others {
         let text = "This global reservation counts only in the subnet of its address. Elsewhere the client is unknown.";
-        reserved.note(Kind::Differs, &[Field::Everything], text, report);
+        reserved.note(FindingKind::Differs, &[Field::Everything], text, report);
     }
     network.hosts.push(reserved);
 }

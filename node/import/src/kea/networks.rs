@@ -6,18 +6,18 @@ use muster_model::{Match, Pool};
 use super::fields;
 use super::hosts::{self, Reserved};
 use super::options::{self, Definition};
-use crate::dhcp::{Key, Values};
-use crate::record::{self, Record};
-use crate::report::{Field, Kind, Place, Report};
+use crate::dhcp::{ScopeKey, Values};
+use crate::record::{self, SourceObject};
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
 use crate::{Import, lookup};
 
 /// The older and the newer name of the list of classes that are tested on demand.
 const REQUIRED_CLASSES: [&str; 2] = ["require-client-classes", "evaluate-additional-classes"];
 
 /// A subnet of Kea.
-pub struct Network {
+pub struct KeaNetwork {
     pub cidr: Ipv4Net,
-    pub place: Place,
+    pub place: SourcePlace,
     pub settings: Settings,
     pub ranges: Vec<Range>,
     pub hosts: Vec<Reserved>,
@@ -26,7 +26,7 @@ pub struct Network {
 /// A pool of Kea.
 pub struct Range {
     pub pool: Pool,
-    pub place: Place,
+    pub place: SourcePlace,
     pub guard: Option<Guard>,
     pub options: Values,
 }
@@ -35,14 +35,14 @@ pub struct Range {
 #[derive(Clone)]
 pub struct Guard {
     pub classes: Vec<String>,
-    pub place: Place,
+    pub place: SourcePlace,
 }
 
 /// The relays for whose clients a network is.
 #[derive(Clone)]
 struct Relays {
     addresses: Vec<String>,
-    place: Place,
+    place: SourcePlace,
 }
 
 /// What the server hands down to shared networks, and these to their subnets.
@@ -68,7 +68,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    pub fn of_server(server: &mut Record, values: &Values) -> Self {
+    pub fn of_server(server: &mut SourceObject, values: &Values) -> Self {
         let mut settings = Self {
             values: Values::new(),
             link_guard: None,
@@ -80,7 +80,7 @@ impl Settings {
             uses_own_hosts: true,
             suffix: None,
             sends_updates: true,
-            has_next_server: values.contains_key(&Key::NextServer),
+            has_next_server: values.contains_key(&ScopeKey::NextServer),
             relays: None,
         };
         settings.read_switches(server);
@@ -88,7 +88,7 @@ impl Settings {
     }
 
     /// Reads the fields that all three levels have.
-    fn read_switches(&mut self, owner: &mut Record) {
+    fn read_switches(&mut self, owner: &mut SourceObject) {
         if let Some(uses_id) = owner.flag("match-client-id") {
             self.matching = if uses_id { Match::Auto } else { Match::Mac };
         }
@@ -113,15 +113,15 @@ impl Settings {
 }
 
 /// Reads the networks and the reservations of a server.
-pub struct Reader<'a, 'b> {
+pub struct KeaNetworkReader<'a, 'b> {
     pub import: &'a mut Import<'b>,
     pub defined: &'a [Definition],
     /// The fields by which Kea finds reservations. Empty stands for all.
     pub identifiers: Vec<String>,
 }
 
-impl Reader<'_, '_> {
-    pub fn networks(&mut self, server: &mut Record, of_server: &Settings) -> Vec<Network> {
+impl KeaNetworkReader<'_, '_> {
+    pub fn networks(&mut self, server: &mut SourceObject, of_server: &Settings) -> Vec<KeaNetwork> {
         let mut all = Vec::new();
         for mut shared in server.children("shared-networks", &mut self.import.report) {
             let mut settings = self.settings(&mut shared, of_server);
@@ -143,7 +143,7 @@ impl Reader<'_, '_> {
     }
 
     /// What a shared network or a subnet makes of the settings that it inherits.
-    fn settings(&mut self, owner: &mut Record, inherited: &Settings) -> Settings {
+    fn settings(&mut self, owner: &mut SourceObject, inherited: &Settings) -> Settings {
         let mut settings = inherited.clone();
         settings.read_switches(owner);
         settings
@@ -153,7 +153,7 @@ impl Reader<'_, '_> {
         settings
             .values
             .add(fields::values(owner, inherited.has_next_server, report));
-        settings.has_next_server |= settings.values.contains_key(&Key::NextServer);
+        settings.has_next_server |= settings.values.contains_key(&ScopeKey::NextServer);
         if inherited.shared_network.is_some() {
             settings.subnet_guard = guard_of(owner);
         } else {
@@ -168,7 +168,7 @@ impl Reader<'_, '_> {
         settings
     }
 
-    fn subnets(&mut self, owner: &mut Record, inherited: &Settings) -> Vec<Network> {
+    fn subnets(&mut self, owner: &mut SourceObject, inherited: &Settings) -> Vec<KeaNetwork> {
         let records = owner.children("subnet4", &mut self.import.report);
         let subnets = records
             .into_iter()
@@ -176,7 +176,7 @@ impl Reader<'_, '_> {
         subnets.collect()
     }
 
-    fn subnet(&mut self, mut record: Record, inherited: &Settings) -> Option<Network> {
+    fn subnet(&mut self, mut record: SourceObject, inherited: &Settings) -> Option<KeaNetwork> {
         let text = record.text("subnet").unwrap_or_default();
         let Ok(cidr) = text.trim().parse::<Ipv4Net>() else {
             let report = &mut self.import.report;
@@ -197,7 +197,7 @@ impl Reader<'_, '_> {
         }
         let place = record.place.clone();
         fields::finish(record, &mut self.import.report);
-        Some(Network {
+        Some(KeaNetwork {
             cidr: cidr.trunc(),
             place,
             settings,
@@ -206,7 +206,7 @@ impl Reader<'_, '_> {
         })
     }
 
-    fn range(&mut self, mut record: Record) -> Option<Range> {
+    fn range(&mut self, mut record: SourceObject) -> Option<Range> {
         let text = record.text("pool").unwrap_or_default();
         let Some(pool) = pool_of(&text) else {
             let report = &mut self.import.report;
@@ -229,7 +229,7 @@ impl Reader<'_, '_> {
             if let Some((place, _)) = record.take(name) {
                 let text = "The clients of this pool do not get what these classes give. Require them in the subnet.";
                 let decided = [Field::AnyOption, Field::NextServer, Field::File];
-                report.note(Kind::LeftOut, &decided, &place, name, text);
+                report.note(FindingKind::LeftOut, &decided, &place, name, text);
             }
         }
         fields::finish(record, report);
@@ -237,7 +237,7 @@ impl Reader<'_, '_> {
     }
 
     /// The reservations of a subnet or of the server.
-    pub fn reservations(&mut self, owner: &mut Record, settings: &Settings) -> Vec<Reserved> {
+    pub fn reservations(&mut self, owner: &mut SourceObject, settings: &Settings) -> Vec<Reserved> {
         let records = owner.children("reservations", &mut self.import.report);
         let hosts = records
             .into_iter()
@@ -259,7 +259,7 @@ fn pool_of(text: &str) -> Option<Pool> {
 }
 
 /// Newer versions have a list in the place of one class.
-fn guard_of(owner: &mut Record) -> Option<Guard> {
+fn guard_of(owner: &mut SourceObject) -> Option<Guard> {
     let (place, node) = owner
         .take("client-class")
         .or_else(|| owner.take("client-classes"))?;
@@ -268,7 +268,7 @@ fn guard_of(owner: &mut Record) -> Option<Guard> {
     Some(Guard { classes, place })
 }
 
-fn relays_of(owner: &mut Record, report: &mut Report) -> Option<Relays> {
+fn relays_of(owner: &mut SourceObject, report: &mut MigrationReport) -> Option<Relays> {
     let mut relay = owner.children("relay", report).pop()?;
     let addresses = [relay.texts("ip-addresses"), relay.texts("ip-address")].concat();
     let place = relay.place.clone();
@@ -278,7 +278,7 @@ fn relays_of(owner: &mut Record, report: &mut Report) -> Option<Relays> {
 }
 
 /// Muster needs no list of relays if their addresses are in one of the subnets of the `link`.
-fn report_relays(network: &Network, link: &[Ipv4Net], report: &mut Report) {
+fn report_relays(network: &KeaNetwork, link: &[Ipv4Net], report: &mut MigrationReport) {
     let Some(relays) = &network.settings.relays else {
         return;
     };
@@ -291,7 +291,7 @@ fn report_relays(network: &Network, link: &[Ipv4Net], report: &mut Report) {
             let advice = "Muster chooses the subnet that has the relay's address. Give that subnet and this one the \
                 same `shared_network`.";
             report.note(
-                Kind::Differs,
+                FindingKind::Differs,
                 &[Field::Everything],
                 &relays.place,
                 &format!("relay {text}"),

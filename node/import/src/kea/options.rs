@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use super::fields;
 use crate::Import;
 use crate::dhcp::values::{self, Item, Type};
-use crate::dhcp::{ForcedOption, Key, VENDOR_OPTIONS, Values};
-use crate::record::Record;
-use crate::report::{Field, Kind, Place, Report};
+use crate::dhcp::{ForcedOption, ScopeKey, VENDOR_OPTIONS, Values};
+use crate::record::SourceObject;
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
 
 const USUAL_SPACE: &str = "dhcp4";
 const VENDOR_SPACE: &str = "vendor-encapsulated-options-space";
@@ -75,7 +75,7 @@ pub struct Definition {
     holds: Option<String>,
 }
 
-pub fn definitions(owner: &mut Record, report: &mut Report) -> Vec<Definition> {
+pub fn definitions(owner: &mut SourceObject, report: &mut MigrationReport) -> Vec<Definition> {
     let mut all = Vec::new();
     for mut record in owner.children("option-def", report) {
         // Without a code it stays unmarked, and is reported.
@@ -100,7 +100,7 @@ pub fn definitions(owner: &mut Record, report: &mut Report) -> Vec<Definition> {
     all
 }
 
-fn space_of(record: &mut Record) -> String {
+fn space_of(record: &mut SourceObject) -> String {
     record
         .text("space")
         .unwrap_or_else(|| USUAL_SPACE.to_owned())
@@ -121,8 +121,8 @@ fn type_named(word: &str) -> Option<Type> {
 }
 
 /// An item of `option-data`.
-struct Entry {
-    place: Place,
+struct KeaOptionData {
+    place: SourcePlace,
     subject: String,
     space: String,
     code: u8,
@@ -136,11 +136,11 @@ struct Entry {
 }
 
 /// The options of a subnet, a class or another owner.
-pub fn read(owner: &mut Record, defined: &[Definition], import: &mut Import<'_>) -> Values {
+pub fn read(owner: &mut SourceObject, defined: &[Definition], import: &mut Import<'_>) -> Values {
     let mut options = Vec::new();
-    let mut spaces = BTreeMap::<String, Vec<Entry>>::new();
+    let mut spaces = BTreeMap::<String, Vec<KeaOptionData>>::new();
     for record in owner.children("option-data", &mut import.report) {
-        match Entry::read(record, defined, &mut import.report) {
+        match KeaOptionData::read(record, defined, &mut import.report) {
             Some(entry) if entry.space == USUAL_SPACE => options.push(entry),
             Some(entry) => spaces.entry(entry.space.clone()).or_default().push(entry),
             None => {}
@@ -155,7 +155,7 @@ pub fn read(owner: &mut Record, defined: &[Definition], import: &mut Import<'_>)
         let text = "No option beside this sub-option contains its space, so clients do not get it.";
         let report = &mut import.report;
         report.note(
-            Kind::LeftOut,
+            FindingKind::LeftOut,
             &[Field::AnyOption],
             &part.place,
             &part.subject,
@@ -166,8 +166,13 @@ pub fn read(owner: &mut Record, defined: &[Definition], import: &mut Import<'_>)
 }
 
 /// Sets an option with its sub-options. Kea takes only those that stand in the same list.
-fn set(values: &mut Values, option: &Entry, mut parts: Vec<Entry>, import: &mut Import<'_>) {
-    let key = Key::Option(option.code);
+fn set(
+    values: &mut Values,
+    option: &KeaOptionData,
+    mut parts: Vec<KeaOptionData>,
+    import: &mut Import<'_>,
+) {
+    let key = ScopeKey::Option(option.code);
     for entry in parts.iter().chain([option]) {
         import.report.decides(&entry.place, &[key.field()]);
     }
@@ -195,8 +200,12 @@ fn set(values: &mut Values, option: &Entry, mut parts: Vec<Entry>, import: &mut 
     values.set(key, bytes, &option.place);
 }
 
-impl Entry {
-    fn read(mut record: Record, defined: &[Definition], report: &mut Report) -> Option<Self> {
+impl KeaOptionData {
+    fn read(
+        mut record: SourceObject,
+        defined: &[Definition],
+        report: &mut MigrationReport,
+    ) -> Option<Self> {
         let name = record.text("name").unwrap_or_default();
         let number = record.parsed::<u8>("code");
         let space = space_of(&mut record);
@@ -212,7 +221,7 @@ impl Entry {
             let text =
                 "Muster does not know this option, and clients do not get it. Give it a `code`.";
             report.note(
-                Kind::LeftOut,
+                FindingKind::LeftOut,
                 &[Field::AnyOption],
                 &record.place,
                 &subject,
@@ -231,7 +240,7 @@ impl Entry {
         if let Some((place, _)) = record.take("client-classes") {
             let text = "Clients of other classes get this option too. Move it into a class.";
             report.note(
-                Kind::LeftOut,
+                FindingKind::LeftOut,
                 &[Field::Option(code)],
                 &place,
                 &subject,
@@ -278,7 +287,7 @@ impl Entry {
 }
 
 /// The values in `data`, and their types. Without a definition, and so without `types`, it is hexadecimal.
-fn data_of(record: &mut Record, types: Option<&[Type]>) -> (Vec<Type>, Vec<Item>) {
+fn data_of(record: &mut SourceObject, types: Option<&[Type]>) -> (Vec<Type>, Vec<Item>) {
     let data = record.text("data");
     let is_list = record.flag("csv-format") != Some(false);
     let Some(data) = data else {

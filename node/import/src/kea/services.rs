@@ -1,7 +1,7 @@
 //! What Kea does beside its own rules: hooks and databases.
 
-use crate::record::Record;
-use crate::report::{Field, Kind, Report};
+use crate::record::SourceObject;
+use crate::report::{Field, FindingKind, MigrationReport};
 
 /// Hooks that only give commands or statistics to operators.
 const PASSIVE_HOOKS: [&str; 6] = [
@@ -23,7 +23,7 @@ const DATABASES: [(&str, Field); 4] = [
     ("config-control", Field::Everything),
 ];
 
-pub fn report(server: &mut Record, report: &mut Report) {
+pub fn report(server: &mut SourceObject, report: &mut MigrationReport) {
     for hook in server.children("hooks-libraries", report) {
         report_hook(hook, report);
     }
@@ -33,14 +33,14 @@ pub fn report(server: &mut Record, report: &mut Report) {
                 report.no_effect(&database.place, name);
             } else {
                 let text = "What is in a database is not read. Export it to files first.";
-                report.note(Kind::LeftOut, &[field], &database.place, name, text);
+                report.note(FindingKind::LeftOut, &[field], &database.place, name, text);
             }
             database.discard(report);
         }
     }
 }
 
-fn report_hook(mut hook: Record, report: &mut Report) {
+fn report_hook(mut hook: SourceObject, report: &mut MigrationReport) {
     let library = hook.text("library").unwrap_or_default();
     let file = library.rsplit('/').next().unwrap_or_default();
     if PASSIVE_HOOKS.contains(&file) {
@@ -51,7 +51,7 @@ fn report_hook(mut hook: Record, report: &mut Report) {
     } else {
         let text = "A hook can change any answer, and Muster runs none. Check the result with `muster dhcp compare`.";
         report.note(
-            Kind::LeftOut,
+            FindingKind::LeftOut,
             &[Field::Everything],
             &hook.place,
             &library,

@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use muster_input::file;
-use muster_input::read::{self, Node};
+use muster_input::read::{self, InputNode};
 use regex::Regex;
 
 use crate::files::{self, Text};
-use crate::record::{self, Record};
-use crate::report::{Place, Report};
-use crate::{Error, Import};
+use crate::record::{self, SourceObject};
+use crate::report::{MigrationReport, SourcePlace};
+use crate::{Import, ImportError};
 
 /// Strings, comments, includes and bare words. The first two are found only so that nothing in them is changed.
 static TOKEN: LazyLock<Option<Regex>> = LazyLock::new(|| {
@@ -24,7 +24,7 @@ static TOKEN: LazyLock<Option<Regex>> = LazyLock::new(|| {
 });
 
 /// The named files, and those in the named directories that configure a server.
-pub fn main_files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Error> {
+pub fn main_files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, ImportError> {
     let has_server = |path: &PathBuf| files::glance(path).contains("\"Dhcp4\"");
     let mut found = Vec::new();
     for path in paths {
@@ -44,7 +44,11 @@ pub fn is_of_ddns(path: &Path) -> bool {
 }
 
 /// The object of a daemon in a file, such as `Dhcp4`. It is entered into the ledger.
-pub fn daemon(path: &Path, name: &str, import: &mut Import<'_>) -> Result<Record, Error> {
+pub fn daemon(
+    path: &Path,
+    name: &str,
+    import: &mut Import<'_>,
+) -> Result<SourceObject, ImportError> {
     let mut joined = Joined::default();
     let start = joined.add_file(path, None, import)?;
     let documents = joined.documents(&start)?;
@@ -63,8 +67,13 @@ pub fn daemon(path: &Path, name: &str, import: &mut Import<'_>) -> Result<Record
 }
 
 /// The daemon in a configuration, or in an answer to `config-get`.
-fn daemon_in(document: Node, name: &str, file: &Place, report: &mut Report) -> Option<Record> {
-    let mut outer = Record::of(record::items_of(document).into_iter().next()?, file)?;
+fn daemon_in(
+    document: InputNode,
+    name: &str,
+    file: &SourcePlace,
+    report: &mut MigrationReport,
+) -> Option<SourceObject> {
+    let mut outer = SourceObject::of(record::items_of(document).into_iter().next()?, file)?;
     if let Some(arguments) = outer.records("arguments").pop() {
         outer = arguments;
     }
@@ -80,7 +89,7 @@ fn daemon_in(document: Node, name: &str, file: &Place, report: &mut Report) -> O
 struct Joined {
     text: String,
     /// Where each line of the text is from.
-    lines: Vec<Place>,
+    lines: Vec<SourcePlace>,
 }
 
 impl Joined {
@@ -88,9 +97,9 @@ impl Joined {
     fn add_file(
         &mut self,
         path: &Path,
-        from: Option<&Place>,
+        from: Option<&SourcePlace>,
         import: &mut Import<'_>,
-    ) -> Result<Place, Error> {
+    ) -> Result<SourcePlace, ImportError> {
         let file = import.files.open(path, from)?;
         let mut line = 1;
         let mut copied = 0;
@@ -119,7 +128,7 @@ impl Joined {
         Ok(file.at(1))
     }
 
-    fn begin_line(&mut self, place: Place) {
+    fn begin_line(&mut self, place: SourcePlace) {
         if !self.lines.is_empty() {
             self.text.push('\n');
         }
@@ -137,7 +146,7 @@ impl Joined {
         }
     }
 
-    fn documents(&self, start: &Place) -> Result<Vec<Node>, Error> {
+    fn documents(&self, start: &SourcePlace) -> Result<Vec<InputNode>, ImportError> {
         read::documents(self.text.as_bytes()).map_err(|faults| {
             let mut messages = Vec::new();
             for fault in faults {
@@ -148,7 +157,7 @@ impl Joined {
                     fault.problem
                 ));
             }
-            Error::Usage(file::lines(&messages))
+            ImportError::Usage(file::lines(&messages))
         })
     }
 }
@@ -162,9 +171,9 @@ fn included(token: &str) -> Option<&str> {
 fn find(
     named: &str,
     from: &Path,
-    include: &Place,
+    include: &SourcePlace,
     import: &mut Import<'_>,
-) -> Result<PathBuf, Error> {
+) -> Result<PathBuf, ImportError> {
     let found = import.files.find(named, from, include, &mut import.report);
     found.ok_or_else(|| include.refusal(&format!("{named} is missing; copy it, and give --root")))
 }

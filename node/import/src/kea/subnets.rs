@@ -7,15 +7,17 @@ use muster_model::Mac;
 use super::classes::{Classes, DROP, is_option, part_of};
 use super::fields;
 use super::hosts::Reserved;
-use super::networks::{Guard, Network, Range, Settings};
+use super::networks::{Guard, KeaNetwork, Range, Settings};
 use crate::Import;
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{HOST_NAME, Host, Key, Rule, Scope, Service, Subnet, Values};
-use crate::report::{Field, Kind, Report};
+use crate::dhcp::{
+    HOST_NAME, ImportedHost, OldDhcpService, Scope, ScopeKey, ScopeRule, Subnet, Values,
+};
+use crate::report::{Field, FindingKind, MigrationReport};
 
 /// `everywhere` are the reservations without an address that count in all networks.
 pub fn write(
-    networks: Vec<Network>,
+    networks: Vec<KeaNetwork>,
     everywhere: Vec<Reserved>,
     classes: &mut Classes,
     import: &mut Import<'_>,
@@ -50,7 +52,7 @@ pub fn write(
     }
 }
 
-fn guards_of(network: &Network) -> impl Iterator<Item = &Guard> {
+fn guards_of(network: &KeaNetwork) -> impl Iterator<Item = &Guard> {
     let settings = &network.settings;
     let of_ranges = network
         .ranges
@@ -63,7 +65,7 @@ fn guards_of(network: &Network) -> impl Iterator<Item = &Guard> {
         .chain(of_ranges)
 }
 
-fn subnet_of(network: &Network, classes: &Classes, report: &mut Report) -> Subnet {
+fn subnet_of(network: &KeaNetwork, classes: &Classes, report: &mut MigrationReport) -> Subnet {
     let settings = &network.settings;
     let mut rules = Vec::new();
     if let Some(guard) = &settings.link_guard {
@@ -92,12 +94,16 @@ fn subnet_of(network: &Network, classes: &Classes, report: &mut Report) -> Subne
         pools,
         matching: settings.matching,
         shared_network: settings.shared_network.clone(),
-        ..Subnet::new(network.cidr, Service::Addresses, network.place.clone())
+        ..Subnet::new(
+            network.cidr,
+            OldDhcpService::Addresses,
+            network.place.clone(),
+        )
     }
 }
 
 /// The clients that a guard lets through.
-fn permitted(guard: Option<&Guard>, classes: &Classes, report: &mut Report) -> Clients {
+fn permitted(guard: Option<&Guard>, classes: &Classes, report: &mut MigrationReport) -> Clients {
     let Some(guard) = guard else {
         return Clients::EVERYONE;
     };
@@ -108,7 +114,7 @@ fn permitted(guard: Option<&Guard>, classes: &Classes, report: &mut Report) -> C
         } else {
             let text = "The file does not say who is in this class, so nobody is.";
             report.note(
-                Kind::Differs,
+                FindingKind::Differs,
                 &[Field::Address],
                 &guard.place,
                 &format!("class {name}"),
@@ -121,7 +127,7 @@ fn permitted(guard: Option<&Guard>, classes: &Classes, report: &mut Report) -> C
 }
 
 /// The rule for the clients for which Kea finds no subnet.
-fn refusal(guard: &Guard, classes: &Classes, report: &mut Report) -> Rule {
+fn refusal(guard: &Guard, classes: &Classes, report: &mut MigrationReport) -> ScopeRule {
     for name in guard
         .classes
         .iter()
@@ -129,35 +135,40 @@ fn refusal(guard: &Guard, classes: &Classes, report: &mut Report) -> Rule {
     {
         let text = "Muster answers all clients of this class. Kea may choose the network before it knows them.";
         report.note(
-            Kind::Differs,
+            FindingKind::Differs,
             &[Field::Answer],
             &guard.place,
             &format!("class {name}"),
             text,
         );
     }
-    Rule {
+    ScopeRule {
         name: Some("others".to_owned()),
         clients: permitted(Some(guard), classes, report).negated(),
-        values: Values::from([(Key::Ignore, vec![1])]),
+        values: Values::from([(ScopeKey::Ignore, vec![1])]),
         place: guard.place.clone(),
     }
 }
 
 /// The options of a pool. In Muster they cannot depend on the address that a client gets.
-fn pool_rule(range: &Range, clients: &Clients, has_other_pools: bool, report: &mut Report) -> Rule {
+fn pool_rule(
+    range: &Range,
+    clients: &Clients,
+    has_other_pools: bool,
+    report: &mut MigrationReport,
+) -> ScopeRule {
     if has_other_pools {
         let text = "All clients without a reservation that may use this pool get its options, whichever address they have.";
         let decided = fields::decided_by(&range.options);
         report.note(
-            Kind::Differs,
+            FindingKind::Differs,
             &decided,
             &range.place,
             &format!("pool {}", range.pool),
             text,
         );
     }
-    Rule {
+    ScopeRule {
         name: Some("in-pool".to_owned()),
         clients: clients.clone().and(Clients::reserved().negated()),
         values: range.options.clone(),
@@ -166,14 +177,18 @@ fn pool_rule(range: &Range, clients: &Clients, has_other_pools: bool, report: &m
 }
 
 /// The rules of the classes that a subnet requires. Clients join these last, so the other classes override them.
-fn required_rules(settings: &Settings, classes: &Classes, report: &mut Report) -> Vec<Rule> {
-    let mut required = Vec::<Rule>::new();
+fn required_rules(
+    settings: &Settings,
+    classes: &Classes,
+    report: &mut MigrationReport,
+) -> Vec<ScopeRule> {
+    let mut required = Vec::<ScopeRule>::new();
     for rule in settings
         .required
         .iter()
         .filter_map(|name| classes.required_rule(name))
     {
-        let is_overridden = |key: &Key| is_option(key) && settings.values.contains_key(key);
+        let is_overridden = |key: &ScopeKey| is_option(key) && settings.values.contains_key(key);
         if let Some(overridden) = part_of(rule, is_overridden) {
             fields::mark_unused(&overridden.values, report);
         }
@@ -193,7 +208,7 @@ fn required_rules(settings: &Settings, classes: &Classes, report: &mut Report) -
 }
 
 /// A host gets the options of the pool that has its address.
-fn with_address(reserved: Reserved, ranges: &[Range]) -> Host {
+fn with_address(reserved: Reserved, ranges: &[Range]) -> ImportedHost {
     let groups = reserved.groups();
     let mut host = reserved.host;
     for group in &groups {
@@ -212,12 +227,12 @@ fn with_address(reserved: Reserved, ranges: &[Range]) -> Host {
 }
 
 /// A reservation without an address counts only in its subnet, so it is a rule there.
-fn roaming_rule(host: &Host, mac: Mac) -> Rule {
+fn roaming_rule(host: &ImportedHost, mac: Mac) -> ScopeRule {
     let mut values = host.scope.values.clone();
     if let Some(name) = &host.owner.name {
-        values.insert(Key::Option(HOST_NAME), name.clone().into_bytes());
+        values.insert(ScopeKey::Option(HOST_NAME), name.clone().into_bytes());
     }
-    Rule {
+    ScopeRule {
         name: host.owner.name.clone(),
         clients: Clients::macs(vec![mac.into()]),
         values,
@@ -230,11 +245,11 @@ fn report_roaming(
     reserved: &Reserved,
     has_other_subnets: bool,
     classes: &Classes,
-    report: &mut Report,
+    report: &mut MigrationReport,
 ) {
     if has_other_subnets && (classes.tell_known_clients() || !reserved.classes.is_empty()) {
         let text = "It has no address, so its client is in `KNOWN` and in its classes in all subnets, not only here.";
-        reserved.note(Kind::Differs, &[Field::Everything], text, report);
+        reserved.note(FindingKind::Differs, &[Field::Everything], text, report);
     }
     let mut overridden = Vec::new();
     for key in reserved
@@ -253,19 +268,19 @@ fn report_roaming(
     }
     if !overridden.is_empty() {
         let text = "It has no address, so the classes of its client override its boot server and its boot file.";
-        reserved.note(Kind::Differs, &overridden, text, report);
+        reserved.note(FindingKind::Differs, &overridden, text, report);
     }
 }
 
-fn report_classes(reserved: &Reserved, classes: &Classes, report: &mut Report) {
+fn report_classes(reserved: &Reserved, classes: &Classes, report: &mut MigrationReport) {
     let contested = classes.contested(&reserved.classes);
     if !contested.is_empty() {
         let text = "Its classes count in the order in which they are defined, not in the order of its list.";
-        reserved.note(Kind::Differs, &contested, text, report);
+        reserved.note(FindingKind::Differs, &contested, text, report);
     }
     if reserved.joins_late && reserved.classes.iter().any(|class| class == DROP) {
         let text = "In a shared network Kea looks at `DROP` before it adds the classes of a reservation. The client \
             is served, as before.";
-        reserved.note(Kind::Check, &[Field::Answer], text, report);
+        reserved.note(FindingKind::Check, &[Field::Answer], text, report);
     }
 }

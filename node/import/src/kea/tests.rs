@@ -5,17 +5,17 @@
 use muster_model::Object;
 use serde_json::{Value, json};
 
-use crate::{Field, Finding, Kind, Options, Source};
+use crate::{Field, Finding, FindingKind, ImportSource, MigrationOptions};
 
 const MAC: &str = "02:00:00:00:00:0a";
 
 /// The fields of all objects, and the findings.
-struct Site {
+struct KeaTestImport {
     objects: Vec<Value>,
     findings: Vec<Finding>,
 }
 
-impl Site {
+impl KeaTestImport {
     /// Of the object `Dhcp4`.
     fn of(server: Value) -> Self {
         Self::of_files(&[("main.conf", &json!({ "Dhcp4": server }).to_string())])
@@ -27,10 +27,10 @@ impl Site {
         for (name, text) in files {
             std::fs::write(dir.path().join(name), text).unwrap();
         }
-        let options = Options {
+        let options = MigrationOptions {
             root: Some(dir.path().to_owned()),
             offline: true,
-            ..Options::new(Source::Kea, vec![dir.path().join(files[0].0)])
+            ..MigrationOptions::new(ImportSource::Kea, vec![dir.path().join(files[0].0)])
         };
         let imported = crate::import(&options).unwrap();
         let objects = imported.objects.iter().map(Object::fields);
@@ -57,9 +57,10 @@ impl Site {
     }
 
     /// The findings that say that the site is not what the server was.
-    fn warnings(&self) -> Vec<(Kind, Vec<Field>)> {
+    fn warnings(&self) -> Vec<(FindingKind, Vec<Field>)> {
         let all = self.findings.iter();
-        let warnings = all.filter(|finding| !matches!(finding.kind, Kind::Check | Kind::NoEffect));
+        let warnings = all
+            .filter(|finding| !matches!(finding.kind, FindingKind::Check | FindingKind::NoEffect));
         warnings
             .map(|finding| (finding.kind, finding.fields.clone()))
             .collect()
@@ -95,8 +96,9 @@ fn subnet_with_dropped_host() -> Value {
 fn a_reservation_in_the_class_drop_gets_no_answer() {
     // Kea needs no definition of this class.
     for classes in [json!([]), json!([{"name": "DROP"}])] {
-        let site =
-            Site::of(json!({"client-classes": classes, "subnet4": [subnet_with_dropped_host()]}));
+        let site = KeaTestImport::of(
+            json!({"client-classes": classes, "subnet4": [subnet_with_dropped_host()]}),
+        );
         assert_eq!(
             site.object("address", "10.0.0.10")["groups"],
             json!(["DROP"])
@@ -109,7 +111,7 @@ fn a_reservation_in_the_class_drop_gets_no_answer() {
 #[test]
 fn in_a_shared_network_it_is_served_as_kea_does() {
     let network = json!({"name": "link", "subnet4": [subnet_with_dropped_host()]});
-    let site = Site::of(json!({"shared-networks": [network]}));
+    let site = KeaTestImport::of(json!({"shared-networks": [network]}));
     assert!(site.ignored().is_empty());
     assert!(
         site.findings
@@ -126,8 +128,9 @@ fn the_pools_of_both_peers_are_for_all() {
     ]);
     let hook =
         json!({"library": "/usr/lib/kea/libdhcp_ha.so", "parameters": {"high-availability": []}});
-    let site =
-        Site::of(json!({"hooks-libraries": [hook], "subnet4": [subnet_with("pools", pools)]}));
+    let site = KeaTestImport::of(
+        json!({"hooks-libraries": [hook], "subnet4": [subnet_with("pools", pools)]}),
+    );
     assert_eq!(
         site.subnet()["pools"],
         json!(["10.0.0.100-10.0.0.149", "10.0.0.160-10.0.0.191"])
@@ -139,7 +142,7 @@ fn the_pools_of_both_peers_are_for_all() {
 fn a_number_may_begin_with_its_point() {
     let text = r#"{"Dhcp4": { /* not YAML */ "calculate-tee-times": true, "t1-percent": .5, "t2-percent": .875,
         "subnet4": [{"subnet": "10.0.0.0/24", "option-data": [{"name": "root-path", "data": "/a .5"}]}]}}"#;
-    let site = Site::of_files(&[("main.conf", text)]);
+    let site = KeaTestImport::of_files(&[("main.conf", text)]);
     assert_eq!(site.subnet()["options"]["root-path"], "/a .5");
     site.assert_exact();
 }
@@ -148,11 +151,11 @@ fn a_number_may_begin_with_its_point() {
 fn a_field_without_a_translation_is_reported_at_its_line_of_an_include() {
     let main = "{\"Dhcp4\": { # <?include \"missing.json\"?>\n\"subnet4\": [ <?include \"/subnet.json\"?> ],\n\"odd\": 1 }}";
     let subnet = "{\"subnet\": \"10.0.0.0/24\",\n\"strange\": 1}\n";
-    let site = Site::of_files(&[("main.conf", main), ("subnet.json", subnet)]);
+    let site = KeaTestImport::of_files(&[("main.conf", main), ("subnet.json", subnet)]);
     let left_out = site
         .findings
         .iter()
-        .filter(|finding| finding.kind == Kind::LeftOut);
+        .filter(|finding| finding.kind == FindingKind::LeftOut);
     let text = Vec::from_iter(left_out.map(ToString::to_string)).join("\n");
     assert!(text.contains("main.conf:3: `Dhcp4: odd`"), "{text}");
     assert!(
@@ -171,7 +174,7 @@ fn classes_count_in_the_order_in_which_clients_join_them() {
     ]);
     let host = json!({"hw-address": MAC, "ip-address": "10.0.0.10", "client-classes": ["servers"]});
     let subnet = subnet_with("reservations", json!([host]));
-    let site = Site::of(json!({"client-classes": classes, "subnet4": [subnet]}));
+    let site = KeaTestImport::of(json!({"client-classes": classes, "subnet4": [subnet]}));
     let classes = site.subnet()["classes"].as_array().unwrap();
     let secs = Vec::from_iter(classes.iter().map(|class| &class["lease_secs"]));
     assert_eq!(json!(secs), json!([100, 200, 300, 400]));
@@ -184,7 +187,7 @@ fn a_reservation_without_an_address_counts_only_in_its_subnet() {
         "reservations",
         json!([{"hw-address": MAC, "hostname": "one"}]),
     );
-    let site = Site::of(json!({"subnet4": [subnet, {"subnet": "10.0.1.0/24"}]}));
+    let site = KeaTestImport::of(json!({"subnet4": [subnet, {"subnet": "10.0.1.0/24"}]}));
     assert_eq!(site.subnet()["classes"][0]["options"]["host-name"], "one");
     assert_eq!(json!(site.objects).to_string().matches(MAC).count(), 1);
     site.assert_exact();
@@ -194,8 +197,9 @@ fn a_reservation_without_an_address_counts_only_in_its_subnet() {
 fn a_comparison_that_never_holds_leaves_the_rest_of_its_test() {
     let test = "option[93].hex == '00:07' or option[93].hex == 0x0009";
     let class = json!({"name": "DROP", "test": test});
-    let site =
-        Site::of(json!({"client-classes": [class], "subnet4": [subnet_with("id", json!(1))]}));
+    let site = KeaTestImport::of(
+        json!({"client-classes": [class], "subnet4": [subnet_with("id", json!(1))]}),
+    );
     assert_eq!(site.ignored(), [json!({"architectures": [9]})]);
     assert!(
         site.findings
@@ -208,12 +212,13 @@ fn a_comparison_that_never_holds_leaves_the_rest_of_its_test() {
 fn only_what_kea_refuses_is_an_error() {
     let host = json!({"hw-address": MAC, "ip-address": "10.0.0.10"});
     let pools = json!([{"pool": "10.0.0.130/26"}]);
-    Site::of(json!({"reservations": [host], "subnet4": [subnet_with("pools", pools)]}))
+    KeaTestImport::of(json!({"reservations": [host], "subnet4": [subnet_with("pools", pools)]}))
         .assert_exact();
 
-    let site =
-        Site::of(json!({"subnet4": [subnet_with("pools", json!([{"pool": "10.0.0.1 to 9"}]))]}));
-    assert_eq!(site.warnings(), [(Kind::SourceError, vec![])]);
+    let site = KeaTestImport::of(
+        json!({"subnet4": [subnet_with("pools", json!([{"pool": "10.0.0.1 to 9"}]))]}),
+    );
+    assert_eq!(site.warnings(), [(FindingKind::SourceError, vec![])]);
 }
 
 #[test]
@@ -222,7 +227,7 @@ fn always_send_goes_to_the_subnets_that_have_the_option() {
         |name, is_forced| json!({"name": name, "data": "10.9.0.1", "always-send": is_forced});
     let lab = subnet_with("option-data", json!([option("log-servers", true)]));
     let mut server = json!({"option-data": [option("ntp-servers", true)], "subnet4": [lab, {"subnet": "10.0.1.0/24"}]});
-    let site = Site::of(server.clone());
+    let site = KeaTestImport::of(server.clone());
     site.assert_exact();
     let name = muster_input::options::name_of;
     assert_eq!(site.subnet()["always_send"], json!([name(42), name(7)]));
@@ -232,8 +237,11 @@ fn always_send_goes_to_the_subnets_that_have_the_option() {
     );
 
     server["subnet4"][1]["option-data"] = json!([option("log-servers", false)]);
-    let site = Site::of(server);
-    assert_eq!(site.warnings(), [(Kind::Differs, vec![Field::Option(7)])]);
+    let site = KeaTestImport::of(server);
+    assert_eq!(
+        site.warnings(),
+        [(FindingKind::Differs, vec![Field::Option(7)])]
+    );
     assert_eq!(site.subnet()["always_send"], json!([name(42)]));
 }
 
@@ -255,8 +263,12 @@ fn what_is_not_exact_names_its_fields() {
             Field::Everything,
         ),
     ] {
-        let site = Site::of(json!({"subnet4": [subnet_with(name, value)]}));
-        assert_eq!(site.warnings(), [(Kind::Differs, vec![field])], "{name}");
+        let site = KeaTestImport::of(json!({"subnet4": [subnet_with(name, value)]}));
+        assert_eq!(
+            site.warnings(),
+            [(FindingKind::Differs, vec![field])],
+            "{name}"
+        );
     }
 }
 
@@ -264,7 +276,7 @@ fn what_is_not_exact_names_its_fields() {
 fn option_66_does_not_become_the_boot_server() {
     let option = json!({"name": "tftp-server-name", "data": "10.9.0.1"});
     let subnet = subnet_with("option-data", json!([option]));
-    let site = Site::of(json!({"boot-file-name": "a.0", "subnet4": [subnet]}));
+    let site = KeaTestImport::of(json!({"boot-file-name": "a.0", "subnet4": [subnet]}));
     site.assert_exact();
     assert_eq!(site.subnet()["exact_boot_data"], true);
     assert_eq!(site.subnet()["next_server"], Value::Null);
@@ -277,11 +289,17 @@ fn a_test_that_muster_only_comes_close_to_is_reported() {
         let class = json!({"name": "boot", "test": test, "next-server": "10.9.0.1"});
         let subnet = subnet_with("id", json!(1));
         let mut server = json!({"client-classes": [class], "subnet4": [subnet]});
-        let own = (Kind::Differs, vec![Field::NextServer]);
-        assert!(Site::of(server.clone()).warnings().contains(&own), "{test}");
+        let own = (FindingKind::Differs, vec![Field::NextServer]);
+        assert!(
+            KeaTestImport::of(server.clone()).warnings().contains(&own),
+            "{test}"
+        );
 
         server["subnet4"][0]["pools"][0]["client-class"] = json!("boot");
-        let of_pool = (Kind::Differs, vec![Field::Everything]);
-        assert!(Site::of(server).warnings().contains(&of_pool), "{test}");
+        let of_pool = (FindingKind::Differs, vec![Field::Everything]);
+        assert!(
+            KeaTestImport::of(server).warnings().contains(&of_pool),
+            "{test}"
+        );
     }
 }

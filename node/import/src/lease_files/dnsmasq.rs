@@ -6,7 +6,8 @@ use muster_model::command::OldLease;
 use muster_model::{Mac, Octets};
 
 use super::{
-    IPV6, Record, Records, address, is_blank, mac, octets, plain_hostname, seconds, with_colons,
+    IPV6, LeaseFileRecord, Records, address, is_blank, mac, octets, plain_hostname, seconds,
+    with_colons,
 };
 
 /// Builds for routers without a clock store how long a lease lasts. No end is this early, in 1980.
@@ -37,11 +38,13 @@ pub fn read(text: &str, now: u32) -> Records {
 }
 
 /// None for a line that has no lease.
-fn record(line: &str, now: u32) -> Result<Option<Record>, String> {
+fn record(line: &str, now: u32) -> Result<Option<LeaseFileRecord>, String> {
     match Vec::from_iter(line.split_whitespace())[..] {
         ["duid" | "vendorclass" | "agent-info", ..] => Ok(None),
-        [_, _, leased, ..] if leased.parse::<Ipv6Addr>().is_ok() => Ok(Some(Record::Remark(IPV6))),
-        [end, hardware, leased, name, id] => Ok(Some(Record::Lease(OldLease {
+        [_, _, leased, ..] if leased.parse::<Ipv6Addr>().is_ok() => {
+            Ok(Some(LeaseFileRecord::Remark(IPV6)))
+        }
+        [end, hardware, leased, name, id] => Ok(Some(LeaseFileRecord::Lease(OldLease {
             address: address(leased)?,
             mac: mac_in(hardware)?,
             client_id: present(id).map(octets).transpose()?.map(Octets),

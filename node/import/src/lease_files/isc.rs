@@ -12,8 +12,8 @@ use muster_model::command::OldLease;
 use muster_model::state::first_label;
 
 use super::{
-    DECLINED, IPV6, Record, Records, address, mac, octets, plain_hostname, quoted, seconds,
-    with_colons,
+    DECLINED, IPV6, LeaseFileRecord, Records, address, mac, octets, plain_hostname, quoted,
+    seconds, with_colons,
 };
 use tokens::Token::{Text, Word};
 use tokens::{Token, Tokens, unescaped};
@@ -51,7 +51,7 @@ struct Block<'a> {
 }
 
 /// What is wrong with a record, and in which of its lines.
-struct Fault {
+struct LeaseRecordFault {
     line: usize,
     problem: String,
 }
@@ -59,7 +59,7 @@ struct Fault {
 /// Unlike the reader of dhcpd.conf, this keeps one block at a time and goes on after a fault: a lease file is large, and
 /// a crash can cut it off.
 #[derive(Default)]
-struct Reader<'a> {
+struct IscLeaseReader<'a> {
     records: Records,
     /// The one that has not ended yet.
     statement: Statement<'a>,
@@ -68,7 +68,7 @@ struct Reader<'a> {
 }
 
 pub(super) fn read(text: &str) -> Records {
-    let mut reader = Reader::default();
+    let mut reader = IscLeaseReader::default();
     for (line, token) in Tokens::of(text) {
         if reader.statement.tokens.is_empty() {
             reader.statement.line = line;
@@ -84,7 +84,7 @@ pub(super) fn read(text: &str) -> Records {
     reader.records
 }
 
-impl Reader<'_> {
+impl IscLeaseReader<'_> {
     fn open_block(&mut self, line: usize) {
         let head = std::mem::take(&mut self.statement).tokens;
         // Leases are never inside a block. So one that is damaged does not hide those after it.
@@ -142,8 +142,8 @@ impl Block<'_> {
     fn add_to(&self, records: &mut Records) {
         let record = match self.head[..] {
             [.., Word("lease"), Word(given)] => return self.add_lease(given, records),
-            [Word("host"), ..] => Ok(Record::Remark(HOSTS)),
-            [Word("ia-na" | "ia-ta" | "ia-pd"), ..] => Ok(Record::Remark(IPV6)),
+            [Word("host"), ..] => Ok(LeaseFileRecord::Remark(HOSTS)),
+            [Word("ia-na" | "ia-ta" | "ia-pd"), ..] => Ok(LeaseFileRecord::Remark(IPV6)),
             [
                 Word("failover" | "class" | "subclass" | "group" | "subgroup"),
                 ..,
@@ -156,15 +156,15 @@ impl Block<'_> {
     fn add_lease(&self, given: &str, records: &mut Records) {
         let lease = match self.lease(given) {
             Ok(lease) => lease,
-            Err(Fault { line, problem }) => return records.push((line, Err(problem))),
+            Err(LeaseRecordFault { line, problem }) => return records.push((line, Err(problem))),
         };
         let state = self.state();
         if state == "abandoned" {
-            records.push((self.line, Ok(Record::Remark(DECLINED))));
+            records.push((self.line, Ok(LeaseFileRecord::Remark(DECLINED))));
         }
         let record = match state {
-            "active" | "bootp" | "reserved" => Record::Lease(lease),
-            _ => Record::Ended(lease.address),
+            "active" | "bootp" | "reserved" => LeaseFileRecord::Lease(lease),
+            _ => LeaseFileRecord::Ended(lease.address),
         };
         records.push((self.line, Ok(record)));
     }
@@ -181,10 +181,10 @@ impl Block<'_> {
         "active"
     }
 
-    fn lease(&self, given: &str) -> Result<OldLease, Fault> {
+    fn lease(&self, given: &str) -> Result<OldLease, LeaseRecordFault> {
         let line = self.line;
         let mut lease = OldLease {
-            address: address(given).map_err(|problem| Fault { line, problem })?,
+            address: address(given).map_err(|problem| LeaseRecordFault { line, problem })?,
             mac: None,
             client_id: None,
             hostname: None,
@@ -193,7 +193,8 @@ impl Block<'_> {
         };
         for statement in &self.statements {
             let line = statement.line;
-            set_field(&mut lease, &statement.tokens).map_err(|problem| Fault { line, problem })?;
+            set_field(&mut lease, &statement.tokens)
+                .map_err(|problem| LeaseRecordFault { line, problem })?;
         }
         let sent = lease.hostname.as_deref().map(first_label);
         let published = self.published_label();

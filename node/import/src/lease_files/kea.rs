@@ -6,7 +6,8 @@ use muster_model::Octets;
 use muster_model::command::OldLease;
 
 use super::{
-    DECLINED, IPV6, Record, Records, address, mac, octets, plain_hostname, seconds, with_colons,
+    DECLINED, IPV6, LeaseFileRecord, Records, address, mac, octets, plain_hostname, seconds,
+    with_colons,
 };
 
 /// The columns of Kea 2.2. Later versions add the others when they read the file.
@@ -86,12 +87,12 @@ impl Header {
     }
 }
 
-struct Row<'a> {
+struct MemfileRow<'a> {
     header: &'a Header,
     cells: Vec<&'a str>,
 }
 
-impl Row<'_> {
+impl MemfileRow<'_> {
     /// Empty if the file has no such column.
     fn cell(&self, name: &str) -> &str {
         let cell = self.header.position(name).and_then(|at| self.cells.get(at));
@@ -102,12 +103,12 @@ impl Row<'_> {
         Some(self.cell(name)).filter(|cell| !cell.is_empty())
     }
 
-    fn records(&self) -> Vec<Result<Record, String>> {
+    fn records(&self) -> Vec<Result<LeaseFileRecord, String>> {
         let columns = self.header.columns.len();
         if self.cells.iter().all(|cell| cell.is_empty()) {
             Vec::new()
         } else if self.header.position("duid").is_some() {
-            vec![Ok(Record::Remark(IPV6))]
+            vec![Ok(LeaseFileRecord::Remark(IPV6))]
         } else if self.cells.len() < columns {
             vec![Err(format!(
                 "this row has {} of {columns} columns",
@@ -115,13 +116,13 @@ impl Row<'_> {
             ))]
         } else if self.cell("state") == STATE_DECLINED {
             // The row also ends an earlier lease of its address.
-            vec![Ok(Record::Remark(DECLINED)), self.record()]
+            vec![Ok(LeaseFileRecord::Remark(DECLINED)), self.record()]
         } else {
             vec![self.record()]
         }
     }
 
-    fn record(&self) -> Result<Record, String> {
+    fn record(&self) -> Result<LeaseFileRecord, String> {
         let address = address(self.cell("address"))?;
         let lifetime = seconds(self.cell("valid_lifetime"))?;
         // Kea deletes a lease by writing it again without a lifetime.
@@ -130,11 +131,11 @@ impl Row<'_> {
                 .filled("state")
                 .is_some_and(|state| state != STATE_BOUND)
         {
-            return Ok(Record::Ended(address));
+            return Ok(LeaseFileRecord::Ended(address));
         }
         let end = seconds(self.cell("expire"))?;
         let is_endless = lifetime == ENDLESS;
-        Ok(Record::Lease(OldLease {
+        Ok(LeaseFileRecord::Lease(OldLease {
             address,
             mac: self.filled("hwaddr").map(mac).transpose()?.flatten(),
             client_id: self
@@ -167,7 +168,7 @@ pub fn read(text: &str) -> Records {
         if let Some(header) = Header::of(line) {
             latest = Some(header);
         } else if let Some(header) = &latest {
-            let row = Row {
+            let row = MemfileRow {
                 header,
                 cells: cells(line, header.separator),
             };

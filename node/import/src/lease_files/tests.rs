@@ -55,7 +55,7 @@ fn printer() -> OldLease {
 }
 
 /// Writes all files, and reads those with these names.
-fn read_files(all: &[(&str, &[u8])], names: &[&str]) -> Result<Contents, Error> {
+fn read_files(all: &[(&str, &[u8])], names: &[&str]) -> Result<Contents, ImportError> {
     let dir = tempfile::tempdir().unwrap();
     for (name, bytes) in all {
         fs::write(dir.path().join(name), bytes).unwrap();

@@ -6,7 +6,7 @@ use regex::Regex;
 
 use crate::Import;
 use crate::machines::Draft;
-use crate::record::Record;
+use crate::record::SourceObject;
 
 pub const POWER_TYPES: [&str; 2] = ["webhook", "proxmox"];
 
@@ -18,7 +18,7 @@ pub fn carry_over(
     draft: &mut Draft,
     power_type: &str,
     system_id: &str,
-    parameters: &mut Record,
+    parameters: &mut SourceObject,
 ) {
     let (place, machine) = (draft.place.at(draft.place.line), &draft.machine.name);
     let read = match power_type {
@@ -80,7 +80,7 @@ fn is_same_service(one: &PowerDriver, other: &PowerDriver) -> bool {
 
 /// Each machine has its own URLs, and so its own driver. Its id stays, because the hook gets that in a header.
 fn hook(
-    parameters: &mut Record,
+    parameters: &mut SourceObject,
     machine: &str,
     system_id: &str,
 ) -> Result<(PowerDriver, String), String> {
@@ -112,7 +112,7 @@ fn hook(
     Ok((driver, system_id.to_owned()))
 }
 
-fn proxmox(parameters: &mut Record) -> Result<(PowerDriver, String), String> {
+fn proxmox(parameters: &mut SourceObject) -> Result<(PowerDriver, String), String> {
     let address = needed(parameters, "power_address")?;
     let (scheme, rest) = address.split_once("://").unwrap_or(("https", &address));
     let host = rest.split('/').next().unwrap_or_default();
@@ -140,13 +140,13 @@ fn proxmox(parameters: &mut Record) -> Result<(PowerDriver, String), String> {
     Ok((driver, needed(parameters, "power_vm_name")?))
 }
 
-fn needed(parameters: &mut Record, name: &str) -> Result<String, String> {
+fn needed(parameters: &mut SourceObject, name: &str) -> Result<String, String> {
     parameters.text(name).ok_or_else(|| {
         format!("`{name}` is missing; add the output of `machines power-parameters`")
     })
 }
 
-fn pattern(parameters: &mut Record, name: &str) -> Result<Option<String>, String> {
+fn pattern(parameters: &mut SourceObject, name: &str) -> Result<Option<String>, String> {
     match parameters.text(name) {
         Some(text) if Regex::new(&text).is_err() => Err(format!(
             "`{name}` uses syntax that Muster's regular expressions lack"

@@ -10,15 +10,15 @@ use super::last_import::{LastImport, source_id};
 use super::nics::{self, Nic};
 use super::{Address, Device, Interface, Inventory, place_of};
 use crate::machines::{Draft, name_of};
-use crate::report::Report;
-use crate::site::Site;
+use crate::report::MigrationReport;
+use crate::site::ImportedSite;
 
 const SHARED_MAC: &str = "Another device has this MAC too. It is left out; correct it in NetBox.";
 const NO_MACHINE: &str = "The device is no machine, because none of its interfaces has a MAC that is not for management only.";
 const STAYS_NO_MACHINE: &str = "The device is no machine, as in the last import, although its port with the primary address may belong to a server. To make it a machine, clear `Management only` on that port in NetBox. If Muster has a machine with that MAC, first give it the name of the device with `muster machines rename`.";
 
 /// A device with its interfaces.
-pub struct Host<'a> {
+pub struct NetboxHost<'a> {
     pub device: &'a Device,
     /// Its name in Muster.
     pub name: String,
@@ -33,9 +33,9 @@ pub struct Host<'a> {
 pub fn write<'a>(
     inventory: &'a Inventory,
     last: &LastImport,
-    site: &mut Site,
-    report: &mut Report,
-) -> Vec<Host<'a>> {
+    site: &mut ImportedSite,
+    report: &mut MigrationReport,
+) -> Vec<NetboxHost<'a>> {
     let mut hosts = hosts_of(inventory, last, report);
     drop_shared_macs(&mut hosts, last, report);
     choose_macs(&mut hosts, last, report);
@@ -55,7 +55,11 @@ pub fn write<'a>(
     hosts
 }
 
-fn hosts_of<'a>(inventory: &'a Inventory, last: &LastImport, report: &mut Report) -> Vec<Host<'a>> {
+fn hosts_of<'a>(
+    inventory: &'a Inventory,
+    last: &LastImport,
+    report: &mut MigrationReport,
+) -> Vec<NetboxHost<'a>> {
     let mut addresses = BTreeMap::<usize, Vec<&Address>>::new();
     for address in &inventory.addresses {
         if let Some(interface) = address.interface() {
@@ -79,7 +83,7 @@ fn hosts_of<'a>(inventory: &'a Inventory, last: &LastImport, report: &mut Report
         // A NIC gets one address in each subnet, so this interface chooses first.
         nics.sort_by_key(|nic| !nic.has(device.primary_ip4));
         let is_correction_withheld = nics::mark_management(device, &mut nics, last);
-        hosts.push(Host {
+        hosts.push(NetboxHost {
             device,
             name: name_of(&device.title()),
             nics,
@@ -91,7 +95,7 @@ fn hosts_of<'a>(inventory: &'a Inventory, last: &LastImport, report: &mut Report
 }
 
 /// A MAC that several devices have stays only with the machine or the reservation that had it before.
-fn drop_shared_macs(hosts: &mut [Host<'_>], last: &LastImport, report: &mut Report) {
+fn drop_shared_macs(hosts: &mut [NetboxHost<'_>], last: &LastImport, report: &mut MigrationReport) {
     let mut owners = BTreeMap::<Mac, BTreeSet<usize>>::new();
     for host in hosts.iter() {
         for mac in host.nics.iter().flat_map(|nic| &nic.macs) {
@@ -116,7 +120,7 @@ fn had_reservation(nic: &Nic<'_>, mac: Mac, last: &LastImport) -> bool {
 }
 
 /// The ids of the devices whose machines had a MAC, and that still have it.
-fn former_owners(hosts: &[Host<'_>], last: &LastImport) -> BTreeMap<Mac, usize> {
+fn former_owners(hosts: &[NetboxHost<'_>], last: &LastImport) -> BTreeMap<Mac, usize> {
     let mut owners = BTreeMap::new();
     for host in hosts {
         let Some(before) = last.machine_of(host.device) else {
@@ -130,7 +134,7 @@ fn former_owners(hosts: &[Host<'_>], last: &LastImport) -> BTreeMap<Mac, usize> 
 }
 
 /// A machine whose device has no MAC left keeps those of the last import, even against a device that has them now.
-fn choose_macs(hosts: &mut [Host<'_>], last: &LastImport, report: &mut Report) {
+fn choose_macs(hosts: &mut [NetboxHost<'_>], last: &LastImport, report: &mut MigrationReport) {
     let mut owners = former_owners(hosts, last);
     let mut kept = BTreeMap::<Mac, usize>::new();
     // The device that loses a MAC by this may have none left in turn.
@@ -159,8 +163,8 @@ fn choose_macs(hosts: &mut [Host<'_>], last: &LastImport, report: &mut Report) {
 }
 
 /// A device whose name another one has too gets its id added. The machine that had the name before keeps it.
-fn choose_names(hosts: &mut [Host<'_>], last: &LastImport, report: &mut Report) {
-    let mut machines: Vec<&mut Host<'_>> = hosts
+fn choose_names(hosts: &mut [NetboxHost<'_>], last: &LastImport, report: &mut MigrationReport) {
+    let mut machines: Vec<&mut NetboxHost<'_>> = hosts
         .iter_mut()
         .filter(|host| !host.macs.is_empty())
         .collect();
@@ -185,8 +189,13 @@ fn choose_names(hosts: &mut [Host<'_>], last: &LastImport, report: &mut Report) 
     }
 }
 
-impl Host<'_> {
-    fn drop_macs(&mut self, drops: impl Fn(&Nic<'_>, Mac) -> bool, why: &str, report: &mut Report) {
+impl NetboxHost<'_> {
+    fn drop_macs(
+        &mut self,
+        drops: impl Fn(&Nic<'_>, Mac) -> bool,
+        why: &str,
+        report: &mut MigrationReport,
+    ) {
         for nic in &mut self.nics {
             let macs = nic.macs.iter().copied();
             let (dropped, left): (Vec<Mac>, Vec<Mac>) = macs.partition(|mac| drops(nic, *mac));
@@ -203,7 +212,7 @@ impl Host<'_> {
         &mut self,
         last: &LastImport,
         owners: &mut BTreeMap<Mac, usize>,
-        report: &mut Report,
+        report: &mut MigrationReport,
     ) {
         let device = self.device;
         let before = last
@@ -217,7 +226,7 @@ impl Host<'_> {
         }
     }
 
-    fn machine(&self, report: &mut Report) -> Draft {
+    fn machine(&self, report: &mut MigrationReport) -> Draft {
         let device = self.device;
         let description = Some(device.description.clone()).filter(|text| !text.is_empty());
         let mut draft = Draft::new(&self.name, description, &place_of(device));

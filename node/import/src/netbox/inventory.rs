@@ -8,7 +8,7 @@ use muster_model::Pool;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use crate::Error;
+use crate::ImportError;
 
 /// NetBox has no field for the router of a prefix. An address with this tag is one.
 const ROUTER_TAG: &str = "gateway";
@@ -39,7 +39,7 @@ macro_rules! listed {
 
 /// Another object that one refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-pub(super) struct Link {
+pub(super) struct NetboxReference {
     pub id: usize,
 }
 
@@ -55,7 +55,7 @@ pub(super) struct Name {
 
 /// The value of a field with choices, such as a status.
 #[derive(Debug, Deserialize)]
-pub(super) struct Choice {
+pub(super) struct NetboxChoice {
     pub value: String,
 }
 
@@ -67,7 +67,7 @@ pub struct Device {
     #[serde(deserialize_with = "Option::deserialize")]
     pub(super) name: Option<String>,
     pub(super) description: String,
-    pub(super) status: Choice,
+    pub(super) status: NetboxChoice,
     pub(super) site: Slug,
     pub(super) location: Option<Slug>,
     pub(super) rack: Option<Name>,
@@ -79,8 +79,8 @@ pub struct Device {
     pub(super) serial: String,
     pub(super) asset_tag: Option<String>,
     pub(super) tags: Vec<Slug>,
-    pub(super) primary_ip4: Option<Link>,
-    pub(super) oob_ip: Option<Link>,
+    pub(super) primary_ip4: Option<NetboxReference>,
+    pub(super) oob_ip: Option<NetboxReference>,
     pub(super) interface_count: usize,
 }
 
@@ -103,14 +103,14 @@ impl Device {
 #[derive(Debug, Deserialize)]
 pub struct Interface {
     pub(super) id: usize,
-    pub(super) device: Link,
+    pub(super) device: NetboxReference,
     pub(super) name: String,
     #[serde(rename = "type")]
-    pub(super) kind: Choice,
+    pub(super) kind: NetboxChoice,
     pub(super) mgmt_only: bool,
-    pub(super) parent: Option<Link>,
-    pub(super) lag: Option<Link>,
-    pub(super) bridge: Option<Link>,
+    pub(super) parent: Option<NetboxReference>,
+    pub(super) lag: Option<NetboxReference>,
+    pub(super) bridge: Option<NetboxReference>,
     /// The primary MAC.
     #[serde(deserialize_with = "Option::deserialize")]
     pub(super) mac_address: Option<String>,
@@ -135,9 +135,9 @@ pub(super) struct MacAddress {
 pub struct Address {
     pub(super) id: usize,
     pub(super) address: IpNet,
-    pub(super) vrf: Option<Link>,
-    pub(super) status: Choice,
-    pub(super) role: Option<Choice>,
+    pub(super) vrf: Option<NetboxReference>,
+    pub(super) status: NetboxChoice,
+    pub(super) role: Option<NetboxChoice>,
     pub(super) tags: Vec<Slug>,
     assigned_object_type: Option<String>,
     assigned_object_id: Option<usize>,
@@ -182,9 +182,9 @@ impl Address {
 pub struct Prefix {
     pub(super) id: usize,
     pub(super) prefix: IpNet,
-    pub(super) vrf: Option<Link>,
-    pub(super) vlan: Option<Link>,
-    pub(super) status: Choice,
+    pub(super) vrf: Option<NetboxReference>,
+    pub(super) vlan: Option<NetboxReference>,
+    pub(super) status: NetboxChoice,
     pub(super) description: String,
 }
 
@@ -210,8 +210,8 @@ pub struct Range {
     pub(super) id: usize,
     pub(super) start_address: IpNet,
     pub(super) end_address: IpNet,
-    pub(super) vrf: Option<Link>,
-    pub(super) status: Choice,
+    pub(super) vrf: Option<NetboxReference>,
+    pub(super) status: NetboxChoice,
 }
 
 listed!(
@@ -280,9 +280,9 @@ impl Inventory {
 
     /// Refuses lists that lack something. NetBox silently filters them by the constraints of a permission, but it does
     /// not filter the counts in an object.
-    pub(super) fn check_complete(&self) -> Result<(), Error> {
+    pub(super) fn check_complete(&self) -> Result<(), ImportError> {
         if self.devices.is_empty() {
-            return Err(Error::Failed(
+            return Err(ImportError::Failed(
                 "NetBox lists no device, so nothing is written; check --site, --tag and --role, and the permissions of the token"
                     .to_owned(),
             ));
@@ -291,7 +291,7 @@ impl Inventory {
         for device in &self.devices {
             let listed = interfaces.get(&device.id).copied().unwrap_or(0);
             if listed < device.interface_count {
-                return Err(Error::Failed(format!(
+                return Err(ImportError::Failed(format!(
                     "NetBox lists {listed} of the {} interfaces of device `{}`, so nothing is written; let the token view \
                      all interfaces. If the number is wrong, run `manage.py calculate_cached_counts` on NetBox",
                     device.interface_count,
@@ -303,7 +303,7 @@ impl Inventory {
         for interface in &self.interfaces {
             let listed = addresses.get(&interface.id).copied().unwrap_or(0);
             if listed < interface.count_ipaddresses {
-                return Err(Error::Failed(format!(
+                return Err(ImportError::Failed(format!(
                     "NetBox lists {listed} of the {} IP addresses of interface `{}` of the device with id {}, so nothing is \
                      written; let the token view all IP addresses, and try again",
                     interface.count_ipaddresses, interface.name, interface.device.id

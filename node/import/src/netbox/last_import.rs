@@ -11,7 +11,7 @@ use muster_model::{Mac, Machine, Object, ObjectKind, Reservation};
 use super::subnets::NO_POOL_OF_RANGES;
 use super::{Address, Device, Inventory, Translation};
 use crate::output::file_of;
-use crate::{Error, Imported};
+use crate::{ImportError, Imported};
 
 /// The most bytes of one file. An apply takes no more.
 const FILE_MAX: usize = 128 << 20;
@@ -47,7 +47,7 @@ pub fn mark_of(imported: &Imported) -> Option<&'static str> {
 
 impl LastImport {
     /// Empty if the directory has no files.
-    pub fn read(dir: &Path) -> Result<Self, Error> {
+    pub fn read(dir: &Path) -> Result<Self, ImportError> {
         let mut last = Self::default();
         for kind in [
             ObjectKind::Machine,
@@ -130,7 +130,7 @@ impl LastImport {
         &self,
         inventory: &Inventory,
         how: Translation,
-    ) -> Result<(), Error> {
+    ) -> Result<(), ImportError> {
         let has_pool_addresses =
             how.dhcp_addresses && inventory.addresses.iter().any(Address::is_for_pool);
         let needs_ranges = self.has_pools && !self.has_no_ranges_mark;
@@ -141,7 +141,7 @@ impl LastImport {
         } else if inventory.addresses.is_empty() && !self.reservations.is_empty() {
             "IP address"
         } else if inventory.ranges.is_empty() && self.has_pools && !has_pool_addresses {
-            return Err(Error::Failed(
+            return Err(ImportError::Failed(
                 "the last import made its pools of IP addresses with the status DHCP, and this one would have none, so \
                  nothing is written; check that you give --dhcp-addresses. If all are gone, import once with --allow-empty"
                     .to_owned(),
@@ -149,16 +149,16 @@ impl LastImport {
         } else {
             return Ok(());
         };
-        Err(Error::Failed(format!(
+        Err(ImportError::Failed(format!(
             "NetBox lists no {list}, but the last import had some, so nothing is written; check the filters and the \
              permissions of the token. If all are gone, import once with --allow-empty"
         )))
     }
 }
 
-fn objects_in(path: &Path, bytes: &[u8]) -> Result<Vec<Object>, Error> {
+fn objects_in(path: &Path, bytes: &[u8]) -> Result<Vec<Object>, ImportError> {
     let not_ours = || {
-        Error::Failed(format!(
+        ImportError::Failed(format!(
             "{} was changed, or is not from this kind of import; move it away, or choose another directory",
             path.display()
         ))

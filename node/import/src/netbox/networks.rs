@@ -6,10 +6,10 @@ use std::net::Ipv4Addr;
 
 use ipnet::{IpNet, Ipv4Net};
 
-use super::inventory::Link;
+use super::inventory::NetboxReference;
 use super::last_import::LastImport;
 use super::{Address, Inventory, Prefix, place_of};
-use crate::report::Report;
+use crate::report::MigrationReport;
 
 const OVERLAPS: &str = "The prefix is left out, because it overlaps another one, which is the subnet. Choose prefixes by --tag, or make the outer one a container.";
 const OVERLAPS_DESPITE_MASKS: &str = "Most addresses here have the mask of this prefix. But a smaller one is the subnet, because it has a VLAN or was the subnet before. To change that, give the smaller one another status than active.";
@@ -27,7 +27,11 @@ pub struct Networks<'a> {
 impl<'a> Networks<'a> {
     /// Of prefixes that overlap, that of the last import counts, then one with a VLAN, then the one whose mask the
     /// addresses have, and then the smallest.
-    pub fn choose(inventory: &'a Inventory, last: &LastImport, report: &mut Report) -> Self {
+    pub fn choose(
+        inventory: &'a Inventory,
+        last: &LastImport,
+        report: &mut MigrationReport,
+    ) -> Self {
         let mut candidates = candidates(inventory, report);
         drop_twins(&mut candidates, inventory, last, report);
         let by_masks = confirmed_by_masks(&candidates, &inventory.addresses);
@@ -110,7 +114,7 @@ fn is_host_route(network: Ipv4Net) -> bool {
     network.prefix_len() == network.max_prefix_len()
 }
 
-fn candidates<'a>(inventory: &'a Inventory, report: &mut Report) -> Vec<Candidate<'a>> {
+fn candidates<'a>(inventory: &'a Inventory, report: &mut MigrationReport) -> Vec<Candidate<'a>> {
     for prefix in &inventory.prefixes_without_site {
         // A site is no help to a prefix that could not be a subnet anyway.
         let text = network_of(prefix).err().unwrap_or(NO_SITE);
@@ -142,11 +146,11 @@ fn drop_twins(
     candidates: &mut Vec<Candidate<'_>>,
     inventory: &Inventory,
     last: &LastImport,
-    report: &mut Report,
+    report: &mut MigrationReport,
 ) {
     let addresses = inventory.addresses.iter();
     let reserved = addresses.filter(|address| !last.reserved_macs(address).is_empty());
-    let vrf_id = |vrf: Option<Link>| vrf.map(|vrf| vrf.id);
+    let vrf_id = |vrf: Option<NetboxReference>| vrf.map(|vrf| vrf.id);
     let used_vrfs: BTreeSet<_> = reserved.map(|address| vrf_id(address.vrf)).collect();
     candidates.sort_by_key(|(_, prefix)| !used_vrfs.contains(&vrf_id(prefix.vrf)));
     let mut seen = BTreeSet::new();
@@ -161,7 +165,7 @@ fn confirmed_by_masks(candidates: &[Candidate<'_>], addresses: &[Address]) -> BT
     let links = candidates
         .iter()
         .filter(|(network, _)| !is_host_route(*network));
-    let vrfs: BTreeMap<Ipv4Net, Option<Link>> = links
+    let vrfs: BTreeMap<Ipv4Net, Option<NetboxReference>> = links
         .map(|(network, prefix)| (*network, prefix.vrf))
         .collect();
     let mut counts = BTreeMap::<Ipv4Net, usize>::new();
@@ -184,6 +188,6 @@ fn confirmed_by_masks(candidates: &[Candidate<'_>], addresses: &[Address]) -> BT
     confirmed.map(|(network, _)| *network).collect()
 }
 
-fn leave_out(prefix: &Prefix, text: &str, report: &mut Report) {
+fn leave_out(prefix: &Prefix, text: &str, report: &mut MigrationReport) {
     report.left_out(&place_of(prefix), &prefix.prefix.to_string(), text);
 }

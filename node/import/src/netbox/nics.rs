@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use muster_model::Mac;
 
-use super::inventory::Link;
+use super::inventory::NetboxReference;
 use super::last_import::LastImport;
 use super::{Address, Device, Interface, place_of};
-use crate::report::Report;
+use crate::report::MigrationReport;
 use crate::site;
 
 /// The type of a bond.
@@ -29,7 +29,11 @@ pub struct Nic<'a> {
 }
 
 impl<'a> Nic<'a> {
-    pub fn new(interface: &'a Interface, addresses: Vec<&'a Address>, report: &mut Report) -> Self {
+    pub fn new(
+        interface: &'a Interface,
+        addresses: Vec<&'a Address>,
+        report: &mut MigrationReport,
+    ) -> Self {
         let others = interface.mac_addresses.iter().flatten();
         let texts = others.map(|other| &other.mac_address);
         let mut macs = Vec::new();
@@ -45,7 +49,7 @@ impl<'a> Nic<'a> {
         }
     }
 
-    pub fn has(&self, address: Option<Link>) -> bool {
+    pub fn has(&self, address: Option<NetboxReference>) -> bool {
         address.is_some_and(|wanted| self.addresses.iter().any(|own| own.id == wanted.id))
     }
 
@@ -55,7 +59,7 @@ impl<'a> Nic<'a> {
 
     fn is_on_top_of(&self, lower: &Self) -> bool {
         let link = |nic: &Self| {
-            Some(Link {
+            Some(NetboxReference {
                 id: nic.interface.id,
             })
         };

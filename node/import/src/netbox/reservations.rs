@@ -6,13 +6,13 @@ use std::net::Ipv4Addr;
 use ipnet::{IpNet, Ipv4Net};
 use muster_model::{Mac, Reservation, is_host_name};
 
-use super::devices::Host;
-use super::inventory::Link;
+use super::devices::NetboxHost;
+use super::inventory::NetboxReference;
 use super::last_import::LastImport;
 use super::networks::{Networks, is_host_address};
 use super::nics::{Nic, stacked_macs};
 use super::{Address, place_of};
-use crate::report::{Place, Report};
+use crate::report::{MigrationReport, SourcePlace};
 
 /// The statuses of addresses that an interface is meant to get.
 const RESERVED_STATUSES: [&str; 3] = ["active", "dhcp", "reserved"];
@@ -23,11 +23,11 @@ type Reason = &'static str;
 /// The reservations of all devices by their addresses, each with the place of its address. Of devices with the same
 /// address, the one that had it before keeps it, and otherwise the first one gets it.
 pub fn of(
-    hosts: &[Host<'_>],
+    hosts: &[NetboxHost<'_>],
     networks: &Networks<'_>,
     last: &LastImport,
-    report: &mut Report,
-) -> BTreeMap<Ipv4Addr, (Reservation, Place)> {
+    report: &mut MigrationReport,
+) -> BTreeMap<Ipv4Addr, (Reservation, SourcePlace)> {
     let mut wanted = Vec::new();
     for host in hosts {
         let mut assigned = Vec::new();
@@ -79,7 +79,7 @@ pub fn of(
 
 /// Of several reservations of a machine, the one with its name is its primary address.
 fn mark_primary<'a>(
-    host: &Host<'_>,
+    host: &NetboxHost<'_>,
     reservations: impl Iterator<Item = (&'a Address, &'a mut Reservation)>,
 ) {
     let unnamed = Vec::from_iter(reservations.filter(|(_, made)| made.name.is_none()));
@@ -87,7 +87,7 @@ fn mark_primary<'a>(
         return;
     }
     for (address, reservation) in unnamed {
-        if host.device.primary_ip4 == Some(Link { id: address.id }) {
+        if host.device.primary_ip4 == Some(NetboxReference { id: address.id }) {
             reservation.name = Some(host.name.clone());
         }
     }
@@ -116,13 +116,14 @@ fn is_unleasable(address: Ipv4Addr, networks: &Networks<'_>) -> bool {
 }
 
 /// Whether it is the primary or the out-of-band address of its device.
-fn is_main(host: &Host<'_>, address: &Address) -> bool {
-    [host.device.primary_ip4, host.device.oob_ip].contains(&Some(Link { id: address.id }))
+fn is_main(host: &NetboxHost<'_>, address: &Address) -> bool {
+    [host.device.primary_ip4, host.device.oob_ip]
+        .contains(&Some(NetboxReference { id: address.id }))
 }
 
 /// Makes the reservations of one device.
 struct HostReserver<'a> {
-    host: &'a Host<'a>,
+    host: &'a NetboxHost<'a>,
     networks: &'a Networks<'a>,
     last: &'a LastImport,
     /// The MACs that have a reservation, each with its network.

@@ -7,12 +7,12 @@ use ipnet::Ipv4Net;
 use muster_model::{Object, Pool, Subnet};
 
 use super::address_set::AddressSet;
-use super::devices::Host;
-use super::inventory::Link;
+use super::devices::NetboxHost;
+use super::inventory::NetboxReference;
 use super::networks::{Networks, is_host_address};
 use super::{Address, Inventory, Listed as _, Range, Translation, place_of};
-use crate::report::{Kind, Place, Report};
-use crate::site::{Site, plain_name};
+use crate::report::{FindingKind, MigrationReport, SourcePlace};
+use crate::site::{ImportedSite, plain_name};
 
 /// What the report says if there are pools, and all are made of addresses.
 pub const NO_POOL_OF_RANGES: &str =
@@ -24,7 +24,7 @@ pub struct Subnets<'a> {
     how: Translation,
     contents: BTreeMap<Ipv4Net, Contents>,
     /// The addresses in the IP ranges of each VRF, whether these are imported or not.
-    in_ranges: BTreeMap<Option<Link>, AddressSet>,
+    in_ranges: BTreeMap<Option<NetboxReference>, AddressSet>,
 }
 
 /// What NetBox has inside one prefix.
@@ -52,10 +52,10 @@ impl<'a> Subnets<'a> {
     pub fn new(
         inventory: &Inventory,
         networks: &'a Networks<'a>,
-        hosts: &[Host<'_>],
+        hosts: &[NetboxHost<'_>],
         reserved: &BTreeSet<Ipv4Addr>,
         how: Translation,
-        report: &mut Report,
+        report: &mut MigrationReport,
     ) -> Self {
         let mut subnets = Self {
             networks,
@@ -76,8 +76,14 @@ impl<'a> Subnets<'a> {
             let has_pools_of_ranges = subnets.has_pools();
             subnets.add_pool_addresses(&inventory.addresses);
             if !has_pools_of_ranges && subnets.has_pools() {
-                let whole = Place::new(Range::PATH, 1);
-                report.note(Kind::NoEffect, &[], &whole, "all pools", NO_POOL_OF_RANGES);
+                let whole = SourcePlace::new(Range::PATH, 1);
+                report.note(
+                    FindingKind::NoEffect,
+                    &[],
+                    &whole,
+                    "all pools",
+                    NO_POOL_OF_RANGES,
+                );
             }
         }
         for address in &inventory.addresses {
@@ -91,7 +97,7 @@ impl<'a> Subnets<'a> {
         subnets
     }
 
-    pub fn write(mut self, site: &mut Site, report: &mut Report) {
+    pub fn write(mut self, site: &mut ImportedSite, report: &mut MigrationReport) {
         for (network, prefix) in self.networks.all() {
             let Contents { routers, pools, .. } =
                 self.contents.remove(&network).unwrap_or_default();
@@ -143,7 +149,7 @@ impl<'a> Subnets<'a> {
         }
     }
 
-    fn add_range(&mut self, range: &Range, report: &mut Report) {
+    fn add_range(&mut self, range: &Range, report: &mut MigrationReport) {
         let place = place_of(range);
         let subject = format!(
             "{}-{}",
@@ -215,14 +221,14 @@ impl<'a> Subnets<'a> {
         is_candidate.then_some((network, ip))
     }
 
-    fn is_in_range(&self, vrf: Option<Link>, ip: Ipv4Addr) -> bool {
+    fn is_in_range(&self, vrf: Option<NetboxReference>, ip: Ipv4Addr) -> bool {
         self.in_ranges
             .get(&vrf)
             .is_some_and(|addresses| addresses.contains(ip))
     }
 
     /// What the report says about an address of no imported device. None if it is a router, or a part of a pool.
-    fn why_not_imported(&self, address: &Address) -> Option<(Kind, &'static str)> {
+    fn why_not_imported(&self, address: &Address) -> Option<(FindingKind, &'static str)> {
         let contents = self
             .networks
             .home_of(address)
@@ -230,11 +236,11 @@ impl<'a> Subnets<'a> {
         let (Some(contents), Some(ip)) = (contents, address.ipv4()) else {
             return Some(match address.has_router_tag() {
                 true => (
-                    Kind::LeftOut,
+                    FindingKind::LeftOut,
                     "The address is no router, because it is in no imported subnet of its VRF.",
                 ),
                 false => (
-                    Kind::NoEffect,
+                    FindingKind::NoEffect,
                     "The address belongs to no imported device, and is in no imported subnet of its VRF.",
                 ),
             });
@@ -246,18 +252,18 @@ impl<'a> Subnets<'a> {
             && self.is_in_range(address.vrf, ip)
         {
             let text = "The address has the status DHCP, but is in no pool, because its IP range is not imported. Check the status of the range, --range-role and --tag.";
-            Some((Kind::LeftOut, text))
+            Some((FindingKind::LeftOut, text))
         } else if self.pool_candidate(address).is_some() {
             let text = "The address has the status DHCP, but is in no pool. Import with --dhcp-addresses, or add an IP range in NetBox.";
-            Some((Kind::LeftOut, text))
+            Some((FindingKind::LeftOut, text))
         } else {
             let text = "The address belongs to no imported device, so it gets no reservation. No client gets it from a pool.";
-            Some((Kind::NoEffect, text))
+            Some((FindingKind::NoEffect, text))
         }
     }
 }
 
-fn addresses_in_ranges(inventory: &Inventory) -> BTreeMap<Option<Link>, AddressSet> {
+fn addresses_in_ranges(inventory: &Inventory) -> BTreeMap<Option<NetboxReference>, AddressSet> {
     let mut by_vrf = BTreeMap::<_, AddressSet>::new();
     for range in inventory.ranges.iter().chain(&inventory.unfiltered_ranges) {
         if let Some(addresses) = range.ipv4() {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use muster_model::ObjectKind;
 use sha2::{Digest as _, Sha256};
 
-use crate::Error;
+use crate::ImportError;
 
 const REPORT: &str = "REPORT.md";
 
@@ -26,7 +26,7 @@ pub struct Directory {
 }
 
 impl Directory {
-    pub fn new(path: &Path, secrets: Option<&Path>, source: String) -> Result<Self, Error> {
+    pub fn new(path: &Path, secrets: Option<&Path>, source: String) -> Result<Self, ImportError> {
         let whole_path = whole(path)?;
         // `.` has no name that a file could be named after.
         let named = match path.file_name() {
@@ -39,7 +39,7 @@ impl Directory {
         };
         if whole(&secrets)?.starts_with(&whole_path) {
             let problem = "--secrets: choose a file outside the directory of --out";
-            return Err(Error::Usage(problem.to_owned()));
+            return Err(ImportError::Usage(problem.to_owned()));
         }
         Ok(Self {
             path: path.to_owned(),
@@ -105,10 +105,10 @@ pub fn file_of(dir: &Path, kind: ObjectKind) -> PathBuf {
 }
 
 /// The absolute path of something that need not exist yet.
-fn whole(path: &Path) -> Result<PathBuf, Error> {
+fn whole(path: &Path) -> Result<PathBuf, ImportError> {
     match path.canonicalize().or_else(|_| std::path::absolute(path)) {
         Ok(whole) => Ok(PathBuf::from_iter(whole.components())),
-        Err(error) => Err(Error::Failed(format!(
+        Err(error) => Err(ImportError::Failed(format!(
             "cannot write to {}: {error}",
             path.display()
         ))),

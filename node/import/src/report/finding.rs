@@ -10,7 +10,7 @@ use serde::{Serialize, Serializer};
 pub struct Finding {
     /// The part of the report.
     #[serde(rename = "part")]
-    pub kind: Kind,
+    pub kind: FindingKind,
     /// What became of the statement, in whole sentences.
     pub text: String,
     /// What DHCP clients may get differently. Empty if it is not about them, or if that is not known.
@@ -37,7 +37,7 @@ impl fmt::Display for Finding {
 /// The parts of a report, in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Kind {
+pub enum FindingKind {
     /// The old server refuses it too.
     #[serde(rename = "errors")]
     SourceError,
@@ -52,7 +52,7 @@ pub enum Kind {
     NoEffect,
 }
 
-impl Kind {
+impl FindingKind {
     /// The heading of its part.
     pub fn title(self) -> &'static str {
         match self {

@@ -3,18 +3,18 @@
 use std::fmt;
 use std::rc::Rc;
 
-use crate::Error;
+use crate::ImportError;
 
 /// A line of a file. A place that the ledger has given out also stands for one statement on that line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place {
+pub struct SourcePlace {
     pub file: Rc<str>,
     pub line: usize,
     /// The number of the statement in the ledger.
     entry: Option<usize>,
 }
 
-impl Place {
+impl SourcePlace {
     pub fn new(file: impl Into<Rc<str>>, line: usize) -> Self {
         Self {
             file: file.into(),
@@ -29,8 +29,8 @@ impl Place {
     }
 
     /// The error that ends an import here.
-    pub fn refusal(&self, problem: &str) -> Error {
-        Error::Usage(format!("{self}: {problem}"))
+    pub fn refusal(&self, problem: &str) -> ImportError {
+        ImportError::Usage(format!("{self}: {problem}"))
     }
 
     pub(super) fn of_entry(&self, entry: usize) -> Self {
@@ -45,7 +45,7 @@ impl Place {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for SourcePlace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.file, self.line.max(1))
     }

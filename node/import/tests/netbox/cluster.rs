@@ -6,19 +6,19 @@ use muster_import::Imported;
 use muster_model::command::{DhcpClient, PutMode};
 use muster_model::state::Claim;
 use muster_model::{
-    Actor, Command, Entry, Mac, Member, NodeId, Object, Proposal, Rejection, RequestId, Revision,
-    SetName, Sha256, State, Timestamp, schema,
+    Actor, Command, CommandEntry, Mac, Member, NodeId, Object, Proposal, Rejection, RequestId,
+    Revision, SetName, Sha256, State, Timestamp, schema,
 };
 use serde_json::Value;
 
 const NOW: Timestamp = Timestamp(1_800_000_000_000);
 
-pub struct Cluster {
+pub struct NetboxCluster {
     pub state: State,
     entries: u64,
 }
 
-impl Cluster {
+impl NetboxCluster {
     /// Each node has an address and the MAC of its NIC.
     pub fn new(nodes: &[(Ipv4Addr, Mac)]) -> Self {
         let mut cluster = Self {
@@ -108,7 +108,7 @@ impl Cluster {
 
     fn propose(&mut self, command: Command) -> Result<usize, Rejection> {
         self.entries += 1;
-        let entry = Entry {
+        let entry = CommandEntry {
             at: NOW,
             proposals: vec![Proposal::new(
                 RequestId(uuid::Uuid::nil()),

@@ -4,7 +4,7 @@ use muster_import::Imported;
 use muster_model::ObjectKind;
 use serde_json::{Value, json};
 
-use crate::cluster::Cluster;
+use crate::cluster::NetboxCluster;
 use crate::lists::{NetBox, assert_reported, mac, macs_by_name, reservations, subnets};
 
 fn gateway() -> Value {
@@ -31,7 +31,7 @@ fn the_server_that_runs_muster_is_a_device() {
         let port = netbox.server(&format!("m{number}"), number);
         netbox.address(&format!("10.1.0.{number}/24"), Some(port), json!({}));
     }
-    let mut cluster = Cluster::new(&[([10, 1, 0, 2].into(), mac(99).parse().unwrap())]);
+    let mut cluster = NetboxCluster::new(&[([10, 1, 0, 2].into(), mac(99).parse().unwrap())]);
     // In a running sync, the server gets another NIC.
     for number in [2, 3] {
         netbox.interfaces[0]["mac_address"] = mac(number).into();
@@ -61,7 +61,7 @@ fn the_gateway_is_on_the_interface_of_a_firewall() {
     let imported = netbox.import();
     assert_eq!(reservations(&imported), ["10.1.0.1 1 -"]);
     assert_reported(&imported, "10.1.0.1/24 of fw1", "It stays reserved");
-    Cluster::new(&[]).sync(&imported).unwrap();
+    NetboxCluster::new(&[]).sync(&imported).unwrap();
 }
 
 /// The device `db1` with `eno1` and `idrac`, which are both for management only.
@@ -111,7 +111,7 @@ fn a_device_that_was_no_machine_stays_as_it_was() {
         {"reservation": {"address": "10.1.0.1", "mac": mac(1), "name": "db1"}},
         {"reservation": {"address": "10.1.0.9", "mac": mac(9), "name": "db1"}},
     ]));
-    let mut cluster = Cluster::new(&[]);
+    let mut cluster = NetboxCluster::new(&[]);
     cluster.put(
         json!({"machine": {"name": "found1", "macs": [mac(1)], "uuid": uuid::Uuid::from_u128(1)}}),
     );
@@ -435,7 +435,7 @@ fn the_primary_address_is_not_the_lowest() {
         let port = netbox.interface(device, Some(mac(number)), json!({}));
         netbox.address(&format!("10.208.{number}.21/24"), Some(port), json!({}));
     }
-    let mut cluster = Cluster::new(&[]);
+    let mut cluster = NetboxCluster::new(&[]);
     cluster.sync(&netbox.import()).unwrap();
     let state = &cluster.state;
     let primary = state.address_of_machine(state.machine("db1").unwrap(), state.time());

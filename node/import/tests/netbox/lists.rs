@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use muster_import::netbox::{self, Inventory, Translation};
-use muster_import::{Error, Imported};
+use muster_import::{ImportError, Imported};
 use muster_model::{Machine, Object, Reservation, Subnet, SubnetMode};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -121,7 +121,7 @@ impl NetBox {
         inventory
     }
 
-    pub fn try_import(&self) -> Result<Imported, Error> {
+    pub fn try_import(&self) -> Result<Imported, ImportError> {
         let imported = netbox::import(&self.inventory(), &self.out(), self.how)?;
         imported.write(&self.out(), None)?;
         Ok(imported)

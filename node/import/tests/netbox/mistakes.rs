@@ -205,8 +205,8 @@ fn lists_that_are_empty_or_lack_something_are_refused() {
         netbox.import();
         netbox
     };
-    type Change = fn(&mut NetBox);
-    let cases: [(Change, &str); 6] = [
+    type NetboxEdit = fn(&mut NetBox);
+    let cases: [(NetboxEdit, &str); 6] = [
         (|netbox| netbox.devices.clear(), "lists no device"),
         (|netbox| netbox.prefixes.clear(), "lists no prefix"),
         (|netbox| netbox.ranges.clear(), "lists no IP range"),

@@ -11,7 +11,7 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::Value;
 
-use crate::cluster::Cluster;
+use crate::cluster::NetboxCluster;
 use crate::drawn::Dice;
 use crate::lists::{NetBox, mac, machines, subnets};
 
@@ -30,7 +30,7 @@ proptest! {
     #[test]
     fn every_import_applies_and_accounts_for_each_address_and_prefix(choices in vec(any::<u8>(), CHOICES)) {
         let mut dice = Dice::new(choices);
-        let mut cluster = Cluster::new(&dice.nodes());
+        let mut cluster = NetboxCluster::new(&dice.nodes());
         let mut netbox = dice.site();
         let first = sync(&netbox, &mut cluster);
         dice.edit(&mut netbox);
@@ -41,7 +41,7 @@ proptest! {
     }
 }
 
-fn sync(netbox: &NetBox, cluster: &mut Cluster) -> Imported {
+fn sync(netbox: &NetBox, cluster: &mut NetboxCluster) -> Imported {
     let imported = netbox.import();
     let report = imported.report();
     assert!(
@@ -73,7 +73,7 @@ fn sync(netbox: &NetBox, cluster: &mut Cluster) -> Imported {
 }
 
 /// No client is offered the address of a router, nor that of a node unless it is that node. Other reservations are served.
-fn check_offers(imported: &Imported, cluster: &Cluster) {
+fn check_offers(imported: &Imported, cluster: &NetboxCluster) {
     let nodes: Vec<&Member> = cluster.state.members().collect();
     let routers = subnets(imported)
         .into_iter()

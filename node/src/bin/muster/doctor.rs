@@ -7,16 +7,16 @@ use muster_config::ServeOptions;
 use muster_node::dhcp::links::links;
 use muster_node::dhcp6;
 use muster_node::doctor::ipv6::NodeIpv6;
-use muster_node::doctor::{Node, Site, host, judge};
+use muster_node::doctor::{ExaminedNode, SiteFacts, host, judge};
 use muster_node::serve;
 use muster_types::cluster::{Finding, Severity};
 use serde_json::{Value, json};
 
 /// The findings, and the facts behind them.
 pub fn diagnose(dir: &Path, options: &ServeOptions, refusal: Option<String>) -> Value {
-    let site = Site {
+    let site = SiteFacts {
         nodes: vec![this_node(dir, options, refusal.is_some())],
-        ..Site::default()
+        ..SiteFacts::default()
     };
     let findings = refusal.map(out_of_service).into_iter().chain(judge(&site));
     json!({"findings": Vec::from_iter(findings), "nodes": site.nodes})
@@ -38,7 +38,7 @@ fn out_of_service(detail: String) -> Finding {
     }
 }
 
-fn this_node(dir: &Path, options: &ServeOptions, running: bool) -> Node {
+fn this_node(dir: &Path, options: &ServeOptions, running: bool) -> ExaminedNode {
     let mut host = host::look(dir, options, running, &BTreeSet::new());
     if !running && let Err(error) = serve::check(dir, options) {
         host.settings_problems.push(error.to_string());
@@ -46,11 +46,11 @@ fn this_node(dir: &Path, options: &ServeOptions, running: bool) -> Node {
     // If the setting is wrong, `settings_problems` says so.
     let wanted = serve::interfaces(&options.dhcp_interfaces).ok();
     let links = wanted.as_ref().and_then(|wanted| links(wanted).ok());
-    Node {
+    ExaminedNode {
         name: options.node_name.clone().unwrap_or_default(),
         links: links.unwrap_or_default(),
-        ipv6: wanted.map(|wanted| NodeIpv6::look(&wanted, dhcp6::Status::default())),
+        ipv6: wanted.map(|wanted| NodeIpv6::look(&wanted, dhcp6::Dhcp6Status::default())),
         host,
-        ..Node::default()
+        ..ExaminedNode::default()
     }
 }

@@ -12,8 +12,8 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use muster_cli::host::{Host, HostCommand};
-use muster_cli::{Error, Printer};
+use muster_cli::host::{HostCommand, HostProgram};
+use muster_cli::{CliError, Printer};
 use muster_config::ServeOptions;
 use muster_node::{fault_injection, serve};
 use serde_json::Value;
@@ -30,8 +30,13 @@ fn main() -> ExitCode {
 
 struct ThisHost;
 
-impl Host for ThisHost {
-    fn run(&self, printer: Printer, dir: &Path, command: HostCommand) -> Result<ExitCode, Error> {
+impl HostProgram for ThisHost {
+    fn run(
+        &self,
+        printer: Printer,
+        dir: &Path,
+        command: HostCommand,
+    ) -> Result<ExitCode, CliError> {
         match command {
             HostCommand::Serve(options) => return Ok(serve::main(dir, &options).into()),
             HostCommand::Restore(options) => backup::restore(printer, dir, &options)?,
@@ -46,7 +51,7 @@ impl Host for ThisHost {
         Ok(ExitCode::SUCCESS)
     }
 
-    fn check_backup(&self, file: &Path, passphrase: Option<&str>) -> Result<Value, Error> {
+    fn check_backup(&self, file: &Path, passphrase: Option<&str>) -> Result<Value, CliError> {
         Ok(backup::check(file, passphrase)?)
     }
 
@@ -59,14 +64,14 @@ impl Host for ThisHost {
 #[derive(Debug, thiserror::Error)]
 enum DataError {
     #[error(transparent)]
-    Command(#[from] Error),
+    Command(#[from] CliError),
     #[error(transparent)]
-    Data(#[from] muster_raft::Error),
+    Data(#[from] muster_raft::ClusterError),
     #[error(transparent)]
     Output(#[from] io::Error),
 }
 
-impl From<DataError> for Error {
+impl From<DataError> for CliError {
     fn from(error: DataError) -> Self {
         match error {
             DataError::Command(error) => error,

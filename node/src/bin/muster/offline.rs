@@ -6,13 +6,13 @@ use std::io::{self, BufRead as _, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use muster_cli::host::NodeCommand;
-use muster_cli::{Error, Printer};
+use muster_cli::{CliError, Printer};
 use muster_raft::Inspection;
 use muster_site::view;
-use muster_storage::event::{Action, Subject};
+use muster_storage::event::{ChangeAction, Subject};
 use muster_storage::model::{Object, Sha256};
-use muster_storage::state::Row;
-use muster_storage::{Change, Revision, State};
+use muster_storage::state::StateRow;
+use muster_storage::{Revision, State, StateChange};
 use muster_types::values::to_json;
 use serde_json::{Map, Value, json};
 use sha2::Digest as _;
@@ -62,7 +62,7 @@ fn check(dir: &Path) -> Result<(), DataError> {
     }
     match problems.as_slice() {
         [] => Ok(()),
-        problems => Err(Error::Failed(problems.join("\nmuster: ")).into()),
+        problems => Err(CliError::Failed(problems.join("\nmuster: ")).into()),
     }
 }
 
@@ -93,7 +93,7 @@ fn summary(inspection: &Inspection) -> Result<Value, DataError> {
 
 /// The number of undamaged artifacts, and the damaged ones: their contents do not have the SHA-256
 /// that is their name.
-fn check_artifacts(dir: &Path) -> Result<(usize, Vec<String>), Error> {
+fn check_artifacts(dir: &Path) -> Result<(usize, Vec<String>), CliError> {
     let (mut whole, mut damaged) = (0usize, Vec::new());
     for fan in list(&dir.join("artifacts"))? {
         for path in list(&fan)? {
@@ -112,7 +112,7 @@ fn check_artifacts(dir: &Path) -> Result<(usize, Vec<String>), Error> {
 }
 
 /// The entries of a directory; none if it does not exist.
-fn list(dir: &Path) -> Result<Vec<PathBuf>, Error> {
+fn list(dir: &Path) -> Result<Vec<PathBuf>, CliError> {
     let listed = || {
         let entries = match std::fs::read_dir(dir) {
             Err(error)
@@ -128,7 +128,7 @@ fn list(dir: &Path) -> Result<Vec<PathBuf>, Error> {
         entries.map(|entry| Ok(entry?.path())).collect()
     };
     listed().map_err(|error: io::Error| {
-        Error::Failed(format!("cannot read {}: {error}", dir.display()))
+        CliError::Failed(format!("cannot read {}: {error}", dir.display()))
     })
 }
 
@@ -153,11 +153,11 @@ fn dump(inspection: &Inspection, out: &mut impl Write) -> Result<(), DataError> 
     let state = inspection.state();
     let rows = state
         .rows()
-        .map_err(|error| Error::Failed(error.to_string()))?;
+        .map_err(|error| CliError::Failed(error.to_string()))?;
     for row in rows {
         let value = row.value.unwrap_or_default();
-        let (_, row) =
-            Row::decode(&row.key, &value).map_err(|error| Error::Failed(error.to_string()))?;
+        let (_, row) = StateRow::decode(&row.key, &value)
+            .map_err(|error| CliError::Failed(error.to_string()))?;
         if let Some((revision, kind, object)) = of_row(state, row) {
             line(out, "state", revision, &kind, "present", object)?;
         }
@@ -166,9 +166,9 @@ fn dump(inspection: &Inspection, out: &mut impl Write) -> Result<(), DataError> 
         for change in changes {
             let (kind, object) = of_change(state, change);
             let action = match change.action {
-                Action::Created => "created",
-                Action::Updated => "updated",
-                Action::Deleted => "deleted",
+                ChangeAction::Created => "created",
+                ChangeAction::Updated => "updated",
+                ChangeAction::Deleted => "deleted",
             };
             line(out, "log", change.revision, kind, action, object)?;
         }
@@ -196,94 +196,94 @@ fn line(
 }
 
 /// Revision, kind and JSON form of a row; history is left out.
-fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
+fn of_row(state: &State, row: StateRow) -> Option<(Revision, String, Value)> {
     let whole = state.revision();
     Some(match row {
-        Row::Event(_) | Row::Tail(_) => return None,
-        Row::Job(job) => (
+        StateRow::Event(_) | StateRow::Tail(_) => return None,
+        StateRow::Job(job) => (
             whole,
             "job".into(),
             to_json(&view::job(state, &job, state.job(job.id)?.1)),
         ),
         // The row of the job shows it.
-        Row::JobStatus(_) => return None,
-        Row::Run(run) => (whole, "run".into(), json!(run)),
-        Row::Output(it) => (
+        StateRow::JobStatus(_) => return None,
+        StateRow::Run(run) => (whole, "run".into(), json!(run)),
+        StateRow::Output(it) => (
             whole,
             "output".into(),
             json!({"job": it.job, "machine": it.machine, "name": it.name, "value": SEALED}),
         ),
-        Row::Agents(it) => (
+        StateRow::Agents(it) => (
             whole,
             "agents".into(),
             json!({"machine": it.machine, "system": it.system.map(|_| SEALED), "memory": it.memory.map(|_| SEALED)}),
         ),
-        Row::JournalFile(file) => (whole, "journal_file".into(), json!(file)),
-        Row::Delivery(delivery) => (whole, "delivery".into(), json!(delivery)),
-        Row::ProviderKeys(keys) => (whole, "provider_keys".into(), json!(keys)),
-        Row::FormerSecret(name, end) => (
+        StateRow::JournalFile(file) => (whole, "journal_file".into(), json!(file)),
+        StateRow::Delivery(delivery) => (whole, "delivery".into(), json!(delivery)),
+        StateRow::ProviderKeys(keys) => (whole, "provider_keys".into(), json!(keys)),
+        StateRow::FormerSecret(name, end) => (
             whole,
             "former_secret".into(),
             json!({"name": name, "until_revision": end.0}),
         ),
-        Row::Meta(meta) => {
+        StateRow::Meta(meta) => {
             let object = json!({"schema": meta.schema, "time": view::time(meta.time)});
             (meta.revision, "meta".into(), object)
         }
-        Row::Cluster(cluster) => {
+        StateRow::Cluster(cluster) => {
             let object = json!({"id": cluster.id, "ca_pem": cluster.ca_pem, "ca_key_sealed": SEALED, "keyring": SEALED});
             (whole, "cluster".into(), object)
         }
-        Row::Member(record) => (
+        StateRow::Member(record) => (
             record.revision,
             "node".into(),
             to_json(&view::member(&record)),
         ),
-        Row::Identifier(identifier) => (whole, "identifier".into(), json!(identifier)),
-        Row::JoinToken(token) => {
+        StateRow::Identifier(identifier) => (whole, "identifier".into(), json!(identifier)),
+        StateRow::JoinToken(token) => {
             let object = json!({"expires_at": view::time(token.expires_at), "hash": SEALED});
             (whole, "join_token".into(), object)
         }
-        Row::Token(token) => {
+        StateRow::Token(token) => {
             let object = json!({"id": token.id(), "name": token.name, "user": token.user, "expires_at": view::time(token.expires_at), "hash": SEALED});
             (whole, "token".into(), object)
         }
-        Row::Object(record) => {
+        StateRow::Object(record) => {
             let kind = record.object.kind().singular().to_owned();
             (record.revision, kind, of_object(state, &record.object))
         }
-        Row::Lease(record) => (
+        StateRow::Lease(record) => (
             record.revision,
             "lease".into(),
             to_json(&view::lease(state, &record)),
         ),
-        Row::Remembered(remembered) => {
+        StateRow::Remembered(remembered) => {
             let object = json!({"request": remembered.request, "effect": remembered.effect});
             (remembered.revision, "remembered".into(), object)
         }
-        Row::Report(report) => {
+        StateRow::Report(report) => {
             let object = json!({"machine": report.machine, "at": view::time(report.at), "body": report.body});
             (whole, "report".into(), object)
         }
-        Row::Install(install) => (
+        StateRow::Install(install) => (
             whole,
             "install".into(),
             to_json(&view::install(state, &install)),
         ),
-        Row::Lock(lock) => (whole, "lock".into(), to_json(&view::lock(state, &lock))),
-        Row::Pooled(it) => (whole, "pooled".into(), to_json(&view::pooled(state, &it))),
-        Row::Unerased(unerased) => (whole, "unerased".into(), json!(unerased)),
-        Row::Health(health) => (whole, "health".into(), json!(health)),
-        Row::BlockedAddress(blocked) => (whole, "blocked_address".into(), json!(blocked)),
-        Row::Lifecycle(lifecycle) => (whole, "lifecycle".into(), json!(lifecycle)),
-        Row::DeletedMachine(deleted) => (
+        StateRow::Lock(lock) => (whole, "lock".into(), to_json(&view::lock(state, &lock))),
+        StateRow::Pooled(it) => (whole, "pooled".into(), to_json(&view::pooled(state, &it))),
+        StateRow::Unerased(unerased) => (whole, "unerased".into(), json!(unerased)),
+        StateRow::Health(health) => (whole, "health".into(), json!(health)),
+        StateRow::BlockedAddress(blocked) => (whole, "blocked_address".into(), json!(blocked)),
+        StateRow::Lifecycle(lifecycle) => (whole, "lifecycle".into(), json!(lifecycle)),
+        StateRow::DeletedMachine(deleted) => (
             whole,
             "deleted_machine".into(),
             json!({"name": deleted.name, "at": deleted.at, "lifecycle": deleted.lifecycle}),
         ),
-        Row::TenantNetwork(source) => (whole, "tenant_network".into(), json!(source)),
-        Row::PoolExit(exit) => (whole, "pool_exit".into(), json!(exit)),
-        Row::Claim(it) => {
+        StateRow::TenantNetwork(source) => (whole, "tenant_network".into(), json!(source)),
+        StateRow::PoolExit(exit) => (whole, "pool_exit".into(), json!(exit)),
+        StateRow::Claim(it) => {
             let sealed: Map<String, Value> = it
                 .sealed
                 .keys()
@@ -292,13 +292,13 @@ fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
             let object = json!({"holder": it.holder, "pool": it.pool, "user": it.user.0, "since": view::time(it.since), "bootenv": it.bootenv, "params": it.params, "sealed": sealed});
             (it.id, "claim".into(), object)
         }
-        Row::Power(power) => (whole, "power".into(), to_json(&view::power(state, &power))),
-        Row::Discovered(found) => (whole, "discovered".into(), json!(found)),
-        Row::Inventory(inventory) => (whole, "hardware".into(), json!(inventory)),
-        Row::FormerMark(former) => (whole, "former_mark".into(), json!(former)),
-        Row::Tally(tally) => (whole, "tally".into(), json!(tally)),
-        Row::Applied(applied) => (whole, "applied".into(), json!(applied)),
-        Row::Timeline(timeline) => {
+        StateRow::Power(power) => (whole, "power".into(), to_json(&view::power(state, &power))),
+        StateRow::Discovered(found) => (whole, "discovered".into(), json!(found)),
+        StateRow::Inventory(inventory) => (whole, "hardware".into(), json!(inventory)),
+        StateRow::FormerMark(former) => (whole, "former_mark".into(), json!(former)),
+        StateRow::Tally(tally) => (whole, "tally".into(), json!(tally)),
+        StateRow::Applied(applied) => (whole, "applied".into(), json!(applied)),
+        StateRow::Timeline(timeline) => {
             let facts: Vec<_> = timeline
                 .facts
                 .iter()
@@ -318,7 +318,7 @@ fn of_object(state: &State, object: &Object) -> Value {
     Value::Object(fields)
 }
 
-fn of_change<'a>(state: &State, change: &'a Change) -> (&'a str, Value) {
+fn of_change<'a>(state: &State, change: &'a StateChange) -> (&'a str, Value) {
     let object = match &change.subject {
         Subject::Object(object) => of_object(state, object),
         subject => view::subject(state, subject, change.revision, change.at),

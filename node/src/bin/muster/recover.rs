@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use muster_cli::{Error, Printer};
+use muster_cli::{CliError, Printer};
 use muster_raft::{Loss, Survivor};
 use serde_json::json;
 
@@ -15,7 +15,7 @@ pub fn run(printer: Printer, dir: &Path, accepted: bool) -> Result<(), DataError
     let loss = survivor.loss()?;
     muster_cli::tell(format_args!("{}", warning(&loss)), "");
     if !accepted {
-        return Err(Error::Usage(
+        return Err(CliError::Usage(
             "nothing was changed; to recover this node, add --i-know-writes-may-be-lost".to_owned(),
         )
         .into());

@@ -9,7 +9,7 @@
 use std::fmt::Write as _;
 use std::net::{IpAddr, SocketAddr};
 
-use muster_render::kernel::{Line, pinned};
+use muster_render::kernel::{KernelLine, pinned};
 use muster_render::template::NodeView;
 use muster_storage::model::LocalBoot;
 
@@ -188,7 +188,7 @@ fn boot(
     kernel: &File,
     initrds: &[File],
     named_initrds: &[NamedFile],
-    args: &[Line],
+    args: &[KernelLine],
 ) {
     let mut condition = "if";
     let servers = |way| {

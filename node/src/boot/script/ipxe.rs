@@ -7,7 +7,7 @@
 
 use std::fmt::Write as _;
 
-use muster_render::kernel::{KEPT_AFTER, Line, pinned};
+use muster_render::kernel::{KEPT_AFTER, KernelLine, pinned};
 use muster_render::template::NodeView;
 use muster_storage::model::{LocalBoot, Platform};
 
@@ -185,7 +185,7 @@ impl<'a> Script<'a> {
         kernel: &File,
         initrds: &[File],
         named_initrds: &[NamedFile],
-        args: &[Line],
+        args: &[KernelLine],
     ) {
         let machine = named(heading);
         self.chained_ipxe(heading);

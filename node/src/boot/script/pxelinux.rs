@@ -5,7 +5,7 @@
 
 use std::fmt::Write as _;
 
-use muster_render::kernel::{KEPT_AFTER, Line, PXELINUX_NAME_MAX};
+use muster_render::kernel::{KEPT_AFTER, KernelLine, PXELINUX_NAME_MAX};
 use muster_render::template::NodeView;
 use muster_storage::model::LocalBoot;
 
@@ -126,7 +126,7 @@ fn boot(config: &mut String, heading: &Heading, nodes: &[NodeView], kernel: &Fil
 }
 
 /// Kernel, initrds and arguments.
-fn entry(nodes: &[NodeView], kernel: &File, initrds: &[File], args: Option<&Line>) -> String {
+fn entry(nodes: &[NodeView], kernel: &File, initrds: &[File], args: Option<&KernelLine>) -> String {
     let name = |file: &File| {
         let server = file.places.server(nodes, 0);
         let name = server.map(|node| names(Language::Pxelinux, node, std::slice::from_ref(file)));
@@ -138,7 +138,7 @@ fn entry(nodes: &[NodeView], kernel: &File, initrds: &[File], args: Option<&Line
     let word = format!("initrd={initrds}");
     let mut words: Vec<&str> = args
         .into_iter()
-        .flat_map(Line::words_without_initrds)
+        .flat_map(KernelLine::words_without_initrds)
         .collect();
     match words.iter().position(|word| *word == KEPT_AFTER) {
         _ if initrds.is_empty() => {}

@@ -34,8 +34,8 @@ fn text(heading: &Heading, task: &Task, nodes: &[NodeView]) -> String {
     render(Language::Ipxe, heading, task, nodes)
 }
 
-fn line(args: &str) -> Line {
-    Line::read(args).unwrap_or_default()
+fn line(args: &str) -> KernelLine {
+    KernelLine::read(args).unwrap_or_default()
 }
 
 fn file(path: &str) -> File {

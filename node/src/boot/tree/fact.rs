@@ -2,16 +2,16 @@
 
 use muster_render::kernel::in_medium;
 use muster_storage::State;
-use muster_storage::model::{CONFIRM_INSTALL, Machine, Medium, Step};
+use muster_storage::model::{CONFIRM_INSTALL, Machine, Medium, TimelineStep};
 
 use super::{Requester, Tree};
 use crate::boot::recorder::OnceSent;
-use crate::boot::target::Target;
+use crate::boot::target::BootPathTarget;
 
 impl Tree {
     /// The fact to record when the client has received all of `target`.
-    pub(super) fn fact(&self, target: &Target, client: Requester) -> Option<OnceSent> {
-        let of = |machine, step: &dyn Fn(&State, &Machine) -> Option<Step>| {
+    pub(super) fn fact(&self, target: &BootPathTarget, client: Requester) -> Option<OnceSent> {
+        let of = |machine, step: &dyn Fn(&State, &Machine) -> Option<TimelineStep>| {
             let step = self
                 .cluster
                 .read(|state| step(state, state.machine_with_uuid(machine)?))?;
@@ -19,10 +19,10 @@ impl Tree {
         };
         let asker = || self.recorder.machine_at(client.address);
         match target {
-            Target::Artifact { path, .. } => of(asker()?, &|state, machine| {
+            BootPathTarget::Artifact { path, .. } => of(asker()?, &|state, machine| {
                 Some(of_artifact(state, machine, path))
             }),
-            Target::Medium { name, path, .. } => {
+            BootPathTarget::Medium { name, path, .. } => {
                 // This runs for each package, so the cheap test comes first.
                 let step = self
                     .cluster
@@ -32,7 +32,7 @@ impl Tree {
                     (booted.name == *name).then(|| step.clone())
                 })
             }
-            Target::File {
+            BootPathTarget::File {
                 machine,
                 path,
                 confirms_install,
@@ -44,42 +44,42 @@ impl Tree {
                     path
                 };
                 of(*machine, &|_, _| {
-                    Some(Step::File {
+                    Some(TimelineStep::File {
                         path: path.to_owned(),
                     })
                 })
             }
-            Target::Loader { name } => {
-                of(asker()?, &|_, _| Some(Step::Loader { name: name.clone() }))
-            }
-            Target::Script { .. }
-            | Target::Autoexec { .. }
-            | Target::Config(_)
-            | Target::Media { .. }
-            | Target::VirtualMedia { .. }
-            | Target::Report { .. } => None,
+            BootPathTarget::Loader { name } => of(asker()?, &|_, _| {
+                Some(TimelineStep::Loader { name: name.clone() })
+            }),
+            BootPathTarget::Script { .. }
+            | BootPathTarget::Autoexec { .. }
+            | BootPathTarget::Config(_)
+            | BootPathTarget::Media { .. }
+            | BootPathTarget::VirtualMedia { .. }
+            | BootPathTarget::Report { .. } => None,
         }
     }
 }
 
-fn of_artifact(state: &State, machine: &Machine, path: &str) -> Step {
+fn of_artifact(state: &State, machine: &Machine, path: &str) -> TimelineStep {
     let path = path.to_owned();
     match state.bootenv(&machine.bootenv) {
-        Some(it) if it.kernel.as_ref() == Some(&path) => Step::Kernel { path },
-        Some(it) if it.initrds.contains(&path) => Step::Initrd { path },
-        _ => Step::File { path },
+        Some(it) if it.kernel.as_ref() == Some(&path) => TimelineStep::Kernel { path },
+        Some(it) if it.initrds.contains(&path) => TimelineStep::Initrd { path },
+        _ => TimelineStep::File { path },
     }
 }
 
 /// Only kernels and initrds are steps.
-fn of_medium(medium: &Medium, file: &str) -> Option<Step> {
+fn of_medium(medium: &Medium, file: &str) -> Option<TimelineStep> {
     let boot = medium.boot.as_ref()?;
     let path = || in_medium(&medium.name, file);
     if boot.kernel == file || boot.bios_kernel.as_deref() == Some(file) {
-        return Some(Step::Kernel { path: path() });
+        return Some(TimelineStep::Kernel { path: path() });
     }
     boot.initrds
         .iter()
         .any(|it| it == file)
-        .then(|| Step::Initrd { path: path() })
+        .then(|| TimelineStep::Initrd { path: path() })
 }

@@ -4,7 +4,7 @@
 use muster_input::params::ssh_keys;
 use muster_raft::Keyring;
 use muster_render::machine_token;
-use muster_render::template::{self, Job, NodeView, RenderContext};
+use muster_render::template::{self, NodeView, RenderContext, RenderJob};
 use muster_storage::State;
 use muster_storage::model::{self, BIOS_PARAM, Machine, RenderedFile, bios_passwords};
 use muster_storage::state::Kept;
@@ -17,9 +17,9 @@ use crate::boot::provenance::Provenance;
 use crate::spans::Protocol;
 
 /// What there is at a path.
-enum Found {
+enum FoundBootFile {
     /// A file of the bootenv: its public rendering, and the one with secrets.
-    File { open: Job, whole: Job },
+    File { open: RenderJob, whole: RenderJob },
     /// The default metadata, and the secure params that it was made with.
     Metadata(String, Vec<String>),
     /// Something that this client does not get, whatever its token.
@@ -70,22 +70,22 @@ impl Tree {
         }
         let private = token.is_some();
         let text = match found {
-            Found::Refused(problem) => return Err(problem),
-            Found::Metadata(..) if !private => return Err(Problem::Private),
+            FoundBootFile::Refused(problem) => return Err(problem),
+            FoundBootFile::Metadata(..) if !private => return Err(Problem::Private),
             _ if !private && metadata::NAMES.contains(&path) => return Err(Problem::Private),
-            Found::Metadata(text, secrets) => {
+            FoundBootFile::Metadata(text, secrets) => {
                 self.recorder
                     .gave_secrets(machine, client.address, &secrets);
                 text
             }
-            Found::File { whole, .. } if private => {
+            FoundBootFile::File { whole, .. } if private => {
                 let secrets = whole.secret_names();
                 let text = rendered(whole).await?;
                 self.recorder
                     .gave_secrets(machine, client.address, &secrets);
                 text
             }
-            Found::File { open, whole } => public_text(open, whole).await?,
+            FoundBootFile::File { open, whole } => public_text(open, whole).await?,
         };
         Ok(Content {
             provenance: Some(provenance),
@@ -100,12 +100,12 @@ impl Tree {
         (client, token): (Requester, Option<&str>),
         keyring: &Keyring,
         (node, nodes): (&NodeView, &[NodeView]),
-    ) -> Option<(Found, Provenance)> {
+    ) -> Option<(FoundBootFile, Provenance)> {
         let now = self.cluster.now();
         self.cluster.read(|state| {
             let machine = state.machine_with_uuid(uuid)?;
             let is_https = client.visit.protocol == Protocol::Https;
-            let refused = |problem| Some((Found::Refused(problem), Provenance::default()));
+            let refused = |problem| Some((FoundBootFile::Refused(problem), Provenance::default()));
             if is_https && !addressee::is_of(state, machine, client.address) {
                 return refused(Problem::Stranger(client.address));
             }
@@ -150,7 +150,7 @@ impl Tree {
                     secrets.push(model::MachineClaim::USER_DATA.to_owned());
                 }
                 return Some((
-                    Found::Metadata(text, secrets),
+                    FoundBootFile::Metadata(text, secrets),
                     Provenance::of(state, Some(machine), None, []),
                 ));
             };
@@ -169,7 +169,7 @@ impl Tree {
                     token,
                     client: Some(client.address),
                 };
-                Job::named(state, &context, template)
+                RenderJob::named(state, &context, template)
             };
             // The text gets the token that was sent and no other: otherwise a token of a boot would be
             // enough to read that of an install. Only root on a diskless machine gets one that its users do not have.
@@ -177,7 +177,7 @@ impl Tree {
                 true => machine_token::issue_for_diskless(state, keyring, uuid, now)?,
                 false => token.unwrap_or(machine_token::HIDDEN).to_owned(),
             };
-            let found = Found::File {
+            let found = FoundBootFile::File {
                 open: job(None),
                 whole: job(Some(token)).with_secrets(keyring.clone()),
             };
@@ -241,7 +241,7 @@ fn withhold_secrets(state: &State, machine: &Machine, params: &mut Map<String, V
 
 /// The text for everybody. It is rendered without secrets and without a token, and given out only
 /// if it is the same with them.
-async fn public_text(open: Job, whole: Job) -> Result<String, Problem> {
+async fn public_text(open: RenderJob, whole: RenderJob) -> Result<String, Problem> {
     let rendered = template::on_pool(|| template::run_all(vec![open, whole])).await;
     let mut rendered = rendered.map_err(|_| Problem::Interrupted)?.into_iter();
     match (rendered.next(), rendered.next()) {

@@ -5,7 +5,7 @@
 
 use muster_raft::Keyring;
 use muster_render::machine_token::{self, Grant};
-use muster_render::template::{self, Job, RenderContext};
+use muster_render::template::{self, RenderContext, RenderJob};
 use muster_storage::model::{Attempt, Machine};
 use uuid::Uuid;
 
@@ -18,7 +18,7 @@ use crate::spans::Protocol;
 pub(super) struct FinalFile {
     machine: Uuid,
     attempt: Attempt,
-    job: Job,
+    job: RenderJob,
     provenance: Provenance,
 }
 
@@ -62,7 +62,7 @@ impl Tree {
             Some(Ok(FinalFile {
                 machine: uuid,
                 attempt,
-                job: Job::named(state, &context, template).with_secrets(keyring.clone()),
+                job: RenderJob::named(state, &context, template).with_secrets(keyring.clone()),
                 provenance: Provenance::of(
                     state,
                     Some(&machine),

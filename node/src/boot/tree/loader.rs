@@ -13,7 +13,7 @@ use muster_storage::state::{BootClient, BootSubnet, BootTarget};
 use super::super::loaders;
 use super::super::names::{self, Config, Who};
 use super::plan::UNKNOWN;
-use super::{CONFIRM, Content, Problem, Requester, Source, Tree, leased_to};
+use super::{CONFIRM, Content, Problem, Requester, ResponseSource, Tree, leased_to};
 use crate::boot::script::{self, ChainedIpxe, Heading, Language, Places, Task};
 use crate::spans::Protocol;
 
@@ -197,7 +197,7 @@ impl Tree {
             length: metadata.len(),
             etag: self.tags.of(&path, &metadata).await?,
             media: OCTETS,
-            source: Source::File(path),
+            source: ResponseSource::File(path),
             fact: None,
             provenance: None,
         }))

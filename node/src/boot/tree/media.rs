@@ -11,10 +11,10 @@ use muster_storage::model::{Medium, Sha256};
 use super::loader::media_type;
 use super::{CATCH_UP, Content, Problem, Requester, Tree};
 use crate::boot::isos::Blob;
-use crate::boot::target::Target;
+use crate::boot::target::BootPathTarget;
 use crate::boot::{disk, listing};
 use crate::spans::Protocol;
-use muster_iso::{Entry, Extent};
+use muster_iso::{Extent, IsoEntry};
 
 /// Where the bytes at a path of a medium are.
 enum Holder {
@@ -31,7 +31,7 @@ impl Tree {
     /// in any directory.
     pub(super) async fn not_in_media(
         &self,
-        target: &Target,
+        target: &BootPathTarget,
         client: Requester,
         problem: Problem,
     ) -> Result<Content, Problem> {
@@ -85,7 +85,7 @@ impl Tree {
         })
     }
 
-    /// What is at [`Target::Medium`].
+    /// What is at [`BootPathTarget::Medium`].
     pub(super) async fn known_in_medium(
         &self,
         name: &str,
@@ -101,7 +101,7 @@ impl Tree {
         }
     }
 
-    /// What is at [`Target::Media`].
+    /// What is at [`BootPathTarget::Media`].
     pub(super) fn known_in_media(
         &self,
         name: Option<&str>,
@@ -156,7 +156,7 @@ impl Tree {
             Holder::Nothing => return Err(nothing()),
         };
         let table = self.isos.table(&self.cluster, iso).await?;
-        let Entry::File(extent) = table.find(path).ok_or_else(nothing)? else {
+        let IsoEntry::File(extent) = table.find(path).ok_or_else(nothing)? else {
             return Err(folder());
         };
         Ok(Content {
@@ -199,8 +199,8 @@ impl Tree {
         let written = disk::on_thread(move || {
             let entries = table.iter().filter_map(|it| it.list(&path)).flatten();
             names.extend(entries.map(|(name, entry)| match entry {
-                Entry::File(_) => name.to_owned(),
-                Entry::Folder => format!("{name}/"),
+                IsoEntry::File(_) => name.to_owned(),
+                IsoEntry::Folder => format!("{name}/"),
             }));
             Ok(page(&title, std::iter::once("../".to_owned()).chain(names)))
         });

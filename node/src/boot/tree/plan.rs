@@ -3,12 +3,12 @@
 use std::net::IpAddr;
 
 use muster_raft::{Keyring, Placement};
-use muster_render::kernel::{Line, loaded};
+use muster_render::kernel::{KernelLine, loaded};
 use muster_render::machine_token;
-use muster_render::template::trial::{Case, Overlay};
-use muster_render::template::{self, Job, NodeView, RenderContext};
+use muster_render::template::trial::{Overlay, TrialCase};
+use muster_render::template::{self, NodeView, RenderContext, RenderJob};
 use muster_site::unknown_machines::{BootRequest, BootStage};
-use muster_storage::model::{Attempt, Install, LOCAL, Mac, Machine, Settings, Step};
+use muster_storage::model::{Attempt, Install, LOCAL, Mac, Machine, Settings, TimelineStep};
 use muster_storage::state::{BootClient, BootTarget, DISCOVERY};
 use muster_storage::{State, Timestamp};
 use uuid::Uuid;
@@ -156,7 +156,7 @@ impl Tree {
                     let boots = work.boots();
                     let task = self.task(work).await;
                     if let Some(machine) = machine {
-                        let step = Step::Script {
+                        let step = TimelineStep::Script {
                             boots,
                             revision: heading.revision,
                             attempt: attempt.map(|attempt| attempt.number),
@@ -183,10 +183,10 @@ impl Tree {
         });
     }
 
-    fn record(&self, machine: Uuid, step: Step, client: Requester) {
+    fn record(&self, machine: Uuid, step: TimelineStep, client: Requester) {
         self.recorder.asked(client.address, machine);
         // Opening an attempt has written this step, but not a reason to wait.
-        if matches!(&step, Step::Script { attempt: Some(_), why, .. } if why.is_empty()) {
+        if matches!(&step, TimelineStep::Script { attempt: Some(_), why, .. } if why.is_empty()) {
             self.recorder.log(machine, step, client.visit);
         } else {
             self.recorder.note(machine, step, client.visit);
@@ -195,10 +195,10 @@ impl Tree {
 
     /// Does the part that does not need the state. If a template is wrong, its machines wait and
     /// say so.
-    async fn task(&self, work: Work) -> Task {
+    async fn task(&self, work: PlannedTask) -> Task {
         let (kernel, initrds, named_initrds, jobs, case, card) = match work {
-            Work::Ready(task) => return task,
-            Work::Kernel {
+            PlannedTask::Ready(task) => return task,
+            PlannedTask::Kernel {
                 kernel,
                 initrds,
                 named_initrds,
@@ -227,8 +227,8 @@ impl Tree {
             }
         };
         let line = |text: &String| match card {
-            Some(card) => Ok(Line::read(text)?.booted_from(card)),
-            None => Line::read(text),
+            Some(card) => Ok(KernelLine::read(text)?.booted_from(card)),
+            None => KernelLine::read(text),
         };
         match args.iter().map(line).collect() {
             Ok(args) => Task::Kernel {
@@ -243,7 +243,7 @@ impl Tree {
 }
 
 /// A task as far as the state determines it, before rendering.
-enum Work {
+enum PlannedTask {
     Ready(Task),
     Kernel {
         /// Its name.
@@ -252,9 +252,9 @@ enum Work {
         initrds: Vec<File>,
         named_initrds: Vec<NamedFile>,
         /// Renders the arguments, one for each node.
-        args: Vec<Job>,
+        args: Vec<RenderJob>,
         /// What the machine will fetch.
-        case: Option<Case>,
+        case: Option<TrialCase>,
         /// The card that `BOOTIF` is to name.
         card: Option<Mac>,
     },
@@ -263,7 +263,7 @@ enum Work {
 /// No attempt is open yet. One has to be opened before the machine gets anything.
 struct Unopened(Box<Install>);
 
-impl Work {
+impl PlannedTask {
     /// What the timeline says that the script boots.
     fn boots(&self) -> String {
         match self {
@@ -310,7 +310,7 @@ fn plan(
     attempt: Option<Attempt>,
     keyring: Option<&Keyring>,
     heading: &mut Heading,
-) -> Result<Work, Unopened> {
+) -> Result<PlannedTask, Unopened> {
     let plan = state.boot_plan_in(&BootClient { mac }, state.boot_subnet(heading.address));
     heading.machine = plan.machine.map(|machine| machine.name.clone());
     heading.provenance = Provenance::of_script(state, &plan);
@@ -319,17 +319,21 @@ fn plan(
     let machine = plan.machine;
     let own = machine.is_some_and(|it| addressee::is_of(state, it, heading.address));
     let hold = |reason: &str| {
-        Work::Ready(Task::Hold {
+        PlannedTask::Ready(Task::Hold {
             lines: reason.lines().map(str::to_owned).collect(),
             wait_secs: script::HOLD_SECS,
         })
     };
     let (bootenv, install) = match plan.target {
-        BootTarget::Local => return Ok(Work::Ready(Task::Local(state.local_boot(plan.machine)))),
+        BootTarget::Local => {
+            return Ok(PlannedTask::Ready(Task::Local(
+                state.local_boot(plan.machine),
+            )));
+        }
         BootTarget::Hold { reason } => return Ok(hold(&reason)),
         BootTarget::Install { .. } if !own => {
             let lines = wrong_address(heading.address);
-            return Ok(Work::Ready(Task::Readdress { lines }));
+            return Ok(PlannedTask::Ready(Task::Readdress { lines }));
         }
         BootTarget::Install { install, bootenv } => (bootenv, Some(install)),
         BootTarget::Bootenv(bootenv) => (bootenv, None),
@@ -380,7 +384,7 @@ fn plan(
             token: token.clone(),
             client: Some(heading.address),
         };
-        let job = match Job::text(state, &context, &bootenv.kernel_args) {
+        let job = match RenderJob::text(state, &context, &bootenv.kernel_args) {
             job if machine.is_none() && bootenv.name == DISCOVERY => job.without_secrets(),
             job => job,
         };
@@ -390,7 +394,7 @@ fn plan(
             None => job,
         }
     };
-    Ok(Work::Kernel {
+    Ok(PlannedTask::Kernel {
         bootenv: bootenv.name.clone(),
         kernel,
         initrds: files.collect(),

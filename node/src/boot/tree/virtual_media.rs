@@ -12,7 +12,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::sync::Mutex;
 use uuid::Uuid;
 
-use super::{CATCH_UP, Content, Problem, Source, Tree};
+use super::{CATCH_UP, Content, Problem, ResponseSource, Tree};
 
 /// The template that was read last. A BMC asks for many small ranges, and all responses share these bytes.
 pub(super) type TemplateCache = Arc<Mutex<Option<IsoTemplate>>>;
@@ -42,7 +42,7 @@ impl Tree {
             length: template.len() as u64,
             etag: hex::encode(digest.finalize()),
             media: "application/octet-stream",
-            source: Source::Parts(filled(&template, &placeholders, &script)),
+            source: ResponseSource::Parts(filled(&template, &placeholders, &script)),
             fact: None,
             provenance: None,
         })

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use muster_storage::command::DhcpClient;
 use muster_storage::model::Lease;
 
-use super::{Action, Case, ClientState, Reason};
+use super::{ClientState, DhcpAction, Reason, RequestCase};
 
 /// Whether a lease may be confirmed without a write.
 pub(super) enum Confirmable<'a> {
@@ -19,7 +19,7 @@ pub(super) enum Confirmable<'a> {
     Unchecked,
 }
 
-impl Case<'_> {
+impl RequestCase<'_> {
     /// What this node can acknowledge without a write.
     pub(super) fn confirmable(&self, address: Ipv4Addr) -> Confirmable<'_> {
         let committed = self.committed_lease(address);
@@ -76,11 +76,11 @@ impl Case<'_> {
     }
 
     /// What to do before confirming a lease, if this node has not caught up since it started.
-    pub(super) fn check(&self) -> Action {
+    pub(super) fn check(&self) -> DhcpAction {
         if self.view.quorum {
-            Action::Confirm
+            DhcpAction::Confirm
         } else {
-            Action::Silent(Reason::NotCaughtUp)
+            DhcpAction::Silent(Reason::NotCaughtUp)
         }
     }
 

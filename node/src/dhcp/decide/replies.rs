@@ -8,16 +8,16 @@ use muster_input::options;
 use muster_storage::model::{Lease, NodeId};
 use muster_storage::state::LEASE_WITHOUT_QUORUM_SECS;
 
-use super::{Action, Case};
-use crate::dhcp::reply::{Nak, Reply};
+use super::{DhcpAction, RequestCase};
+use crate::dhcp::reply::{DhcpReply, Nak};
 use crate::dhcp::{fqdn, parameters};
 
-impl Case<'_> {
-    pub(super) fn send(&self, reply: Reply) -> Action {
-        Action::Reply(Box::new(reply))
+impl RequestCase<'_> {
+    pub(super) fn send(&self, reply: DhcpReply) -> DhcpAction {
+        DhcpAction::Reply(Box::new(reply))
     }
 
-    pub(super) fn offer(&self, address: Ipv4Addr, secs: u32) -> Reply {
+    pub(super) fn offer(&self, address: Ipv4Addr, secs: u32) -> DhcpReply {
         self.reply(MessageType::Offer, address, Some(self.shortened(secs)))
     }
 
@@ -29,7 +29,7 @@ impl Case<'_> {
         secs
     }
 
-    pub(super) fn ack(&self, lease: &Lease, secs: u32) -> Reply {
+    pub(super) fn ack(&self, lease: &Lease, secs: u32) -> DhcpReply {
         let mut ack = self.ack_of(lease.address, lease.node, secs);
         if let Some(value) = self.fqdn_reply(lease) {
             ack.parameters.entry(fqdn::CODE).or_insert(value);
@@ -39,7 +39,7 @@ impl Case<'_> {
 
     /// The ACK has the server identifier that the client named, because it accepts no other (RFC 2131 §4.4.1). If it
     /// named none, it gets that of the node that granted its lease, while that node is live.
-    pub(super) fn ack_of(&self, address: Ipv4Addr, granted_by: NodeId, secs: u32) -> Reply {
+    pub(super) fn ack_of(&self, address: Ipv4Addr, granted_by: NodeId, secs: u32) -> DhcpReply {
         let mut ack = self.reply(MessageType::Ack, address, Some(self.shortened(secs)));
         let demanded = self.request.relay.as_ref().and_then(|it| it.server_id);
         // A DISCOVER selects no server, even if it has option 54.
@@ -88,13 +88,13 @@ impl Case<'_> {
     }
 
     /// PXE 2.1 §2.2.2 and §2.2.3: boot data, and the options that loaders read. None for a client that gets no boot data.
-    pub(super) fn boot_reply(&self, kind: MessageType) -> Option<Reply> {
+    pub(super) fn boot_reply(&self, kind: MessageType) -> Option<DhcpReply> {
         let (state, request, subnet) = (self.state, self.request, self.subnet);
         let layers = state.layers_of(self.client, subnet);
         let boot = parameters::boot(state, request, subnet, layers.clone(), self.view, true)?;
         let mut for_loaders = parameters::network(state, request, subnet, &layers, self.view);
         for_loaders.retain(|code, _| options::is_sent_by_proxy(*code));
-        Some(Reply {
+        Some(DhcpReply {
             kind,
             server_id: self.own,
             yiaddr: Ipv4Addr::UNSPECIFIED,
@@ -106,8 +106,8 @@ impl Case<'_> {
         })
     }
 
-    pub(super) fn nak(&self, why: Nak) -> Reply {
-        Reply {
+    pub(super) fn nak(&self, why: Nak) -> DhcpReply {
+        DhcpReply {
             kind: MessageType::Nak,
             server_id: self.named_of_ours().unwrap_or(self.own),
             yiaddr: Ipv4Addr::UNSPECIFIED,
@@ -124,11 +124,11 @@ impl Case<'_> {
         kind: MessageType,
         yiaddr: Ipv4Addr,
         lease_secs: Option<u32>,
-    ) -> Reply {
+    ) -> DhcpReply {
         let layers = self.state.layers_of(self.client, self.subnet);
         let network =
             parameters::network(self.state, self.request, self.subnet, &layers, self.view);
-        Reply {
+        DhcpReply {
             kind,
             server_id: self.own,
             yiaddr,

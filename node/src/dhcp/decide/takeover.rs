@@ -8,7 +8,7 @@ use std::net::Ipv4Addr;
 use muster_storage::model::{ConflictDetection, LeaseState, Reservation};
 use muster_storage::{Command, Proposal, Revision};
 
-use super::{Action, Case, Reason};
+use super::{DhcpAction, Reason, RequestCase};
 
 /// How long a spare gets no other address after the old lease has ended, in seconds. PXE ROMs ask for the last time
 /// after 28 s, and must get a pool address then if the reserved one is still kept.
@@ -37,22 +37,22 @@ impl Takeover {
     }
 }
 
-impl Case<'_> {
+impl RequestCase<'_> {
     /// What to do about the DISCOVER of a spare. None if it is answered as usual.
-    pub(super) fn take_over_port(&self) -> Option<Action> {
+    pub(super) fn take_over_port(&self) -> Option<DhcpAction> {
         if self.request.relay.is_none() || !self.view.quorum || self.view.holder_is_alive {
             return None;
         }
         let port = self.state.taken_port(self.client, self.now);
         let port = port.filter(|port| port.allows_takeover)?;
         match port.lease.object.state {
-            LeaseState::Bound => Some(Action::TakeOver(Takeover {
+            LeaseState::Bound => Some(DhcpAction::TakeOver(Takeover {
                 address: port.lease.object.address,
                 revision: port.lease.revision,
                 probes: port.subnet.conflict_detection != ConflictDetection::Off,
             })),
             LeaseState::Released if self.now.secs_since(port.lease.updated_at) < HANDOVER_SECS => {
-                Some(Action::Silent(Reason::PortHandover))
+                Some(DhcpAction::Silent(Reason::PortHandover))
             }
             LeaseState::Released | LeaseState::Declined | LeaseState::Expired => None,
         }

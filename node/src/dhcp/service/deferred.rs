@@ -12,9 +12,9 @@ use muster_storage::NodeId;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, OwnedSemaphorePermit};
 
-use super::{COMMIT_TIMEOUT, Exchange, Service};
+use super::{COMMIT_TIMEOUT, DhcpService, Exchange};
 use crate::dhcp::decide::Reason;
-use crate::dhcp::offers::Progress;
+use crate::dhcp::offers::ExchangeProgress;
 use crate::dhcp::{metrics, rank};
 
 /// The resolution of the delays. It is much shorter than the delay of one rank.
@@ -38,11 +38,13 @@ enum NextStep {
 
 impl NextStep {
     /// `proposer` says whether the peer that has proposed the write still works, and how long ago it did.
-    fn of(progress: Option<Progress>, proposer: Option<(bool, Duration)>) -> Self {
+    fn of(progress: Option<ExchangeProgress>, proposer: Option<(bool, Duration)>) -> Self {
         match (progress, proposer) {
-            (Some(Progress::Answered), _) => Self::Drop,
-            (Some(Progress::Proposed), Some((true, age))) if age < COMMIT_TIMEOUT => Self::Wait,
-            (Some(Progress::Proposed), Some((true, _))) => Self::GiveUp,
+            (Some(ExchangeProgress::Answered), _) => Self::Drop,
+            (Some(ExchangeProgress::Proposed), Some((true, age))) if age < COMMIT_TIMEOUT => {
+                Self::Wait
+            }
+            (Some(ExchangeProgress::Proposed), Some((true, _))) => Self::GiveUp,
             _ => Self::Answer {
                 is_unheard: progress.is_none(),
             },
@@ -77,7 +79,7 @@ impl Ord for Turn {
     }
 }
 
-/// All deferred packets. Their number is limited, because each holds a slot of [`Service::waiting`].
+/// All deferred packets. Their number is limited, because each holds a slot of [`DhcpService::waiting`].
 #[derive(Default)]
 pub(super) struct Deferred {
     turns: Mutex<BinaryHeap<Reverse<Turn>>>,
@@ -111,7 +113,7 @@ impl Deferred {
     }
 }
 
-impl Service {
+impl DhcpService {
     /// Answers the packets that are due and that no other node has answered. Never ends.
     pub async fn answer_deferred(self: Arc<Self>) {
         loop {
@@ -174,10 +176,10 @@ mod tests {
 
     #[test]
     fn a_slow_commit_is_left_to_its_proposer_while_that_works() {
-        let (proposed, slow) = (Some(Progress::Proposed), Duration::from_secs(3));
+        let (proposed, slow) = (Some(ExchangeProgress::Proposed), Duration::from_secs(3));
         for (progress, proposer, expected) in [
             (None, None, NextStep::Answer { is_unheard: true }),
-            (Some(Progress::Answered), None, NextStep::Drop),
+            (Some(ExchangeProgress::Answered), None, NextStep::Drop),
             (proposed, Some((true, slow)), NextStep::Wait),
             (
                 proposed,

@@ -17,11 +17,11 @@ use tokio::sync::broadcast::error::RecvError;
 use super::Reason;
 use super::packet_view::{ClusterView, PacketView};
 use super::triage::Stage;
-use super::{Asked, Exchange, Service};
-use crate::dhcp::decide::{Action, choice, decide};
+use super::{Asked, DhcpService, Exchange};
+use crate::dhcp::decide::{DhcpAction, choice, decide};
 use crate::dhcp::metrics::label;
 use crate::dhcp::no_boot_file;
-use crate::dhcp::refusals::{Refusal, Refused};
+use crate::dhcp::refusals::{DhcpRefusal, Refused};
 use crate::dhcp::rendering::Rendered;
 use crate::dhcp::request::{Arrival, Relay, Request};
 
@@ -52,14 +52,14 @@ fn read(bytes: &[u8]) -> Option<(u8, u64, &[u8])> {
     Some((*kind, u64::from_be_bytes(*number), body))
 }
 
-impl Service {
+impl DhcpService {
     pub(super) fn note_refusal(&self, exchange: &Exchange, refused: Refused) {
         let mut refusals = self.refusals();
         refusals.note(&exchange.request, refused, Instant::now());
     }
 
     /// Remembers what a client lacks although it is not refused: a boot file, or the address of its switch port.
-    pub(super) fn note_shortfalls(&self, packet: &PacketView<'_>, action: &Action) {
+    pub(super) fn note_shortfalls(&self, packet: &PacketView<'_>, action: &DhcpAction) {
         let request = packet.asked.request;
         if request.kind != MessageType::Discover {
             return;
@@ -93,7 +93,7 @@ impl Service {
     }
 
     /// The refusals that this node and its live peers remember, and the peers that did not answer.
-    pub async fn refused(&self, about: About) -> (Vec<(NodeId, Refusal)>, Vec<NodeId>) {
+    pub async fn refused(&self, about: About) -> (Vec<(NodeId, DhcpRefusal)>, Vec<NodeId>) {
         let own = self.refusals().about(about, Instant::now());
         let mut found: Vec<_> = own.into_iter().map(|it| (self.node, it)).collect();
         let peers = self.live.borrow().clone();
@@ -110,7 +110,7 @@ impl Service {
             };
             let told = match read(&bytes) {
                 Some((ANSWER, of, body)) if of == number => {
-                    serde_json::from_slice::<Vec<Refusal>>(body)
+                    serde_json::from_slice::<Vec<DhcpRefusal>>(body)
                 }
                 _ => continue,
             };
@@ -180,7 +180,7 @@ impl Service {
         let link: Vec<&str> = subnets.map(|subnet| subnet.name.as_str()).collect();
         add("subnets", json!(link));
         match action {
-            Action::Reply(reply) => {
+            DhcpAction::Reply(reply) => {
                 add("outcome", label(reply.kind).into());
                 add("address", reply.yiaddr.to_string().into());
                 add("lease_secs", reply.lease_secs.into());
@@ -194,18 +194,18 @@ impl Service {
                 add("rule", offer.map(|offer| rule(offer.rule)).into());
                 add("why", why.into());
             }
-            Action::Silent(reason) => {
+            DhcpAction::Silent(reason) => {
                 add("outcome", "silence".into());
                 add("reason", reason.label().into());
                 add("why", reason.explain().into());
             }
-            Action::TakeOver(takeover) => {
+            DhcpAction::TakeOver(takeover) => {
                 add("outcome", "pending".into());
                 add("address", takeover.address.to_string().into());
                 let why = "the client would take over the address of its switch port, unless the holder answers";
                 add("why", why.into());
             }
-            Action::Confirm | Action::Propose(_) => {
+            DhcpAction::Confirm | DhcpAction::Propose(_) => {
                 add("outcome", "pending".into());
                 add("why", "this node would ask a quorum first".into());
             }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use super::Service;
+use super::DhcpService;
 use crate::dhcp::offers::Notice;
 
 /// Time between two messages. It is short compared with the delay of one rank.
@@ -45,7 +45,7 @@ impl Outbox {
     }
 }
 
-impl Service {
+impl DhcpService {
     /// Records notices, and queues them for the peers.
     pub(super) fn announce(&self, notices: &[Notice]) {
         if notices.is_empty() {

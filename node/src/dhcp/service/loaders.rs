@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use parking_lot::RwLock;
 
-use super::Service;
+use super::DhcpService;
 use crate::boot::loaders::RHEL_ARM64;
 
 /// How often the directory is read.
@@ -43,7 +43,7 @@ impl Loaders {
     }
 }
 
-impl Service {
+impl DhcpService {
     /// Whether the directory is known to lack a file.
     pub fn lacks_loader(&self, name: &str) -> bool {
         self.loaders.lack(name)

@@ -9,22 +9,22 @@ use dhcproto::v4::MessageType;
 use muster_site::unknown_machines::{BootRequest, BootStage};
 use muster_storage::Command;
 use muster_storage::event::Subject;
-use muster_storage::model::{Arch, ExternalLease, Mac, Step};
+use muster_storage::model::{Arch, ExternalLease, Mac, TimelineStep};
 use muster_storage::state::State;
 
-use super::{Exchange, Service};
+use super::{DhcpService, Exchange};
 use crate::boot::arch;
 use crate::dhcp::firmware;
 use crate::dhcp::foreign::Intruder;
 use crate::dhcp::relays::Seen;
-use crate::dhcp::reply::Reply;
+use crate::dhcp::reply::DhcpReply;
 use crate::dhcp::request::Request;
 use crate::dhcp::unknown_machines::{UnservedMachine, lacking_medium};
 use crate::spans::{Protocol, Visit};
 
-impl Service {
+impl DhcpService {
     /// Records an offer or a lease in the timeline of a booting machine.
-    pub(super) fn note_boot(&self, request: &Request, reply: &Reply, received: Instant) {
+    pub(super) fn note_boot(&self, request: &Request, reply: &DhcpReply, received: Instant) {
         let (Some(mac), Some(step)) = (request.client.mac, boot_step(request, reply)) else {
             return;
         };
@@ -184,15 +184,15 @@ impl Service {
 }
 
 /// The boot step that a reply is, if any. A client that has an address already only renews its lease.
-fn boot_step(request: &Request, reply: &Reply) -> Option<Step> {
+fn boot_step(request: &Request, reply: &DhcpReply) -> Option<TimelineStep> {
     let address = reply.yiaddr;
     if !request.client.boots || !request.ciaddr.is_unspecified() {
         return None;
     }
     match reply.kind {
-        MessageType::Offer if address.is_unspecified() => Some(Step::ProxyOffered),
-        MessageType::Offer => Some(Step::Offered { address }),
-        MessageType::Ack if !address.is_unspecified() => Some(Step::Bound { address }),
+        MessageType::Offer if address.is_unspecified() => Some(TimelineStep::ProxyOffered),
+        MessageType::Offer => Some(TimelineStep::Offered { address }),
+        MessageType::Ack if !address.is_unspecified() => Some(TimelineStep::Bound { address }),
         _ => None,
     }
 }

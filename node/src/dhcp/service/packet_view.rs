@@ -10,7 +10,7 @@ use muster_storage::model::{NodeId, Subnet, Timestamp};
 use muster_storage::state::{Claim, Classified, State};
 
 use super::triage::Stage;
-use super::{Asked, Service};
+use super::{Asked, DhcpService};
 use crate::dhcp::decide::{PeerView, subnet_of};
 use crate::dhcp::offers::{ClientHash, client_hash};
 use crate::dhcp::rank;
@@ -27,7 +27,7 @@ pub(super) struct ClusterView {
     answers_last: bool,
 }
 
-impl Service {
+impl DhcpService {
     pub(super) fn cluster_view(&self) -> ClusterView {
         let quorum = self.cluster.has_quorum();
         ClusterView {
@@ -43,7 +43,7 @@ impl Service {
 
 /// One packet, in one state of the cluster.
 pub(super) struct PacketView<'a> {
-    service: &'a Service,
+    service: &'a DhcpService,
     pub state: &'a State,
     pub cluster_view: &'a ClusterView,
     pub asked: Asked<'a>,
@@ -54,7 +54,7 @@ pub(super) struct PacketView<'a> {
 
 impl<'a> PacketView<'a> {
     pub fn new(
-        service: &'a Service,
+        service: &'a DhcpService,
         state: &'a State,
         cluster_view: &'a ClusterView,
         asked: Asked<'a>,

@@ -17,13 +17,13 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Semaphore, mpsc};
 use tokio_util::sync::CancellationToken;
 
-use super::{Exchange, Service};
+use super::{DhcpService, Exchange};
 use crate::alert;
-use crate::dhcp::conflict::{Answer, Conflict, PROBES_MAX, Probed, Probes, Way};
+use crate::dhcp::conflict::{Conflict, PROBES_MAX, ProbeAnswer, Probed, Probes, Way};
 use crate::dhcp::foreign::AlertLimiter;
 use crate::dhcp::icmp::EchoSocket;
 use crate::dhcp::metrics;
-use crate::dhcp::reply::Reply;
+use crate::dhcp::reply::DhcpReply;
 use crate::dhcp::request::Firmware;
 use crate::ethernet::arp::ArpSocket;
 
@@ -119,7 +119,7 @@ fn way_to_client(exchange: &Exchange) -> Way {
     }
 }
 
-impl Service {
+impl DhcpService {
     /// Whether a host on the client's link answers at an address. Unlike the probe of an offer, this waits.
     pub(super) async fn is_in_use(exchange: &Exchange, address: Ipv4Addr) -> io::Result<bool> {
         let socket = ProbeSocket::open(way_to_client(exchange))?;
@@ -138,7 +138,7 @@ impl Service {
 
     /// Queues a probe for an offered address that the client does not have yet: by ARP on the node's own link, by ICMP
     /// behind a relay.
-    pub(super) fn probe(&self, state: &State, exchange: &Exchange, reply: &Reply) {
+    pub(super) fn probe(&self, state: &State, exchange: &Exchange, reply: &DhcpReply) {
         let request = &*exchange.request;
         let address = reply.yiaddr;
         if reply.kind != MessageType::Offer {
@@ -224,16 +224,16 @@ impl Service {
         let address = probed.1;
         let answer = self.prober.probes().answered(probed, by, Instant::now());
         match answer {
-            Answer::InUse(conflict) => {
+            ProbeAnswer::InUse(conflict) => {
                 let service = Arc::clone(self);
                 tokio::spawn(async move { service.quarantine(address, by, conflict).await });
             }
-            Answer::Disbelieved(subnet) => {
+            ProbeAnswer::Disbelieved(subnet) => {
                 let by = by.map(tracing::field::display);
                 tracing::debug!(%address, mac = by, subnet, "ignored: too many addresses answer probes");
                 metrics::conflict(&subnet, metrics::Conflict::Disbelieved);
             }
-            Answer::Nothing => {}
+            ProbeAnswer::Nothing => {}
         }
     }
 

@@ -1,9 +1,9 @@
 //! Carries out the takeover of a switch port: probes the old device, and ends its lease if it does not answer.
 
-use super::{Exchange, Service};
+use super::{DhcpService, Exchange};
 use crate::dhcp::decide::{Reason, Takeover};
 
-impl Service {
+impl DhcpService {
     /// Returns why the spare gets no answer now, or None if the old device keeps its lease.
     pub(super) async fn take_over(
         &self,

@@ -9,9 +9,9 @@ use muster_storage::model::AlertKind;
 use muster_storage::state::State;
 
 use super::packet_view::{ClusterView, PacketView};
-use super::{Exchange, Service, offered};
+use super::{DhcpService, Exchange, offered};
 use crate::alert;
-use crate::dhcp::decide::{Action, Reason, decide_for, honoured};
+use crate::dhcp::decide::{DhcpAction, Reason, decide_for, honoured};
 use crate::dhcp::foreign::intruder;
 use crate::dhcp::offers::{ClientHash, Notice};
 use crate::dhcp::request::Request;
@@ -19,7 +19,7 @@ use crate::dhcp::{metrics, no_boot_file, rank, rendering};
 
 /// What this node does about a packet.
 pub(super) struct Decision {
-    pub action: Action,
+    pub action: DhcpAction,
     /// How the reply is sent.
     pub path: Path,
     /// A hash of what identifies the client.
@@ -57,8 +57,8 @@ impl Decision {
     /// The address that the action offers, or that it gives in reply to a DISCOVER at once (RFC 4039).
     fn offered(&self, kind: MessageType) -> Option<Notice> {
         match &self.action {
-            Action::Reply(reply) => offered(reply, self.client),
-            Action::Propose(Command::Bind(bind)) if kind == MessageType::Discover => {
+            DhcpAction::Reply(reply) => offered(reply, self.client),
+            DhcpAction::Propose(Command::Bind(bind)) if kind == MessageType::Discover => {
                 Some(Notice::Offered(bind.address, self.client?))
             }
             _ => None,
@@ -67,7 +67,7 @@ impl Decision {
 }
 
 /// What happens to a packet that has just arrived.
-pub(super) enum Verdict {
+pub(super) enum TriageVerdict {
     /// This node acts now.
     Now(Box<Decision>),
     /// Other nodes answer first. Decide again after this time.
@@ -87,14 +87,14 @@ pub(super) enum Stage {
     CaughtUp,
 }
 
-impl Service {
+impl DhcpService {
     /// Decides about a packet that has just arrived.
     pub(super) fn triage(
         &self,
         state: &State,
         cluster_view: &ClusterView,
         exchange: &Exchange,
-    ) -> Verdict {
+    ) -> TriageVerdict {
         let packet = PacketView::new(self, state, cluster_view, exchange.asked());
         let request = &*exchange.request;
         let copy = self
@@ -118,26 +118,26 @@ impl Service {
         let alone = again || self.only_here(exchange);
         match rank {
             Some(rank) if rank > 0 && !alone => {
-                return Verdict::After(rank::delay(rank, request.relayed()));
+                return TriageVerdict::After(rank::delay(rank, request.relayed()));
             }
-            _ if rendering::needed(state, &packet.classified) => return Verdict::Render,
+            _ if rendering::needed(state, &packet.classified) => return TriageVerdict::Render,
             // A node without a rank has no identifier here either: `decide` says so.
             _ => {}
         }
         let stage = if alone { Stage::InTurn } else { Stage::First };
         let decision = self.evaluate_packet(&packet, exchange, stage);
         match decision.action {
-            Action::Silent(Reason::LeftToPeer) => {
-                Verdict::After(rank::delay_of_all(cluster_view.live.len()))
+            DhcpAction::Silent(Reason::LeftToPeer) => {
+                TriageVerdict::After(rank::delay_of_all(cluster_view.live.len()))
             }
-            _ => Verdict::Now(Box::new(decision)),
+            _ => TriageVerdict::Now(Box::new(decision)),
         }
     }
 
     /// Notes that a client was promised its address without a write. As long as that holds, the
     /// address must not go to another client.
-    fn note_promise(&self, state: &State, action: &Action) {
-        if let Action::Reply(reply) = action
+    fn note_promise(&self, state: &State, action: &DhcpAction) {
+        if let DhcpAction::Reply(reply) = action
             && reply.kind == MessageType::Ack
             && let Some(secs) = reply.lease_secs
             && let Some(record) = state.lease(reply.yiaddr)
@@ -263,7 +263,7 @@ impl Service {
             // At once: the next client of the same batch must not get the same offer.
             self.recent().note(offered, Instant::now());
         }
-        if let Action::Reply(reply) = &decision.action {
+        if let DhcpAction::Reply(reply) = &decision.action {
             self.probe(packet.state, exchange, reply);
         }
         decision

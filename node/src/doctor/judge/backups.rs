@@ -1,11 +1,11 @@
 //! Scheduled backups that are missing, fail or are overdue.
 
-use super::super::facts::{Node, Site};
+use super::super::facts::{ExaminedNode, SiteFacts};
 use super::{Finding, Severity, found, on_node};
 
 const CHECK: &str = "backups";
 
-pub fn findings(site: &Site) -> Vec<Finding> {
+pub fn findings(site: &SiteFacts) -> Vec<Finding> {
     let of_nodes = site.nodes.iter().flat_map(|node| {
         let findings = of_node(node).into_iter().chain(failed_command(node));
         findings.map(|finding| on_node(&node.name, finding))
@@ -13,7 +13,7 @@ pub fn findings(site: &Site) -> Vec<Finding> {
     of_nodes.chain(coverage(site)).collect()
 }
 
-fn coverage(site: &Site) -> Option<Finding> {
+fn coverage(site: &SiteFacts) -> Option<Finding> {
     // A node that did not answer may have a schedule.
     if !site.unheard.is_empty() {
         return None;
@@ -48,7 +48,7 @@ fn coverage(site: &Site) -> Option<Finding> {
     Some(found(severity, CHECK, finding, meaning, next))
 }
 
-fn of_node(node: &Node) -> Option<Finding> {
+fn of_node(node: &ExaminedNode) -> Option<Finding> {
     let backups = node.backups.as_ref()?;
     let dir = backups.dir.display();
     let finding = match (&backups.problem, backups.age_secs) {
@@ -67,7 +67,7 @@ fn of_node(node: &Node) -> Option<Finding> {
     ))
 }
 
-fn failed_command(node: &Node) -> Option<Finding> {
+fn failed_command(node: &ExaminedNode) -> Option<Finding> {
     let problem = node.backups.as_ref()?.command_problem.as_ref()?;
     Some(found(
         Severity::Warning,

@@ -1,6 +1,6 @@
 //! Which findings follow from nodes that are away, so that people see one cause instead of its many effects.
 
-use super::super::facts::{ClusterFacts, Member};
+use super::super::facts::{ClusterFacts, MemberFacts};
 use super::Finding;
 use super::cluster::is_stuck;
 
@@ -9,8 +9,9 @@ const OF_ANY_NODE: [&str; 3] = ["quorum", "redundancy", "artifacts"];
 
 /// Gives these findings their cause.
 pub fn blame_nodes(cluster: &ClusterFacts, findings: &mut [Finding]) {
-    let is_away = |member: &&Member| !member.live || member.fault.is_some() || is_stuck(member);
-    let away: Vec<&Member> = cluster.members.iter().filter(is_away).collect();
+    let is_away =
+        |member: &&MemberFacts| !member.live || member.fault.is_some() || is_stuck(member);
+    let away: Vec<&MemberFacts> = cluster.members.iter().filter(is_away).collect();
     let Some(cause) = cause(cluster.quorum, &away) else {
         return;
     };
@@ -25,8 +26,9 @@ pub fn blame_nodes(cluster: &ClusterFacts, findings: &mut [Finding]) {
     }
 }
 
-fn cause(has_quorum: bool, away: &[&Member]) -> Option<String> {
-    let (faulty, down): (Vec<&Member>, Vec<&Member>) = away.iter().copied().partition(|it| it.live);
+fn cause(has_quorum: bool, away: &[&MemberFacts]) -> Option<String> {
+    let (faulty, down): (Vec<&MemberFacts>, Vec<&MemberFacts>) =
+        away.iter().copied().partition(|it| it.live);
     let phrases = [
         phrase(&down, "is down", "are down"),
         phrase(&faulty, "has a fault", "have faults"),
@@ -42,7 +44,7 @@ fn cause(has_quorum: bool, away: &[&Member]) -> Option<String> {
 }
 
 /// Says the same of all these nodes, in the words for one or for several.
-fn phrase(members: &[&Member], one: &str, several: &str) -> Option<String> {
+fn phrase(members: &[&MemberFacts], one: &str, several: &str) -> Option<String> {
     let names: Vec<String> = members.iter().map(|it| format!("`{}`", it.name)).collect();
     match names.as_slice() {
         [] => None,

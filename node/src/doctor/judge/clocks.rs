@@ -1,6 +1,6 @@
 //! Whose time is wrong: that of a node, or that of the cluster.
 
-use super::super::facts::{Clock, Site};
+use super::super::facts::{Clock, SiteFacts};
 use super::{Finding, Severity, found};
 
 /// A clock that is off by more than this is a warning, in milliseconds.
@@ -8,7 +8,7 @@ const WARNING: u64 = 2000;
 /// And by more than this an error, as certificates and logs are misread then.
 const ERROR: u64 = 60_000;
 
-pub fn findings(site: &Site) -> Vec<Finding> {
+pub fn findings(site: &SiteFacts) -> Vec<Finding> {
     let clocks = || {
         site.nodes
             .iter()

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use muster_raft::HealthState;
 
-use super::super::facts::{Alert, ClusterFacts, Member, Node};
+use super::super::facts::{Alert, ClusterFacts, ExaminedNode, MemberFacts};
 use super::{Finding, Severity, dhcp, found, objects, on_node};
 
 /// How many log entries a node may be behind before that is a finding.
@@ -13,7 +13,7 @@ const LAG_WARNING: u64 = 10_000;
 pub(super) const MANY: usize = 10;
 
 /// All findings about the cluster. `nodes` says from which subnets relays forward requests.
-pub fn findings(cluster: &ClusterFacts, nodes: &[Node]) -> Vec<Finding> {
+pub fn findings(cluster: &ClusterFacts, nodes: &[ExaminedNode]) -> Vec<Finding> {
     if cluster.is_removed {
         return vec![removed()];
     }
@@ -73,7 +73,7 @@ fn quorum(cluster: &ClusterFacts) -> Option<Finding> {
 }
 
 /// Whether a member is unhealthy, and will not get over that in a moment.
-pub(super) fn is_stuck(member: &Member) -> bool {
+pub(super) fn is_stuck(member: &MemberFacts) -> bool {
     let state = member
         .unhealthy
         .as_ref()
@@ -81,14 +81,14 @@ pub(super) fn is_stuck(member: &Member) -> bool {
     state.is_some_and(|state| state != HealthState::CatchingUp && state.is_left_behind())
 }
 
-fn dead(cluster: &ClusterFacts) -> impl Iterator<Item = &Member> {
+fn dead(cluster: &ClusterFacts) -> impl Iterator<Item = &MemberFacts> {
     cluster.members.iter().filter(|member| !member.live)
 }
 
 fn members(cluster: &ClusterFacts) -> Vec<Finding> {
     let mut findings = Vec::new();
     let voters = cluster.members.iter().filter(|it| it.voter);
-    let voters: Vec<&Member> = voters.collect();
+    let voters: Vec<&MemberFacts> = voters.collect();
     for member in &cluster.members {
         let name = &member.name;
         let of = |finding: Finding| on_node(name, finding);
@@ -226,7 +226,7 @@ fn backup_of_keys(cluster: &ClusterFacts) -> Option<Finding> {
     })
 }
 
-fn subnets(cluster: &ClusterFacts, nodes: &[Node]) -> Vec<Finding> {
+fn subnets(cluster: &ClusterFacts, nodes: &[ExaminedNode]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for subnet in &cluster.subnets {
         let name = &subnet.name;

@@ -1,6 +1,6 @@
 //! What keeps clients from resolving names.
 
-use super::super::facts::{ClusterFacts, Node};
+use super::super::facts::{ClusterFacts, ExaminedNode};
 use super::{Finding, Severity, found};
 
 const CHECK: &str = "dns";
@@ -22,7 +22,7 @@ pub fn of_cluster(cluster: &ClusterFacts) -> Vec<Finding> {
     cluster.without_forwarders.iter().map(of_subnet).collect()
 }
 
-pub fn of_node(node: &Node) -> Vec<Finding> {
+pub fn of_node(node: &ExaminedNode) -> Vec<Finding> {
     let closed = node.dns_problems.iter().map(|problem| {
         found(
             Severity::Warning,

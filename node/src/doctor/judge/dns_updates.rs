@@ -2,7 +2,7 @@
 
 use super::cluster::MANY;
 use super::{Finding, Severity, found};
-use crate::dns_update::status::{Cause, Failure, Unpublished, ZoneStatus};
+use crate::dns_update::status::{Cause, PublishFailure, Unpublished, ZoneStatus};
 
 const CHECK: &str = "dns-updates";
 
@@ -36,8 +36,8 @@ pub fn findings(status: &ZoneStatus) -> Vec<Finding> {
     findings.into_iter().map(about_zone).collect()
 }
 
-fn failed(status: &ZoneStatus, failure: &Failure) -> Finding {
-    let Failure { server, why, .. } = failure;
+fn failed(status: &ZoneStatus, failure: &PublishFailure) -> Finding {
+    let PublishFailure { server, why, .. } = failure;
     let (what, next) = match failure.cause {
         Cause::NoUpdates => (
             "takes no updates",

@@ -3,10 +3,10 @@
 
 use muster_raft::HealthState;
 
-use super::super::facts::{ClusterFacts, Member, Node};
+use super::super::facts::{ClusterFacts, ExaminedNode, MemberFacts};
 use super::{Finding, Severity, found, on_node};
 
-pub fn findings(cluster: &ClusterFacts, nodes: &[Node]) -> Vec<Finding> {
+pub fn findings(cluster: &ClusterFacts, nodes: &[ExaminedNode]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for member in &cluster.members {
         let of_member = unhealthy(cluster, member).or_else(|| displaced(member));
@@ -56,7 +56,7 @@ pub fn findings(cluster: &ClusterFacts, nodes: &[Node]) -> Vec<Finding> {
     findings
 }
 
-fn unhealthy(cluster: &ClusterFacts, member: &Member) -> Option<Finding> {
+fn unhealthy(cluster: &ClusterFacts, member: &MemberFacts) -> Option<Finding> {
     let unhealthy = member.unhealthy.as_ref()?;
     let state = HealthState::named(&unhealthy.state);
     let next = match state {
@@ -93,7 +93,7 @@ fn unhealthy(cluster: &ClusterFacts, member: &Member) -> Option<Finding> {
     ))
 }
 
-fn displaced(member: &Member) -> Option<Finding> {
+fn displaced(member: &MemberFacts) -> Option<Finding> {
     let address = member.address.filter(|_| member.displaced)?;
     Some(found(
         Severity::Error,
@@ -105,7 +105,7 @@ fn displaced(member: &Member) -> Option<Finding> {
     ))
 }
 
-fn called_by_other_cluster(cluster: &ClusterFacts, node: &Node) -> Option<Finding> {
+fn called_by_other_cluster(cluster: &ClusterFacts, node: &ExaminedNode) -> Option<Finding> {
     let caller = node.foreign_caller.as_ref()?;
     let severity = if cluster.members.len() == 1 {
         Severity::Error

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::net::Ipv6Addr;
 
-use super::super::facts::{ClusterFacts, Node};
+use super::super::facts::{ClusterFacts, ExaminedNode};
 use super::super::ipv6::{NodeIpv6, ServedSubnet6};
 use super::cluster::MANY;
 use super::{Finding, Severity, found, on_node};
 
 const CHECK: &str = "dhcp6";
 
-pub fn findings(cluster: &ClusterFacts, nodes: &[Node]) -> Vec<Finding> {
+pub fn findings(cluster: &ClusterFacts, nodes: &[ExaminedNode]) -> Vec<Finding> {
     let subnets = &cluster.subnets6;
     if subnets.is_empty() {
         return Vec::new();

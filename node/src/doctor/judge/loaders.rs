@@ -1,11 +1,11 @@
 //! What is wrong with the loaders that a node has for firmware.
 
-use super::super::facts::Host;
+use super::super::facts::HostFacts;
 use super::{Finding, Severity, found};
 use crate::boot::loaders::{STANDARD, Standard};
 
 /// All findings about loaders.
-pub fn findings(host: &Host) -> Vec<Finding> {
+pub fn findings(host: &HostFacts) -> Vec<Finding> {
     let unreadable = host.loader_problem.iter().map(|problem| {
         found(
             Severity::Warning,
@@ -19,7 +19,7 @@ pub fn findings(host: &Host) -> Vec<Finding> {
 }
 
 /// Loaders that are not there. If only loaders are missing that few sites need, this is just a note.
-fn missing(host: &Host) -> Option<Finding> {
+fn missing(host: &HostFacts) -> Option<Finding> {
     let standard = |name: &String| STANDARD.into_iter().find(|it| it.name == *name);
     let is_rare = |name: &String| standard(name).is_some_and(|it| !it.is_common);
     let described = |name: &String| match standard(name) {
@@ -54,7 +54,7 @@ fn missing(host: &Host) -> Option<Finding> {
     })
 }
 
-fn how_to_get_loaders(host: &Host) -> String {
+fn how_to_get_loaders(host: &HostFacts) -> String {
     format!(
         "{}, or set another directory (--loader-dir); you can ignore this if all machines use loaders that are \
          artifacts",

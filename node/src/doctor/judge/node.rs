@@ -1,6 +1,6 @@
 //! What is wrong on one node.
 
-use super::super::facts::{Host, Node, Port, Process, Unheard};
+use super::super::facts::{ExaminedNode, HostFacts, Port, Process, Unheard};
 use super::{Finding, Severity, dns, found, loaders};
 use crate::ports::DHCP;
 
@@ -17,7 +17,7 @@ const DISK_WARNING: u64 = 1 << 30;
 const FILES_MIN: u64 = 32_768;
 
 /// All findings about one node. `needs_ipv4` says whether the site serves an IPv4 subnet.
-pub fn findings(node: &Node, needs_ipv4: bool) -> Vec<Finding> {
+pub fn findings(node: &ExaminedNode, needs_ipv4: bool) -> Vec<Finding> {
     let mut findings = Vec::new();
     findings.extend(certificate(node));
     findings.extend(disk(&node.host));
@@ -51,7 +51,7 @@ pub fn unheard(unheard: &Unheard) -> Finding {
     }
 }
 
-fn certificate(node: &Node) -> Option<Finding> {
+fn certificate(node: &ExaminedNode) -> Option<Finding> {
     let days = node.certificate_days?;
     let severity = match days {
         days if days < CERTIFICATE_ERROR => Severity::Error,
@@ -67,7 +67,7 @@ fn certificate(node: &Node) -> Option<Finding> {
     ))
 }
 
-fn disk(host: &Host) -> Option<Finding> {
+fn disk(host: &HostFacts) -> Option<Finding> {
     let disk = host.disk?;
     let severity = match disk.free {
         free if free < DISK_ERROR => Severity::Error,
@@ -88,7 +88,7 @@ fn disk(host: &Host) -> Option<Finding> {
     ))
 }
 
-fn data(host: &Host) -> Vec<Finding> {
+fn data(host: &HostFacts) -> Vec<Finding> {
     let problems = host.data_problems.iter().map(|problem| {
         found(
             Severity::Error,
@@ -110,7 +110,7 @@ fn data(host: &Host) -> Vec<Finding> {
     problems.chain(exposed).collect()
 }
 
-fn settings(host: &Host) -> Vec<Finding> {
+fn settings(host: &HostFacts) -> Vec<Finding> {
     let problems = host.settings_problems.iter().map(|problem| {
         found(
             Severity::Error,
@@ -132,7 +132,7 @@ fn settings(host: &Host) -> Vec<Finding> {
     problems.chain(stopped).collect()
 }
 
-fn address(host: &Host) -> Option<Finding> {
+fn address(host: &HostFacts) -> Option<Finding> {
     let address = host.lost_address?;
     let finding = found(
         Severity::Error,
@@ -144,7 +144,7 @@ fn address(host: &Host) -> Option<Finding> {
     Some(finding.because(format!("a node has lost its address {address}")))
 }
 
-fn ports(node: &Node) -> Vec<Finding> {
+fn ports(node: &ExaminedNode) -> Vec<Finding> {
     let taken = node
         .host
         .ports
@@ -153,7 +153,7 @@ fn ports(node: &Node) -> Vec<Finding> {
     taken.filter_map(|port| taken_port(node, port)).collect()
 }
 
-fn taken_port(node: &Node, port: &Port) -> Option<Finding> {
+fn taken_port(node: &ExaminedNode, port: &Port) -> Option<Finding> {
     let who: Vec<String> = port.others.iter().map(named).collect();
     let (protocol, who) = (port.protocol.to_uppercase(), who.join(", "));
     let taken = format!(
@@ -194,7 +194,7 @@ fn named(process: &Process) -> String {
     }
 }
 
-fn files(host: &Host) -> Option<Finding> {
+fn files(host: &HostFacts) -> Option<Finding> {
     let files = host.open_files.filter(|files| *files < FILES_MIN)?;
     Some(found(
         Severity::Warning,
@@ -207,7 +207,7 @@ fn files(host: &Host) -> Option<Finding> {
 
 /// An interface needs no IPv4 address if it has one of IPv6, and either the site has no IPv4 subnet, or DHCPv6 is served
 /// there and DHCPv4 on another interface.
-fn interfaces(node: &Node, needs_ipv4: bool) -> Vec<Finding> {
+fn interfaces(node: &ExaminedNode, needs_ipv4: bool) -> Vec<Finding> {
     let (links, ipv6) = (&node.links, node.ipv6.clone().unwrap_or_default());
     let is_for_ipv6 = |name: &String| {
         let serves_dhcp6 = ipv6.dhcp6.links.iter().any(|link| link.name == *name);

@@ -2,7 +2,7 @@
 
 use muster_types::cluster::Room;
 
-use super::super::facts::{ClusterFacts, Member};
+use super::super::facts::{ClusterFacts, MemberFacts};
 use super::{Finding, Severity, found, on_node};
 
 const CHECK: &str = "rooms";
@@ -13,7 +13,7 @@ pub fn findings(cluster: &ClusterFacts) -> Vec<Finding> {
         return findings;
     }
     findings.extend(cluster.rooms.iter().filter_map(fatal_loss));
-    let lacks_room = |member: &&Member| member.room.is_none() && !member.witness;
+    let lacks_room = |member: &&MemberFacts| member.room.is_none() && !member.witness;
     findings.extend(cluster.members.iter().filter(lacks_room).map(without_room));
     findings
 }
@@ -43,7 +43,7 @@ fn fatal_loss(room: &Room) -> Option<Finding> {
     ))
 }
 
-fn without_room(member: &Member) -> Finding {
+fn without_room(member: &MemberFacts) -> Finding {
     let finding = found(
         Severity::Note,
         CHECK,

@@ -5,7 +5,7 @@ use std::net::Ipv6Addr;
 
 use ipnet::Ipv6Net;
 
-use super::super::facts::Node;
+use super::super::facts::ExaminedNode;
 use super::cluster::MANY;
 use super::{Finding, Severity, found};
 use crate::ra::{LinkRouters, Router};
@@ -15,7 +15,7 @@ const CHECK: &str = "routers";
 /// The routers of each subnet, by their addresses. Nodes on one link hear the same ones.
 type BySubnet<Subnet> = BTreeMap<Subnet, BTreeMap<Ipv6Addr, Router>>;
 
-pub fn findings(nodes: &[Node]) -> Vec<Finding> {
+pub fn findings(nodes: &[ExaminedNode]) -> Vec<Finding> {
     let facts = nodes.iter().filter_map(|node| node.ipv6.as_ref());
     let links: Vec<&LinkRouters> = facts.flat_map(|ipv6| &ipv6.routers).collect();
     let mut findings = Vec::new();

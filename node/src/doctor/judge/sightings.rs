@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::super::facts::Node;
+use super::super::facts::ExaminedNode;
 use super::{Finding, Severity, found, on_node};
 use crate::dhcp::foreign::Intruder;
 use crate::dhcp::relays::Seen;
@@ -20,7 +20,7 @@ struct Sighting {
 }
 
 /// Each finding names the node that saw the thing last.
-pub fn findings(nodes: &[Node]) -> Vec<Finding> {
+pub fn findings(nodes: &[ExaminedNode]) -> Vec<Finding> {
     let mut sightings = Vec::from_iter(nodes.iter().flat_map(of_node));
     sightings.sort_by_key(|sighting| sighting.secs_ago);
     let mut told = BTreeSet::new();
@@ -30,7 +30,7 @@ pub fn findings(nodes: &[Node]) -> Vec<Finding> {
         .collect()
 }
 
-fn of_node(node: &Node) -> Vec<Sighting> {
+fn of_node(node: &ExaminedNode) -> Vec<Sighting> {
     let links = &node.links;
     let sighting = |secs_ago, finding| Sighting {
         secs_ago,

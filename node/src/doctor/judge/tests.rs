@@ -5,27 +5,27 @@ mod needless;
 use std::net::Ipv4Addr;
 
 use super::super::facts::{
-    Alert, Clock, ClusterFacts, Disk, Host, Incomplete, Kept, Member, Node, Port, Process, Subnet,
-    Unavailable, Unheard,
+    Alert, Clock, ClusterFacts, DiskFacts, ExaminedNode, HostFacts, Incomplete, Kept, MemberFacts,
+    Port, Process, Subnet, Unavailable, Unheard,
 };
 use super::cluster::MANY;
 use super::*;
 use crate::dhcp::foreign::Intruder;
-use crate::dhcp::links::{Link, Links};
+use crate::dhcp::links::{DhcpLink, Links};
 use crate::dhcp::relays::Seen;
 
-fn member(name: &str) -> Member {
-    Member {
+fn member(name: &str) -> MemberFacts {
+    MemberFacts {
         name: name.to_owned(),
         live: true,
         voter: true,
         version: "0.1.0".to_owned(),
-        ..Member::default()
+        ..MemberFacts::default()
     }
 }
 
-fn node(name: &str) -> Node {
-    Node {
+fn node(name: &str) -> ExaminedNode {
+    ExaminedNode {
         name: name.to_owned(),
         clock: Some(Clock {
             wall: 1_000_000,
@@ -35,29 +35,29 @@ fn node(name: &str) -> Node {
         backups: Some(crate::backups::BackupFacts::default()),
         links: Links {
             serves: true,
-            interfaces: vec![Link {
+            interfaces: vec![DhcpLink {
                 name: "eth0".to_owned(),
                 addresses: vec![Ipv4Addr::new(10, 77, 0, 1)],
             }],
             ..Links::default()
         },
-        host: Host {
-            disk: Some(Disk {
+        host: HostFacts {
+            disk: Some(DiskFacts {
                 size: 100 << 30,
                 free: 50 << 30,
             }),
             open_files: Some(1 << 20),
             running: true,
-            ..Host::default()
+            ..HostFacts::default()
         },
-        ..Node::default()
+        ..ExaminedNode::default()
     }
 }
 
 /// Three nodes and nothing wrong.
-fn site() -> Site {
+fn site() -> SiteFacts {
     let names = ["a", "b", "c"];
-    Site {
+    SiteFacts {
         cluster: Some(ClusterFacts {
             quorum: true,
             leader: Some("a".to_owned()),
@@ -76,7 +76,7 @@ fn site() -> Site {
             ..ClusterFacts::default()
         }),
         nodes: names.map(node).to_vec(),
-        ..Site::default()
+        ..SiteFacts::default()
     }
 }
 
@@ -85,30 +85,30 @@ fn a_site_in_order_has_nothing_to_tell() {
     assert_eq!(judge(&site()), []);
     // A node of another version that tells less is not accused of anything.
     assert_eq!(
-        judge(&Site {
-            nodes: vec![Node {
-                host: Host {
+        judge(&SiteFacts {
+            nodes: vec![ExaminedNode {
+                host: HostFacts {
                     running: true,
-                    ..Host::default()
+                    ..HostFacts::default()
                 },
-                ..Node::default()
+                ..ExaminedNode::default()
             }],
-            ..Site::default()
+            ..SiteFacts::default()
         }),
         []
     );
 }
 
 /// What is changed, and what is found then: severity, check, node, and a word of the finding.
-type Case = (
-    fn(&mut ClusterFacts, &mut Node),
+type DoctorCase = (
+    fn(&mut ClusterFacts, &mut ExaminedNode),
     &'static [(Severity, &'static str, Option<&'static str>, &'static str)],
 );
 
 #[test]
 fn each_fact_leads_to_its_finding() {
     use Severity::{Error, Note, Warning};
-    let cases: &[Case] = &[
+    let cases: &[DoctorCase] = &[
         (
             |cluster, _| cluster.quorum = false,
             &[(Error, "quorum", None, "no quorum")],
@@ -426,8 +426,8 @@ fn clocks(ahead: i64) -> Clock {
     }
 }
 
-fn free(free: u64) -> Disk {
-    Disk {
+fn free(free: u64) -> DiskFacts {
+    DiskFacts {
         size: 100 << 30,
         free,
     }
@@ -466,7 +466,7 @@ fn a_reservation_of_nobody_is_told_with_the_command_that_removes_it() {
 }
 
 /// The different causes of what is still wrong.
-fn causes(site: &Site) -> Vec<String> {
+fn causes(site: &SiteFacts) -> Vec<String> {
     let present = judge(site).into_iter().filter(|it| it.past.is_none());
     let mut causes: Vec<String> = present.map(|it| it.cause.unwrap_or(it.finding)).collect();
     causes.sort();
@@ -474,7 +474,7 @@ fn causes(site: &Site) -> Vec<String> {
     causes
 }
 
-fn lose(site: &mut Site, name: &str) {
+fn lose(site: &mut SiteFacts, name: &str) {
     let cluster = site.cluster.as_mut().unwrap();
     let member = cluster.members.iter_mut().find(|it| it.name == name);
     member.unwrap().live = false;
@@ -604,10 +604,10 @@ fn the_advice_for_missing_loaders_fits_the_os() {
         ),
         ("ID=arch\n", "the package manager of this host"),
     ] {
-        let host = Host {
+        let host = HostFacts {
             os_family: muster_config::OsFamily::from_os_release(os_release),
             loaders_missing: vec!["snponly.efi".to_owned()],
-            ..Host::default()
+            ..HostFacts::default()
         };
         let findings = format!("{:?}", super::loaders::findings(&host));
         assert!(findings.contains(advice), "{os_release}: {findings}");

@@ -12,12 +12,12 @@ use tokio::net::UdpSocket;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
-use super::Server;
+use super::SharedTftpServer;
 use super::quorum_check::QuorumCheck;
-use crate::boot::{Content, Problem, Reader, Requester, Source, Tree, metrics};
+use crate::boot::{BootContentReader, Content, Problem, Requester, ResponseSource, Tree, metrics};
 use crate::gossip::Gossip;
 use crate::spans::{Protocol, Visit};
-use crate::tftp::file::{self, Refusal};
+use crate::tftp::file::{self, TftpRefusal};
 use crate::tftp::packet::{self, Mode, Request};
 use crate::tftp::{RETRIES_MAX, RETRY};
 
@@ -38,7 +38,7 @@ const AHEAD_MAX: u16 = 1 << 15;
 
 /// What another node needs to go on with a transfer.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Progress {
+pub struct TransferProgress {
     pub server: IpAddr,
     pub client: SocketAddr,
     pub is_over: bool,
@@ -55,7 +55,7 @@ pub struct Progress {
     acknowledged: u64,
 }
 
-impl Progress {
+impl TransferProgress {
     pub fn over(server: IpAddr, client: SocketAddr) -> Self {
         let (path, etag) = Default::default();
         Self {
@@ -74,13 +74,13 @@ impl Progress {
     }
 }
 
-impl Gossip for Progress {
+impl Gossip for TransferProgress {
     const TAG: u8 = 0xd9;
 }
 
 pub enum Start {
     New(Request),
-    Resumed(Progress),
+    Resumed(TransferProgress),
 }
 
 /// Why a transfer ends early.
@@ -88,7 +88,7 @@ enum End {
     /// The client is silent here, or is left without an answer. It may be talking to another holder.
     Silence,
     /// The client is told this.
-    Refused(Refusal),
+    Refused(TftpRefusal),
 }
 
 impl From<Problem> for End {
@@ -97,7 +97,7 @@ impl From<Problem> for End {
     }
 }
 
-pub struct Session {
+pub struct TftpSession {
     server: IpAddr,
     client: SocketAddr,
     socket: Arc<UdpSocket>,
@@ -110,8 +110,8 @@ pub struct Session {
     is_guess: bool,
 }
 
-impl Session {
-    pub fn new(server: &Server, client: SocketAddr, acks: mpsc::Receiver<u16>) -> Self {
+impl TftpSession {
+    pub fn new(server: &SharedTftpServer, client: SocketAddr, acks: mpsc::Receiver<u16>) -> Self {
         Self {
             server: server.address,
             client,
@@ -148,7 +148,7 @@ impl Session {
             let _ = self.socket.send_to(&refusal, self.client).await;
         }
         if self.is_known {
-            Progress::over(self.server, self.client).tell(self.tree.cluster());
+            TransferProgress::over(self.server, self.client).tell(self.tree.cluster());
         }
     }
 
@@ -165,25 +165,25 @@ impl Session {
     }
 
     /// Opens the file, and agrees on the options.
-    async fn begin(&mut self, request: Request) -> Result<(Content, Progress), End> {
+    async fn begin(&mut self, request: Request) -> Result<(Content, TransferProgress), End> {
         let received = Instant::now();
         let content = self.find(&request.path, request.mode).await?;
         let granted = request.granted(content.length);
-        let mut progress = Progress {
+        let mut progress = TransferProgress {
             is_over: false,
             is_negotiating: granted.is_some(),
             path: request.path,
             mode: request.mode,
             etag: content.etag.clone(),
             text: match &content.source {
-                Source::Text(text) if text.len() <= TEXT_MAX => {
+                ResponseSource::Text(text) if text.len() <= TEXT_MAX => {
                     String::from_utf8(text.to_vec()).ok()
                 }
                 _ => None,
             },
             block: request.block.unwrap_or(512),
             window: request.window.unwrap_or(1),
-            ..Progress::over(self.server, self.client)
+            ..TransferProgress::over(self.server, self.client)
         };
         // The peers hear of the transfer while the quorum is asked, and so before the client does.
         progress.tell(self.tree.cluster());
@@ -207,7 +207,10 @@ impl Session {
 
     /// Opens the same bytes that the other node has sent. The options are not sent again: GRUB would take that for the
     /// beginning of the file.
-    async fn reopen(&self, mut progress: Progress) -> Result<(Content, Progress), End> {
+    async fn reopen(
+        &self,
+        mut progress: TransferProgress,
+    ) -> Result<(Content, TransferProgress), End> {
         progress.is_negotiating = false;
         let content = match &progress.text {
             Some(text) => Content::of_text(text.clone()),
@@ -223,7 +226,11 @@ impl Session {
         Ok((content, progress))
     }
 
-    async fn send_file(&mut self, content: Content, mut progress: Progress) -> Result<(), End> {
+    async fn send_file(
+        &mut self,
+        content: Content,
+        mut progress: TransferProgress,
+    ) -> Result<(), End> {
         let (size, fact, length) = (
             u64::from(progress.block.max(1)),
             content.fact.clone(),
@@ -300,7 +307,7 @@ impl Session {
     }
 }
 
-async fn next_block(reader: &mut Reader, number: u64, size: u64) -> io::Result<Vec<u8>> {
+async fn next_block(reader: &mut BootContentReader, number: u64, size: u64) -> io::Result<Vec<u8>> {
     let mut block = packet::data(number);
     block.reserve(usize::try_from(size).unwrap_or_default());
     reader.take(size).read_to_end(&mut block).await?;

@@ -1,6 +1,6 @@
 //! What a plan asks the cluster before it replaces or destroys an instance, and so erases its machine.
 
-use muster_client::{Call, Client, Error};
+use muster_client::{ApiCall, ApiClient, ClientError};
 use muster_types::Code;
 use muster_types::claims::{CLAIM_MACHINES, Claim, NewClaim, RELEASE_MACHINES, Release};
 use muster_types::objects::SEARCH;
@@ -17,7 +17,7 @@ const TRIAL_HOLDER: &str = "trial-of-a-plan";
 
 /// Whether the machine of an instance meets the `labels` and `where` of this configuration.
 pub async fn machine_fits(
-    client: &Client,
+    client: &ApiClient,
     instance: &Value,
     config: &Value,
 ) -> Result<bool, String> {
@@ -25,7 +25,7 @@ pub async fn machine_fits(
         return Ok(true);
     };
     let condition = format!("uuid={} and {wanted}", quoted(text(instance, "uuid")));
-    let search = Call::to(&SEARCH, &["machines"])
+    let search = ApiCall::to(&SEARCH, &["machines"])
         .query("where", condition)
         .query("fields", "name");
     let page = site::read(client, &search.cast()).await?;
@@ -36,7 +36,7 @@ pub async fn machine_fits(
 ///
 /// `replaced` is the machine of its predecessor. OpenTofu does not tell of a tainted one, which is found by its holder.
 pub async fn try_out(
-    client: &Client,
+    client: &ApiClient,
     planned: &Value,
     config: &Value,
     replaced: Option<Uuid>,
@@ -57,7 +57,7 @@ pub async fn try_out(
         TRIAL_HOLDER.clone_into(&mut order.holder);
     }
     order.replaces = replaced.or(held.first().copied());
-    let call = Call::to(&CLAIM_MACHINES, &[]).body(&order);
+    let call = ApiCall::to(&CLAIM_MACHINES, &[]).body(&order);
     match client.json(call.dry_run()).await {
         Err(error) if !config.is_known() && has_code(&error, Code::Unrenderable.word()) => {
             Ok(Vec::new())
@@ -77,7 +77,7 @@ pub async fn try_out(
 }
 
 /// Warns if the new holder of an instance has a claim. That is no mistake if another instance gives the holder up.
-pub async fn holder_warning(client: &Client, config: &Value) -> Option<String> {
+pub async fn holder_warning(client: &ApiClient, config: &Value) -> Option<String> {
     let holder = config.get("holder").text()?;
     let claims: Vec<Claim> = items(site::read(client, &claims_of(holder)).await.ok()?).ok()?;
     (!claims.is_empty()).then(|| format!(
@@ -109,17 +109,17 @@ fn machines_in(claims: Vec<Claim>) -> Vec<Uuid> {
 }
 
 /// The other uses that the release of an instance would end. The user of a plan may lack the permission to ask.
-pub async fn release_warnings(client: &Client, instance: &Value) -> Vec<String> {
+pub async fn release_warnings(client: &ApiClient, instance: &Value) -> Vec<String> {
     let release = Release {
         machines: vec![text(instance, "uuid").to_owned()],
         holder: Some(text(instance, "holder").to_owned()),
         claim: None,
     };
-    let call = Call::to(&RELEASE_MACHINES, &[]).body(&release);
+    let call = ApiCall::to(&RELEASE_MACHINES, &[]).body(&release);
     match client.ask(call.dry_run()).await {
         Ok(released) => released.warnings,
         Err(
-            error @ Error::Problem {
+            error @ ClientError::Problem {
                 status: 409 | 423, ..
             },
         ) => vec![format!(
@@ -131,18 +131,18 @@ pub async fn release_warnings(client: &Client, instance: &Value) -> Vec<String> 
 }
 
 /// Whether a node has refused what the configuration says.
-pub fn is_wrong_input(error: &Error) -> bool {
+pub fn is_wrong_input(error: &ClientError) -> bool {
     [Code::Invalid, Code::NotFound, Code::Unrenderable]
         .into_iter()
         .any(|code| has_code(error, code.word()))
 }
 
-fn is_about_holder(error: &Error) -> bool {
-    matches!(error, Error::Problem { body, .. } if body["field"] == "holder")
+fn is_about_holder(error: &ClientError) -> bool {
+    matches!(error, ClientError::Problem { body, .. } if body["field"] == "holder")
 }
 
-fn is_mistake(error: &Error) -> bool {
-    let Error::Problem { body, .. } = error else {
+fn is_mistake(error: &ClientError) -> bool {
+    let ClientError::Problem { body, .. } = error else {
         return false;
     };
     let is = |code: Code| has_code(error, code.word());

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use muster_client::{Call, Client, Error};
+use muster_client::{ApiCall, ApiClient, ClientError};
 use muster_types::access::WHOAMI;
 use muster_types::claims::{
     Claim, ClaimExtension, ClaimedMachine, ClaimsQuery, CreationPhase, EXTEND_CLAIM, FINISH_CLAIM,
@@ -30,7 +30,7 @@ pub enum Holding {
 }
 
 /// Reads who holds the machine of an instance now.
-pub async fn holding(client: &Client, instance: &Value) -> Result<Holding, String> {
+pub async fn holding(client: &ApiClient, instance: &Value) -> Result<Holding, String> {
     let page = site::read(client, &claims_of(text(instance, "holder"))).await?;
     let Some((claim, machine)) = with_machine(items(page)?, text(instance, "uuid")) else {
         return unlisted(client, instance).await;
@@ -40,7 +40,7 @@ pub async fn holding(client: &Client, instance: &Value) -> Result<Holding, Strin
         // Only a newer provider makes such a claim, and it stores the id.
         None if claim.creation.is_some() => false,
         None => {
-            let account = site::read(client, &Call::to(&WHOAMI, &[]).cast()).await?;
+            let account = site::read(client, &ApiCall::to(&WHOAMI, &[]).cast()).await?;
             if account.is_none_or(|account| account["user"] != claim.user) {
                 return Ok(Holding::OtherUser(claim.user));
             }
@@ -54,7 +54,7 @@ pub async fn holding(client: &Client, instance: &Value) -> Result<Holding, Strin
 }
 
 /// A claim that is not listed has ended, or is a colleague's. Then a dry run of its release is denied.
-async fn unlisted(client: &Client, instance: &Value) -> Result<Holding, String> {
+async fn unlisted(client: &ApiClient, instance: &Value) -> Result<Holding, String> {
     let uuid = text(instance, "uuid");
     let is_its_machine = |pooled: &PooledMachine| pooled.uuid == uuid;
     let order = Release {
@@ -64,23 +64,23 @@ async fn unlisted(client: &Client, instance: &Value) -> Result<Holding, String> 
     };
     let deadline = Instant::now() + site::PATIENCE;
     loop {
-        let call = Call::to(&RELEASE_MACHINES, &[]).body(&order);
+        let call = ApiCall::to(&RELEASE_MACHINES, &[]).body(&order);
         match client.ask(call.dry_run()).await {
-            Err(Error::Problem {
+            Err(ClientError::Problem {
                 status: 403 | 404, ..
             }) => break,
             // The permission `write` on a pool allows a release, but does not show the claim.
             Ok(released) if released.page.items.iter().any(is_its_machine) => break,
-            Err(Error::Problem {
+            Err(ClientError::Problem {
                 status: 409 | 423, ..
             }) if order.claim.is_some() => break,
             // Without an id, such a conflict is about other machines of the holder.
             Ok(_)
-            | Err(Error::Problem {
+            | Err(ClientError::Problem {
                 status: 409 | 423, ..
             }) => return Ok(Holding::Ended),
             Err(error) => {
-                let failure = site::Failure::from(error);
+                let failure = site::RequestFailure::from(error);
                 if !failure.may_pass || Instant::now() >= deadline {
                     return Err(failure.text);
                 }
@@ -93,13 +93,13 @@ async fn unlisted(client: &Client, instance: &Value) -> Result<Holding, String> 
         return Ok(Holding::Hidden);
     }
     // Without it, a user who may only read is denied any release, but would have seen a claim on a machine that they see.
-    let call: Call = Call::to(&LIST_POOLED, &[]).cast();
+    let call: ApiCall = ApiCall::to(&LIST_POOLED, &[]).cast();
     let listed: Vec<PooledMachine> = items(site::read(client, &call).await?)?;
     if listed.iter().any(is_its_machine) {
         return Ok(Holding::Ended);
     }
     // A machine that was released and withdrawn has no row in a pool.
-    let call: Call = Call::to(&GET_OBJECT, &["machines", uuid]).cast();
+    let call: ApiCall = ApiCall::to(&GET_OBJECT, &["machines", uuid]).cast();
     match site::read(client, &call).await {
         Ok(Some(_)) => Ok(Holding::Ended),
         Err(failure) if failure.may_pass => Err(failure.text),
@@ -108,7 +108,7 @@ async fn unlisted(client: &Client, instance: &Value) -> Result<Holding, String> 
 }
 
 /// The instance as it is now. Null if its claim has ended.
-pub async fn read(client: &Client, instance: &Value) -> Result<ResourceState, String> {
+pub async fn read(client: &ApiClient, instance: &Value) -> Result<ResourceState, String> {
     Ok(ResourceState::of(match holding(client, instance).await? {
         Holding::Own(claim, machine) => {
             // Its create could not say so. A user who may only read cannot either, and the next read tries again.
@@ -121,7 +121,7 @@ pub async fn read(client: &Client, instance: &Value) -> Result<ResourceState, St
 }
 
 /// Says that a state has this claim, so that no other create takes it over.
-pub async fn finish(client: &Client, claim: &Claim) -> Result<(), Error> {
+pub async fn finish(client: &ApiClient, claim: &Claim) -> Result<(), ClientError> {
     if claim.creation != Some(CreationPhase::Unfinished) {
         return Ok(());
     }
@@ -130,12 +130,12 @@ pub async fn finish(client: &Client, claim: &Claim) -> Result<(), Error> {
         holder: claim.holder.clone(),
         id: claim.id,
     };
-    let call = Call::to(&FINISH_CLAIM, &[]).body(&finished);
+    let call = ApiCall::to(&FINISH_CLAIM, &[]).body(&finished);
     client.json(call).await.map(drop)
 }
 
 /// Lets the claim of an instance expire as its new `ttl` says.
-pub async fn extend(client: &Client, planned: &Value) -> Result<Applied, String> {
+pub async fn extend(client: &ApiClient, planned: &Value) -> Result<Applied, String> {
     let holder = text(planned, "holder");
     let Holding::Own(claim, _) = holding(client, planned).await? else {
         return Err(format!(
@@ -150,7 +150,7 @@ pub async fn extend(client: &Client, planned: &Value) -> Result<Applied, String>
         never: ttl_secs.is_none(),
         claim: Some(claim.id),
     };
-    let call = Call::to(&EXTEND_CLAIM, &[]).body(&extension);
+    let call = ApiCall::to(&EXTEND_CLAIM, &[]).body(&extension);
     let extended = client.ask(call).await.map_err(site::told)?;
     let at = extended
         .page
@@ -165,7 +165,7 @@ pub async fn extend(client: &Client, planned: &Value) -> Result<Applied, String>
 }
 
 /// The instance of a holder.
-pub async fn import(client: &Client, holder: &str) -> Result<ResourceState, String> {
+pub async fn import(client: &ApiClient, holder: &str) -> Result<ResourceState, String> {
     let claims: Vec<Claim> = items(site::read(client, &claims_of(holder)).await?)?;
     let [claim] = claims.as_slice() else {
         return Err(format!(
@@ -197,8 +197,8 @@ pub fn query(holder: &str) -> ClaimsQuery {
     }
 }
 
-pub fn claims_of(holder: &str) -> Call {
-    Call::to(&LIST_CLAIMS, &[]).with(&query(holder)).cast()
+pub fn claims_of(holder: &str) -> ApiCall {
+    ApiCall::to(&LIST_CLAIMS, &[]).with(&query(holder)).cast()
 }
 
 /// The one of these claims that has this machine.
@@ -218,5 +218,5 @@ pub fn items<T: DeserializeOwned>(page: Option<Json>) -> Result<Vec<T>, String> 
     let page =
         page.ok_or("the server has no list of claims; check the `endpoints` of the provider")?;
     serde_json::from_value(page["items"].clone())
-        .map_err(|error| Error::Unreadable(error).to_string())
+        .map_err(|error| ClientError::Unreadable(error).to_string())
 }

@@ -11,9 +11,9 @@ use muster_types::selector::{label_field, quoted};
 use muster_types::values::Time;
 use serde_json::{Value as Json, json};
 
-use super::progress::{self, Progress};
+use super::progress::{self, InstanceProgress};
 use super::timeouts::{self, TIMEOUTS, Wait};
-use crate::change::Plan;
+use crate::change::ResourcePlan;
 use crate::schema::{Attribute, Role, Type};
 use crate::value::Value;
 
@@ -142,7 +142,7 @@ pub fn has_other_conditions(prior: &Value, config: &Value) -> bool {
 }
 
 /// The plan. `still_fits` says that the machine of the instance meets the conditions of the configuration.
-pub fn planned(prior: &Value, config: &Value, still_fits: bool) -> Result<Plan, String> {
+pub fn planned(prior: &Value, config: &Value, still_fits: bool) -> Result<ResourcePlan, String> {
     for wait in Wait::ALL {
         wait.of(config)?;
     }
@@ -171,11 +171,11 @@ pub fn planned(prior: &Value, config: &Value, still_fits: bool) -> Result<Plan, 
         .into_iter()
         .filter(|name| !is_harmless(name))
         .collect();
-    in_place_if_asked(prior, Plan::new(prior, state, &changed))
+    in_place_if_asked(prior, ResourcePlan::new(prior, state, &changed))
 }
 
 /// Turns a replacement into an update, if the configuration asks for that and a rebuild can make all changes.
-fn in_place_if_asked(prior: &Value, plan: Plan) -> Result<Plan, String> {
+fn in_place_if_asked(prior: &Value, plan: ResourcePlan) -> Result<ResourcePlan, String> {
     let is_due = !plan.replaced_by.is_empty() || needs_rebuild(prior);
     if !is_due || !plan.replaced_by.iter().all(|name| INPUTS.contains(name)) {
         return Ok(plan);
@@ -188,7 +188,7 @@ fn in_place_if_asked(prior: &Value, plan: Plan) -> Result<Plan, String> {
         Value::Bool(true) if bootenv.is_known() && is_empty(&bootenv.json()) => Err(format!(
             "bootenv: a rebuild needs one; set it, or remove `{IN_PLACE}` to replace the instance"
         )),
-        Value::Bool(true) => Ok(Plan::new(
+        Value::Bool(true) => Ok(ResourcePlan::new(
             prior,
             plan.state.with(NEEDS_REBUILD, Value::Null),
             &[],
@@ -317,7 +317,7 @@ fn with_machine(instance: &Value, claim_id: u64, machine: &ClaimedMachine) -> Va
         }
     }
     // The install may have succeeded after the apply gave up.
-    if needs_rebuild(instance) && progress::of_claim(machine) != Progress::Done {
+    if needs_rebuild(instance) && progress::of_claim(machine) != InstanceProgress::Done {
         shown[NEEDS_REBUILD] = true.into();
     }
     shown["claim_id"] = claim_id.into();
@@ -357,7 +357,7 @@ mod tests {
         Value::config(&attributes(), &all)
     }
 
-    fn planned(prior: &Value, config: &Value) -> Result<Plan, String> {
+    fn planned(prior: &Value, config: &Value) -> Result<ResourcePlan, String> {
         super::planned(prior, config, false)
     }
 

@@ -2,11 +2,11 @@
 
 use muster_types::claims::{ClaimedMachine, PoolState, PooledMachine};
 use muster_types::machines::Phase;
-use muster_types::power::Progress as Power;
+use muster_types::power::PowerProgress as Power;
 
 /// How far something has come.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Progress {
+pub enum InstanceProgress {
     Done,
     /// With what to say if the wait ends now.
     Pending(String),
@@ -14,27 +14,29 @@ pub enum Progress {
 }
 
 /// Whether a claimed machine is ready: installed, or switched on if it gets no system.
-pub fn of_claim(machine: &ClaimedMachine) -> Progress {
+pub fn of_claim(machine: &ClaimedMachine) -> InstanceProgress {
     let name = &machine.name;
     if let Some(why) = &machine.preparation_failure {
-        return Progress::Failed(format!("machine `{name}` cannot be handed over: {why}"));
+        return InstanceProgress::Failed(format!("machine `{name}` cannot be handed over: {why}"));
     }
     if machine.preparing == Some(true) {
-        return Progress::Pending(format!(
+        return InstanceProgress::Pending(format!(
             "the claim workflow of its pool still runs on `{name}`"
         ));
     }
     let look = format!("see `muster machines timeline {name}`");
     if let Some(why) = &machine.boot_failure {
-        return Progress::Failed(format!("machine `{name}` has not come up: {why}; {look}"));
+        return InstanceProgress::Failed(format!(
+            "machine `{name}` has not come up: {why}; {look}"
+        ));
     }
     if let Some(install) = &machine.install {
         let (phase, why) = (&install.phase, install.why.as_deref().unwrap_or_default());
         match phase {
             // A failure would taint the resource, and the next apply would erase a machine that may be fine.
-            Phase::Installed | Phase::Unconfirmed => return Progress::Done,
+            Phase::Installed | Phase::Unconfirmed => return InstanceProgress::Done,
             Phase::Failed | Phase::Cancelled => {
-                return Progress::Failed(format!(
+                return InstanceProgress::Failed(format!(
                     "the install of `{name}` has ended as {phase}: {why}; {look}"
                 ));
             }
@@ -45,33 +47,35 @@ pub fn of_claim(machine: &ClaimedMachine) -> Progress {
     let power = machine.power.as_ref();
     if let Some(order) = power.filter(|it| it.phase == Power::Failed && !has_booted) {
         let why = order.why.as_deref().unwrap_or_default();
-        return Progress::Failed(format!("machine `{name}` cannot be powered on: {why}"));
+        return InstanceProgress::Failed(format!("machine `{name}` cannot be powered on: {why}"));
     }
     let is_switching = power.is_some_and(|it| matches!(it.phase, Power::Waiting | Power::Running));
     match (machine.install.is_some(), is_switching) {
-        (true, _) => Progress::Pending(format!("machine `{name}` is not installed yet; {look}")),
-        (false, _) if machine.awaits_boot.is_some() => {
-            Progress::Pending(format!("machine `{name}` is not up yet; {look}"))
+        (true, _) => {
+            InstanceProgress::Pending(format!("machine `{name}` is not installed yet; {look}"))
         }
-        (false, true) => Progress::Pending(format!("machine `{name}` is not on yet")),
-        (false, false) => Progress::Done,
+        (false, _) if machine.awaits_boot.is_some() => {
+            InstanceProgress::Pending(format!("machine `{name}` is not up yet; {look}"))
+        }
+        (false, true) => InstanceProgress::Pending(format!("machine `{name}` is not on yet")),
+        (false, false) => InstanceProgress::Done,
     }
 }
 
 /// Whether the release of a machine has ended. A machine that is free is no longer listed for its holder.
-pub fn of_release(listed: Option<&PooledMachine>) -> Progress {
+pub fn of_release(listed: Option<&PooledMachine>) -> InstanceProgress {
     let Some(pooled) = listed else {
-        return Progress::Done;
+        return InstanceProgress::Done;
     };
     let name = &pooled.machine;
     match &pooled.phase {
-        PoolState::Free | PoolState::Held | PoolState::Withdrawn => Progress::Done,
-        PoolState::Failed => Progress::Failed(format!(
+        PoolState::Free | PoolState::Held | PoolState::Withdrawn => InstanceProgress::Done,
+        PoolState::Failed => InstanceProgress::Failed(format!(
             "the release of `{name}` has failed: {}; fix that, and run `muster machines release {name}`. If the machine \
              may have another use by now, ask an operator instead",
             pooled.why.as_deref().unwrap_or_default()
         )),
-        PoolState::Releasing | PoolState::Other(_) => Progress::Pending(format!(
+        PoolState::Releasing | PoolState::Other(_) => InstanceProgress::Pending(format!(
             "machine `{name}` is not free yet; its release goes on"
         )),
     }
@@ -83,11 +87,11 @@ mod tests {
 
     use super::*;
 
-    fn word(progress: &Progress) -> &'static str {
+    fn word(progress: &InstanceProgress) -> &'static str {
         match progress {
-            Progress::Done => "done",
-            Progress::Pending(_) => "pending",
-            Progress::Failed(_) => "failed",
+            InstanceProgress::Done => "done",
+            InstanceProgress::Pending(_) => "pending",
+            InstanceProgress::Failed(_) => "failed",
         }
     }
 
@@ -136,7 +140,7 @@ mod tests {
 
     #[test]
     fn a_release_ends_when_the_machine_is_free_or_cannot_be_erased() {
-        assert_eq!(of_release(None), Progress::Done);
+        assert_eq!(of_release(None), InstanceProgress::Done);
         for (phase, expected) in [
             ("releasing", "pending"),
             ("release_failed", "failed"),

@@ -1,6 +1,6 @@
 //! The request that installs the machine of an instance again, and its check in a plan. Nothing here releases a machine.
 
-use muster_client::{Call, Client, Error};
+use muster_client::{ApiCall, ApiClient, ClientError};
 use muster_model::HIDDEN;
 use muster_types::claims::{Claim, REBUILD_CLAIM, Rebuild};
 use serde_json::Value as Json;
@@ -13,7 +13,7 @@ use crate::value::Value;
 
 /// The warnings of a plan. A mistake fails it, but not what may pass, such as maintenance: that would block all other changes.
 pub async fn check(
-    client: Option<&Client>,
+    client: Option<&ApiClient>,
     planned: &Value,
     config: &Value,
 ) -> Result<Vec<String>, String> {
@@ -39,7 +39,7 @@ pub async fn check(
 }
 
 /// Requests the rebuild.
-pub async fn start(client: &Client, planned: &Value, config: &Value) -> Result<Claim, String> {
+pub async fn start(client: &ApiClient, planned: &Value, config: &Value) -> Result<Claim, String> {
     let Holding::Own(claim, _) = claims::holding(client, planned).await? else {
         return Err(format!(
             "the claim of `{}` has ended or is another user's, so it cannot be rebuilt",
@@ -58,11 +58,11 @@ pub async fn start(client: &Client, planned: &Value, config: &Value) -> Result<C
         .map_err(|error| refusal(planned, error))
 }
 
-fn call(order: &Rebuild) -> Call<Claim, Rebuild> {
-    Call::to(&REBUILD_CLAIM, &[]).body(order)
+fn call(order: &Rebuild) -> ApiCall<Claim, Rebuild> {
+    ApiCall::to(&REBUILD_CLAIM, &[]).body(order)
 }
 
-fn refusal(instance: &Value, error: Error) -> String {
+fn refusal(instance: &Value, error: ClientError) -> String {
     format!(
         "cannot rebuild machine `{}`: {}",
         text(instance, "name"),

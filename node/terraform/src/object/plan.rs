@@ -11,7 +11,7 @@ use muster_types::fields::BOOTENV_BY_JOB;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
-use crate::change::{Plan, ResourceState};
+use crate::change::{ResourcePlan, ResourceState};
 use crate::schema::{Attribute, Role, Type};
 use crate::value::Value;
 
@@ -23,7 +23,7 @@ pub const PARAMS: &str = "params";
 
 /// The private data of an object. It has no secrets.
 #[derive(Default, Serialize, Deserialize)]
-struct Memory {
+struct PrivateData {
     /// For each attribute, what the cluster showed when the state got its value.
     shown: Map<String, Json>,
     /// The attributes that the configuration set at the last write.
@@ -33,7 +33,7 @@ struct Memory {
     params: Option<BTreeSet<String>>,
 }
 
-impl Memory {
+impl PrivateData {
     fn of(kept: &ResourceState) -> Self {
         let mut memory: Self = serde_json::from_slice(&kept.private).unwrap_or_default();
         if memory.params.is_none() && memory.set.contains(PARAMS) {
@@ -120,7 +120,7 @@ impl Objects {
     /// The state after a read. `kept` is null for an import.
     pub fn refreshed(&self, kept: &ResourceState, answer: Json) -> ResourceState {
         let mut answer = self.shown(answer);
-        let mut memory = Memory::of(kept);
+        let mut memory = PrivateData::of(kept);
         memory.hide_foreign_params(&mut answer);
         let state = Value::object(&self.attributes, |it| {
             let now = &answer[&it.name];
@@ -138,7 +138,7 @@ impl Objects {
 
     /// The attributes whose values in the state and in the configuration differ only by their spelling.
     pub fn respelt(&self, prior: &ResourceState, config: &Value) -> BTreeSet<String> {
-        let memory = Memory::of(prior);
+        let memory = PrivateData::of(prior);
         let is_respelt = |name: &String| {
             let stored = |value: &Value| self.stored(&memory.shown, name, value);
             let before = stored(prior.state.get(name));
@@ -151,7 +151,7 @@ impl Objects {
     /// The attributes of which only the cluster can say whether the configuration means the same, as after an import.
     /// They can have hidden secrets, or name a machine in another way.
     pub fn doubtful(&self, prior: &ResourceState, config: &Value) -> Vec<String> {
-        let memory = Memory::of(prior);
+        let memory = PrivateData::of(prior);
         let is_as_shown = |it: &&Attribute| {
             let shown = memory.shown.get(&it.name);
             shown.is_some_and(|json| Value::of(json, &it.kind) == *prior.state.get(&it.name))
@@ -188,8 +188,13 @@ impl Objects {
     }
 
     /// The plan. The attributes in `same` keep their values.
-    pub fn planned(&self, prior: &ResourceState, config: &Value, same: &BTreeSet<String>) -> Plan {
-        let memory = Memory::of(prior);
+    pub fn planned(
+        &self,
+        prior: &ResourceState,
+        config: &Value,
+        same: &BTreeSet<String>,
+    ) -> ResourcePlan {
+        let memory = PrivateData::of(prior);
         let mut fixed = self.fixed();
         let is_renamed = self.is_renamed(&prior.state, config) && !same.contains("name");
         let state = Value::object(&self.attributes, |it| {
@@ -209,7 +214,7 @@ impl Objects {
         if self.kind == ObjectKind::Reservation && !prior.state.get("machine").is_null() {
             fixed.push("machine");
         }
-        Plan::new(&prior.state, state, &fixed)
+        ResourcePlan::new(&prior.state, state, &fixed)
     }
 
     /// The fields that a plan writes.
@@ -233,7 +238,7 @@ impl Objects {
         answer: Json,
     ) -> ResourceState {
         let mut answer = self.shown(answer);
-        let mut memory = Memory::of(prior);
+        let mut memory = PrivateData::of(prior);
         memory.params = (!config.get(PARAMS).is_null()).then(|| param_names(config));
         memory.hide_foreign_params(&mut answer);
         let names = self.attributes.iter().map(|it| it.name.clone());
@@ -266,7 +271,7 @@ fn param_names(value: &Value) -> BTreeSet<String> {
 
 /// The params that the last write has set. Only these are deleted when the configuration no longer has them.
 pub fn own_params(kept: &ResourceState) -> BTreeSet<String> {
-    Memory::of(kept).params.unwrap_or_default()
+    PrivateData::of(kept).params.unwrap_or_default()
 }
 
 /// Whether it is an install or a job that has changed the bootenv of a machine. Writing it back would cancel the install,
@@ -311,7 +316,7 @@ mod tests {
         Value::config(&machines().attributes, &with(base, more))
     }
 
-    fn plan(prior: &ResourceState, config: &Value) -> Plan {
+    fn plan(prior: &ResourceState, config: &Value) -> ResourcePlan {
         machines().planned(prior, config, &machines().respelt(prior, config))
     }
 

@@ -8,10 +8,10 @@ use muster_storage::model::{InstallPhase, MachineClaim};
 use serde_json::json;
 
 use super::{REPORT, install, machine, order, script, site, token};
-use crate::support::{MAC, Site, UUID};
+use crate::support::{BootTestSite, MAC, UUID};
 
 /// A pending install whose final file is `config`.
-async fn ordered() -> Site {
+async fn ordered() -> BootTestSite {
     let site = site().await;
     let contents = "{{ machine.bootenv }} {{ machine.address_is_checked }}";
     for object in [
@@ -27,7 +27,7 @@ async fn ordered() -> Site {
 }
 
 /// The token that the machine gets while no attempt is open.
-fn boot_token(site: &Site) -> String {
+fn boot_token(site: &BootTestSite) -> String {
     let (keyring, now) = (site.cluster.keyring().unwrap(), site.cluster.now());
     let token = site
         .cluster

@@ -1,10 +1,10 @@
 //! Files that the loader adds to the initramfs.
 
-use muster_storage::model::{Bootenv, Kind as _};
+use muster_storage::model::{Bootenv, KindOfObject as _};
 use serde_json::{Value, json};
 
 use super::{install, order, script, site};
-use crate::support::{MAC, Site};
+use crate::support::{BootTestSite, MAC};
 
 fn bootenv() -> Value {
     json!({"name": "deb", "system": "os", "installs": true, "files": [{"path": "seed", "template": "seed"}],
@@ -15,7 +15,7 @@ fn bootenv() -> Value {
     ]})
 }
 
-async fn ordered(iso: Option<&str>) -> Site {
+async fn ordered(iso: Option<&str>) -> BootTestSite {
     let site = site().await;
     site.artifact("os.iso", b"the ISO").await;
     let medium = json!({"name": "os", "system": "os", "iso": iso, "files": {"linux": "deb/vmlinuz"},
@@ -68,7 +68,7 @@ async fn a_medium_without_an_iso_costs_no_attempt() {
 
 #[tokio::test]
 async fn a_bootenv_that_could_not_work_is_refused() {
-    let site = Site::new().await;
+    let site = BootTestSite::new().await;
     for (field, value) in [
         ("named_initrds", json!([{"name": "a b", "source": "iso"}])),
         ("named_initrds", json!([{"name": "a:b", "source": "iso"}])),

@@ -7,13 +7,13 @@ use tokio::net::TcpStream;
 
 /// What came back.
 #[derive(Debug)]
-pub struct Answer {
+pub struct BootHttpAnswer {
     pub status: u16,
     pub headers: Vec<(String, String)>,
     pub body: Vec<u8>,
 }
 
-impl Answer {
+impl BootHttpAnswer {
     /// A header; empty when it is absent.
     pub fn header(&self, name: &str) -> &str {
         let found = self.headers.iter().find(|(key, _)| key == name);
@@ -28,9 +28,9 @@ impl Answer {
     }
 }
 
-pub struct Connection(pub BufStream<TcpStream>);
+pub struct BootHttpConnection(pub BufStream<TcpStream>);
 
-impl Connection {
+impl BootHttpConnection {
     pub async fn open(address: SocketAddr) -> Self {
         Self(BufStream::new(TcpStream::connect(address).await.unwrap()))
     }
@@ -41,7 +41,7 @@ impl Connection {
         path: &str,
         headers: &[&str],
         body: &[u8],
-    ) -> Answer {
+    ) -> BootHttpAnswer {
         self.begin(method, path, headers, body).await;
         self.answer(method).await
     }
@@ -63,7 +63,7 @@ impl Connection {
         assert!(!self.0.fill_buf().await.unwrap().is_empty());
     }
 
-    pub async fn answer(&mut self, method: &str) -> Answer {
+    pub async fn answer(&mut self, method: &str) -> BootHttpAnswer {
         let mut lines = Vec::new();
         loop {
             let mut line = String::new();
@@ -80,7 +80,7 @@ impl Connection {
             .map(|line| line.split_once(": ").unwrap())
             .map(|(key, value)| (key.to_lowercase(), value.to_owned()))
             .collect();
-        let mut answer = Answer {
+        let mut answer = BootHttpAnswer {
             status,
             headers,
             body: Vec::new(),

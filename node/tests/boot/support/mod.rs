@@ -17,12 +17,12 @@ use muster_node::spans::Spans;
 use muster_raft::Cluster;
 use muster_storage::command::{Bind, DhcpClient, PutMode};
 use muster_storage::model::{Artifact, NodeId, Object, Sha256};
-use muster_storage::{Actor, Command, Outcome, Proposal, RequestId};
+use muster_storage::{Actor, Command, Proposal, ProposalOutcome, RequestId};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-pub use http::Answer;
+pub use http::BootHttpAnswer;
 
 pub const MAC: &str = "52:54:00:00:00:50";
 pub const UUID: &str = "6ba7b810-9dad-11d1-80b4-00c04fd430c8";
@@ -31,7 +31,7 @@ pub const UUID: &str = "6ba7b810-9dad-11d1-80b4-00c04fd430c8";
 pub const NODE: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 254);
 
 /// Ends with the test.
-pub struct Site {
+pub struct BootTestSite {
     pub cluster: Cluster,
     pub address: SocketAddr,
     /// Base URL as scripts have it.
@@ -43,7 +43,7 @@ pub struct Site {
     service: tokio::task::JoinHandle<()>,
 }
 
-impl Site {
+impl BootTestSite {
     pub async fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let loaders = dir.path().join("loaders");
@@ -62,7 +62,7 @@ impl Site {
         let stop = CancellationToken::new();
         let recorder = boot::Recorder::start(cluster.clone(), Spans::default(), stop.clone());
         let isos = boot::Isos::default();
-        let options = boot::Options {
+        let options = boot::BootServiceOptions {
             isos: isos.clone(),
             boot_port: address.port(),
             advertise: IpAddr::V4(Ipv4Addr::LOCALHOST),
@@ -87,12 +87,18 @@ impl Site {
         self.dir.path().join("loaders")
     }
 
-    pub async fn get(&self, path: &str) -> Answer {
+    pub async fn get(&self, path: &str) -> BootHttpAnswer {
         self.send("GET", path, &[], b"").await
     }
 
-    pub async fn send(&self, method: &str, path: &str, headers: &[&str], body: &[u8]) -> Answer {
-        let mut connection = http::Connection::open(self.address).await;
+    pub async fn send(
+        &self,
+        method: &str,
+        path: &str,
+        headers: &[&str],
+        body: &[u8],
+    ) -> BootHttpAnswer {
+        let mut connection = http::BootHttpConnection::open(self.address).await;
         connection.send(method, path, headers, body).await
     }
 
@@ -104,7 +110,7 @@ impl Site {
             .unwrap();
     }
 
-    pub async fn propose(&self, command: Command) -> Outcome {
+    pub async fn propose(&self, command: Command) -> ProposalOutcome {
         propose(&self.cluster, command).await
     }
 
@@ -190,11 +196,11 @@ impl Site {
     }
 }
 
-async fn propose(cluster: &Cluster, command: Command) -> Outcome {
+async fn propose(cluster: &Cluster, command: Command) -> ProposalOutcome {
     propose_as(cluster, "test", command).await
 }
 
-pub async fn propose_as(cluster: &Cluster, actor: &str, command: Command) -> Outcome {
+pub async fn propose_as(cluster: &Cluster, actor: &str, command: Command) -> ProposalOutcome {
     let proposal = Proposal::new(RequestId(Uuid::new_v4()), Actor(actor.to_owned()), command);
     let outcome = cluster.propose(proposal).await.unwrap();
     assert!(outcome.result.is_ok(), "{outcome:?}");

@@ -2,7 +2,7 @@
 
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 
-use super::{Site, until};
+use super::{BootTestSite, until};
 
 /// The questions to a quorum since it was made, by all tasks on this thread.
 pub struct Questions {
@@ -11,7 +11,7 @@ pub struct Questions {
 }
 
 impl Questions {
-    pub async fn count_from_now(site: &Site) -> Self {
+    pub async fn count_from_now(site: &BootTestSite) -> Self {
         // A node that starts asks once by itself.
         until("the node has caught up", || site.cluster.caught_up_once()).await;
         let recorder = Box::leak(Box::new(PrometheusBuilder::new().build_recorder()));

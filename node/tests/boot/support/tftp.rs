@@ -7,14 +7,14 @@ use muster_node::tftp;
 use tokio::net::UdpSocket;
 use tokio::time::timeout;
 
-use super::Site;
+use super::BootTestSite;
 
 /// Starts the service beside the site's HTTP, and waits until it answers.
-pub async fn serve(site: &Site) -> SocketAddr {
+pub async fn serve(site: &BootTestSite) -> SocketAddr {
     let free = UdpSocket::bind("127.0.0.1:0").await.unwrap();
     let address = free.local_addr().unwrap();
     drop(free);
-    let options = tftp::Options {
+    let options = tftp::TftpServiceOptions {
         service_addresses: Default::default(),
         isos: site.isos.clone(),
         tftp_port: address.port(),
@@ -34,7 +34,7 @@ pub async fn serve(site: &Site) -> SocketAddr {
 
 pub async fn wait_for_answer(address: SocketAddr) {
     for _ in 0..100 {
-        let mut client = Client::new(address).await;
+        let mut client = TftpTestClient::new(address).await;
         client.request(1, "undionly.kpxe", "").await;
         let answer = client.receive_within(Duration::from_millis(50)).await;
         if answer.is_some() {
@@ -47,13 +47,13 @@ pub async fn wait_for_answer(address: SocketAddr) {
 
 /// What a server answered to a request.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Packet {
+pub enum TftpAnswer {
     Data(u16, Vec<u8>),
     Error(u16),
     Options(Vec<(String, String)>),
 }
 
-pub struct Client {
+pub struct TftpTestClient {
     pub socket: UdpSocket,
     pub server: SocketAddr,
     /// Where answers come from.
@@ -64,7 +64,7 @@ pub struct Client {
     pub error_message: String,
 }
 
-impl Client {
+impl TftpTestClient {
     pub async fn new(server: SocketAddr) -> Self {
         let own: IpAddr = if server.is_ipv4() {
             Ipv4Addr::LOCALHOST.into()
@@ -95,7 +95,7 @@ impl Client {
     }
 
     /// The next packet, if one comes in time.
-    pub async fn receive_within(&mut self, time: Duration) -> Option<Packet> {
+    pub async fn receive_within(&mut self, time: Duration) -> Option<TftpAnswer> {
         let mut buffer = vec![0; 70_000];
         let received = timeout(time, self.socket.recv_from(&mut buffer));
         let (length, from) = received.await.ok()?.unwrap();
@@ -103,10 +103,10 @@ impl Client {
         let packet = &buffer[..length];
         let number = u16::from_be_bytes([packet[2], packet[3]]);
         Some(match packet[1] {
-            3 => Packet::Data(number, packet[4..].to_vec()),
+            3 => TftpAnswer::Data(number, packet[4..].to_vec()),
             5 => {
                 self.error_message = String::from_utf8_lossy(&packet[4..]).into_owned();
-                Packet::Error(number)
+                TftpAnswer::Error(number)
             }
             6 => {
                 let words: Vec<String> = packet[2..packet.len() - 1]
@@ -114,13 +114,13 @@ impl Client {
                     .map(|word| String::from_utf8_lossy(word).into_owned())
                     .collect();
                 let pairs = words.chunks(2);
-                Packet::Options(pairs.map(|p| (p[0].clone(), p[1].clone())).collect())
+                TftpAnswer::Options(pairs.map(|p| (p[0].clone(), p[1].clone())).collect())
             }
             code => panic!("unexpected opcode {code}"),
         })
     }
 
-    pub async fn receive(&mut self) -> Packet {
+    pub async fn receive(&mut self) -> TftpAnswer {
         let packet = self.receive_within(Duration::from_secs(5)).await;
         packet.expect("an answer in time")
     }
@@ -159,8 +159,8 @@ impl Client {
                 continue;
             }
             match packet {
-                Packet::Error(code) => return Err(code),
-                Packet::Options(options) => {
+                TftpAnswer::Error(code) => return Err(code),
+                TftpAnswer::Options(options) => {
                     for (name, value) in options {
                         let value: usize = value.parse().unwrap();
                         match name.as_str() {
@@ -171,7 +171,7 @@ impl Client {
                     }
                     self.acknowledge(0).await;
                 }
-                Packet::Data(block, data) if block == expected => {
+                TftpAnswer::Data(block, data) if block == expected => {
                     let last = data.len() < block_size;
                     file.extend(data);
                     expected = expected.wrapping_add(1);
@@ -185,7 +185,7 @@ impl Client {
                     }
                 }
                 // A gap: say what was received in order (RFC 7440 §4).
-                Packet::Data(..) => {
+                TftpAnswer::Data(..) => {
                     self.acknowledge(expected.wrapping_sub(1)).await;
                     in_window = 0;
                 }

@@ -1,7 +1,7 @@
 //! What firmware is told to load, and what the timeline says of it.
 
 use MessageType::{Renew, Request, Solicit};
-use muster_storage::model::Step;
+use muster_storage::model::TimelineStep;
 
 use super::relays::from_far;
 use super::*;
@@ -151,7 +151,7 @@ fn a_timeline_has_each_exchange_of_the_firmware_once_and_no_renewal() {
         .state
         .timeline(world.state.machine("web1").unwrap().uuid)
         .unwrap();
-    let steps: Vec<Step> = timeline
+    let steps: Vec<TimelineStep> = timeline
         .facts
         .iter()
         .map(|fact| fact.step.clone())
@@ -160,9 +160,9 @@ fn a_timeline_has_each_exchange_of_the_firmware_once_and_no_renewal() {
     assert_eq!(
         steps,
         [
-            Step::OsBound6 { address },
-            Step::Offered6 { address },
-            Step::Bound6 { address }
+            TimelineStep::OsBound6 { address },
+            TimelineStep::Offered6 { address },
+            TimelineStep::Bound6 { address }
         ]
     );
 }

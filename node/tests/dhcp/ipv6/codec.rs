@@ -36,7 +36,7 @@ fn bytes(text: &str) -> Vec<u8> {
 fn a_relayed_solicit_gets_the_bytes_of_the_standard() {
     let world = site("- {kind: subnet6, name: far, cidr: '2001:db8:78::/64', lease_secs: 3600}");
     let mut query = relays::from_far(&world);
-    query.packet = Packet::decode(&bytes(RELAYED_SOLICIT)).unwrap();
+    query.packet = Dhcp6Packet::decode(&bytes(RELAYED_SOLICIT)).unwrap();
     assert_eq!(
         query.ask(&world).unwrap().reply.encode(),
         Some(bytes(RELAYED_ADVERTISE))
@@ -47,33 +47,39 @@ fn a_relayed_solicit_gets_the_bytes_of_the_standard() {
 fn truncated_and_endlessly_nested_packets_are_refused() {
     let whole = bytes(RELAYED_SOLICIT);
     for length in 0..whole.len() {
-        let problem = Packet::decode(&whole[..length]).unwrap_err();
+        let problem = Dhcp6Packet::decode(&whole[..length]).unwrap_err();
         assert!(
             matches!(problem, Malformed::Truncated | Malformed::BadRelay),
             "{length}: {problem}"
         );
     }
-    let mut nested = Packet::decode(&whole).unwrap();
+    let mut nested = Dhcp6Packet::decode(&whole).unwrap();
     nested.relays = vec![nested.relays[0].clone(); 1000];
     assert_eq!(
-        Packet::decode(&nested.encode().unwrap()),
+        Dhcp6Packet::decode(&nested.encode().unwrap()),
         Err(Malformed::TooManyRelays)
     );
     let wrong_direction = [&[13], &whole[1..]].concat();
-    assert_eq!(Packet::decode(&wrong_direction), Err(Malformed::BadRelay));
-    assert_eq!(Packet::decode(&[10, 0, 0, 0]), Err(Malformed::UnknownType));
+    assert_eq!(
+        Dhcp6Packet::decode(&wrong_direction),
+        Err(Malformed::BadRelay)
+    );
+    assert_eq!(
+        Dhcp6Packet::decode(&[10, 0, 0, 0]),
+        Err(Malformed::UnknownType)
+    );
 }
 
 /// Mostly options that Muster reads, with any bytes.
-fn options() -> impl Strategy<Value = Options> {
+fn options() -> impl Strategy<Value = Dhcp6Options> {
     let known = proptest::sample::select(vec![1, 2, 3, 5, 15, 16, 18, 25, 61, 79]);
     let code = prop_oneof![4 => known, 1 => 100..u16::MAX];
     let option =
         (code, vec(any::<u8>(), 0..48)).prop_map(|(code, value)| DhcpOption::new(code, value));
-    vec(option, 0..8).prop_map(Options)
+    vec(option, 0..8).prop_map(Dhcp6Options)
 }
 
-fn packets() -> impl Strategy<Value = Packet> {
+fn packets() -> impl Strategy<Value = Dhcp6Packet> {
     let link = prop_oneof![
         Just(ip6("2001:db8:78::1")),
         Just(Ipv6Addr::UNSPECIFIED),
@@ -89,7 +95,7 @@ fn packets() -> impl Strategy<Value = Packet> {
     );
     let kind = proptest::sample::select(MessageType::ALL.to_vec());
     (vec(relay, 0..4), kind, any::<[u8; 3]>(), options()).prop_map(
-        |(relays, kind, transaction, options)| Packet {
+        |(relays, kind, transaction, options)| Dhcp6Packet {
             relays,
             message: Message {
                 kind,
@@ -110,7 +116,7 @@ proptest! {
 
     #[test]
     fn a_packet_is_read_as_it_was_written(packet in packets()) {
-        prop_assert_eq!(Packet::decode(&packet.encode().unwrap()), Ok(packet));
+        prop_assert_eq!(Dhcp6Packet::decode(&packet.encode().unwrap()), Ok(packet));
     }
 
     #[test]
@@ -122,8 +128,8 @@ proptest! {
         for (position, byte) in changes {
             *position.get_mut(&mut bytes) = byte;
         }
-        if let Ok(read) = Packet::decode(&bytes) {
-            prop_assert_eq!(Packet::decode(&read.encode().unwrap()), Ok(read));
+        if let Ok(read) = Dhcp6Packet::decode(&bytes) {
+            prop_assert_eq!(Dhcp6Packet::decode(&read.encode().unwrap()), Ok(read));
         }
     }
 
@@ -133,7 +139,7 @@ proptest! {
         let mut query = Query::new(&world, noise.message.kind);
         query.packet.relays = noise.relays;
         query.packet.message.options.0.extend(noise.message.options.0);
-        if let Ok(Answer { reply, .. }) = query.ask(&world) {
+        if let Ok(Dhcp6Decision { reply, .. }) = query.ask(&world) {
             prop_assert_eq!(reply.relays.len(), query.packet.relays.len());
             prop_assert_eq!(reply.message.options.get(code::CLIENT_ID), Some(DUID));
             let associations = reply.message.options.all(code::IA_NA).map(|value| Association::decode(value).unwrap());

@@ -12,9 +12,9 @@ use std::net::Ipv6Addr;
 use muster_node::boot::first_loader::LoaderFiles;
 use muster_node::dhcp6::boot_url::BootServers;
 use muster_node::dhcp6::client::Arrival;
-use muster_node::dhcp6::decide::{Answer, NodeStatus, Silence, decide, server_duid};
+use muster_node::dhcp6::decide::{Dhcp6Decision, NodeStatus, Silence, decide, server_duid};
 use muster_node::dhcp6::message::{
-    Association, DhcpOption, Message, MessageType, Options, Packet, code,
+    Association, Dhcp6Options, Dhcp6Packet, DhcpOption, Message, MessageType, code,
 };
 use muster_storage::model::{Member, Seen};
 use muster_storage::{Command, Mac};
@@ -58,7 +58,7 @@ fn site(objects: &str) -> World {
 /// A packet of a client, and how the node that gets it is doing.
 #[derive(Clone)]
 struct Query {
-    packet: Packet,
+    packet: Dhcp6Packet,
     arrival: Arrival,
     is_draining: bool,
     holds_virtual_ip: bool,
@@ -68,7 +68,7 @@ impl Query {
     /// A valid message of [`MAC`] on the link of the nodes.
     fn new(world: &World, kind: MessageType) -> Self {
         use MessageType::{Decline, InformationRequest, Release, Renew, Request};
-        let mut options = Options::default();
+        let mut options = Dhcp6Options::default();
         options.push(code::CLIENT_ID, DUID);
         if matches!(kind, Request | Renew | Release | Decline) {
             options.push(code::SERVER_ID, server_duid(&world.state));
@@ -82,7 +82,7 @@ impl Query {
             options,
         };
         Self {
-            packet: Packet {
+            packet: Dhcp6Packet {
                 relays: Vec::new(),
                 message,
             },
@@ -139,7 +139,7 @@ impl Query {
     }
 
     /// The decision. Both packets go through their wire format.
-    fn ask(&self, world: &World) -> Result<Answer, Silence> {
+    fn ask(&self, world: &World) -> Result<Dhcp6Decision, Silence> {
         let boot_servers = BootServers {
             files: LoaderFiles {
                 node: world.node,
@@ -162,15 +162,16 @@ impl Query {
             },
             boot_servers,
         };
-        let received = |packet: &Packet| Packet::decode(&packet.encode().unwrap()).unwrap();
+        let received =
+            |packet: &Dhcp6Packet| Dhcp6Packet::decode(&packet.encode().unwrap()).unwrap();
         let answer = decide(&world.state, &received(&self.packet), &self.arrival, &node)?;
-        Ok(Answer {
+        Ok(Dhcp6Decision {
             reply: received(&answer.reply),
             ..answer
         })
     }
 
-    fn options(&self, world: &World) -> Options {
+    fn options(&self, world: &World) -> Dhcp6Options {
         self.ask(world).unwrap().reply.message.options
     }
 
@@ -224,7 +225,7 @@ fn association(id: [u8; 4], addresses: &[&str]) -> Vec<u8> {
     association.encode().unwrap()
 }
 
-fn status(options: &Options) -> Option<u16> {
+fn status(options: &Dhcp6Options) -> Option<u16> {
     Some(u16::from_be_bytes(
         *options.get(code::STATUS)?.first_chunk()?,
     ))

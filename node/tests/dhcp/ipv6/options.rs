@@ -15,7 +15,11 @@ fn requesting(world: &World, codes: &[u16]) -> Query {
 }
 
 /// The options of the whole reply, and why some were left out. `rendered` stands for the results of the templates.
-fn reply(world: &World, query: &Query, rendered: &[Result<&str, &str>]) -> (Options, Vec<String>) {
+fn reply(
+    world: &World,
+    query: &Query,
+    rendered: &[Result<&str, &str>],
+) -> (Dhcp6Options, Vec<String>) {
     let answer = query.ask(world).unwrap();
     assert_eq!(answer.subnet_options.templates().count(), rendered.len());
     let rendered = rendered

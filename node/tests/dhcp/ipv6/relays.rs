@@ -15,7 +15,7 @@ fn relay(hop_count: u8, link: &str, peer: &str, options: &[(u16, &[u8])]) -> Rel
         hop_count,
         link_address: ip6(link),
         peer_address: ip6(peer),
-        options: Options(
+        options: Dhcp6Options(
             options
                 .iter()
                 .map(|(code, value)| DhcpOption::new(*code, *value))

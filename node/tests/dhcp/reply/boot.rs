@@ -8,7 +8,7 @@ fn boot_data() {
     let mut world = World::new();
     let plain = read(
         &mut world,
-        &Packet::discover(MAC).option(55, &[1, 3, 66, 67]),
+        &TestPacket::discover(MAC).option(55, &[1, 3, 66, 67]),
     );
     assert_eq!(
         (plain.address(20), plain.file()),
@@ -24,7 +24,7 @@ fn boot_data() {
         (11, "ipxe-arm64.efi"),
     ];
     for (architecture, file) in files {
-        let offer = read(&mut world, &Packet::discover(MAC).pxe(architecture));
+        let offer = read(&mut world, &TestPacket::discover(MAC).pxe(architecture));
         assert_eq!(offer.file(), file);
         assert_eq!(offer.get(67), Some(file.as_bytes()));
         assert_eq!(offer.get(66), Some(&b"10.77.0.1"[..]));
@@ -33,7 +33,7 @@ fn boot_data() {
         assert_eq!(offer.get(43), Some(&[6, 1, 8, 255][..]));
         assert_eq!(offer.get(97), Some(&[0; 17][..]));
     }
-    let unknown = read(&mut world, &Packet::discover(MAC).pxe(0x4242));
+    let unknown = read(&mut world, &TestPacket::discover(MAC).pxe(0x4242));
     assert_eq!((unknown.file(), unknown.get(43)), (String::new(), None));
     assert_ne!(
         unknown.address(16),
@@ -42,7 +42,7 @@ fn boot_data() {
     );
 
     let script = "http://10.77.0.1:8091/boot.ipxe?mac=52:54:00:00:00:50";
-    let offer = read(&mut world, &Packet::discover(MAC).ipxe());
+    let offer = read(&mut world, &TestPacket::discover(MAC).ipxe());
     assert_eq!(offer.file(), script);
     assert_eq!(offer.get(67), Some(script.as_bytes()));
     assert_eq!(
@@ -51,10 +51,10 @@ fn boot_data() {
         "no wait for a proxyDHCP server"
     );
     assert_eq!((offer.get(60), offer.get(43)), (None, None));
-    let classed = Packet::discover(MAC).pxe(7).option(77, b"\x04iPXE");
+    let classed = TestPacket::discover(MAC).pxe(7).option(77, b"\x04iPXE");
     assert_eq!(read(&mut world, &classed).file(), script, "RFC 3004");
 
-    let http = Packet::discover(MAC)
+    let http = TestPacket::discover(MAC)
         .option(60, b"HTTPClient:Arch:00016:UNDI:003000")
         .option(93, &[0, 16]);
     let offer = read(&mut world, &http);
@@ -69,7 +69,7 @@ fn boot_data() {
 #[test]
 fn names_of_servers_and_files_are_followed_by_a_0() {
     let mut world = World::new();
-    let offer = read(&mut world, &Packet::discover(MAC).pxe(7));
+    let offer = read(&mut world, &TestPacket::discover(MAC).pxe(7));
     for (code, name) in [(66, "10.77.0.1"), (67, "snponly.efi")] {
         let length = u8::try_from(name.len()).unwrap();
         let option = [&[code, length], name.as_bytes(), &[0]].concat();
@@ -90,11 +90,14 @@ fn boot_overrides() {
             .options
             .insert("bootfile-name".to_owned(), "grub-{{ node }}".to_owned());
     });
-    let offer = read(&mut world, &Packet::discover(MAC).pxe(7));
+    let offer = read(&mut world, &TestPacket::discover(MAC).pxe(7));
     assert_eq!(offer.address(20), ip("10.77.0.8"));
     assert_eq!(offer.get(66), Some(&b"tftp.example"[..]));
     assert_eq!(offer.file(), "grub-10.77.0.1");
-    let plain = read(&mut world, &Packet::discover(OTHER).option(55, &[66, 67]));
+    let plain = read(
+        &mut world,
+        &TestPacket::discover(OTHER).option(55, &[66, 67]),
+    );
     assert_eq!(
         (plain.file(), plain.get(66), plain.get(67)),
         (String::new(), None, None)

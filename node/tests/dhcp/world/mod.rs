@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 
 use dhcproto::v4::MessageType;
-use muster_node::dhcp::decide::{Action, PeerView, Reason, Takeover, conclude, decide};
-use muster_node::dhcp::reply::Reply;
+use muster_node::dhcp::decide::{DhcpAction, PeerView, Reason, Takeover, conclude, decide};
+use muster_node::dhcp::reply::DhcpReply;
 use muster_node::dhcp::request::{Arrival, Malformed, Request};
 use muster_storage::command::{Founding, PutMode};
 use muster_storage::model::{
@@ -16,7 +16,8 @@ use muster_storage::model::{
 use muster_storage::schema;
 use muster_storage::state::Claim;
 use muster_storage::{
-    Actor, Command, Effect, Entry, Mac, Outcome, Proposal, RequestId, Revision, State, Timestamp,
+    Actor, Command, CommandEntry, Effect, Mac, Proposal, ProposalOutcome, RequestId, Revision,
+    State, Timestamp,
 };
 
 /// Addresses of the three nodes on the link, all registered.
@@ -184,19 +185,19 @@ impl World {
         world
     }
 
-    pub fn apply(&mut self, command: Command) -> Outcome {
+    pub fn apply(&mut self, command: Command) -> ProposalOutcome {
         self.commit(proposal(command))
     }
 
     /// Ends the lease of a device that has not answered, as the service does.
-    pub fn take_over(&mut self, takeover: Takeover) -> Outcome {
+    pub fn take_over(&mut self, takeover: Takeover) -> ProposalOutcome {
         assert!(self.quorum, "a takeover without a quorum");
         self.commit(takeover.proposal(proposal))
     }
 
-    fn commit(&mut self, proposal: Proposal) -> Outcome {
+    fn commit(&mut self, proposal: Proposal) -> ProposalOutcome {
         self.index += 1;
-        let entry = Entry {
+        let entry = CommandEntry {
             at: self.now,
             proposals: vec![proposal],
         };
@@ -291,33 +292,33 @@ impl World {
     }
 
     /// What is decided at first sight.
-    pub fn decide(&self, packet: &Packet) -> Action {
+    pub fn decide(&self, packet: &TestPacket) -> DhcpAction {
         let request = packet.request();
         self.view(false, |view| decide(&self.state, &request, view, self.now))
     }
 
     /// What is decided after catching up.
-    pub fn decide_confirmed(&self, packet: &Packet) -> Action {
+    pub fn decide_confirmed(&self, packet: &TestPacket) -> DhcpAction {
         let request = packet.request();
         self.view(true, |view| decide(&self.state, &request, view, self.now))
     }
 
     /// What the client gets in the end: catches up and commits as the shell does.
-    pub fn answer(&mut self, packet: &Packet) -> Result<Option<Reply>, Reason> {
+    pub fn answer(&mut self, packet: &TestPacket) -> Result<Option<DhcpReply>, Reason> {
         let request = packet.request();
         let mut action = self.decide(packet);
-        if action == Action::Confirm {
+        if action == DhcpAction::Confirm {
             action = self.decide_confirmed(packet);
         }
         match action {
-            Action::Reply(reply) => Ok(Some(*reply)),
-            Action::Silent(reason) => Err(reason),
-            Action::Confirm => panic!("asked to confirm what is confirmed"),
-            Action::TakeOver(takeover) => {
+            DhcpAction::Reply(reply) => Ok(Some(*reply)),
+            DhcpAction::Silent(reason) => Err(reason),
+            DhcpAction::Confirm => panic!("asked to confirm what is confirmed"),
+            DhcpAction::TakeOver(takeover) => {
                 self.take_over(takeover);
                 Err(Reason::PortHandover)
             }
-            Action::Propose(command) => {
+            DhcpAction::Propose(command) => {
                 assert!(self.quorum, "a write without a quorum: {command:?}");
                 let outcome = self.apply(command);
                 self.view(true, |view| {
@@ -328,7 +329,7 @@ impl World {
     }
 
     /// The reply that the client gets, which must be one.
-    pub fn reply(&mut self, packet: &Packet) -> Reply {
+    pub fn reply(&mut self, packet: &TestPacket) -> DhcpReply {
         self.answer(packet)
             .expect("an answer")
             .expect("a reply and not only an effect")
@@ -336,9 +337,9 @@ impl World {
 
     /// DISCOVER, OFFER, REQUEST, ACK; returns the address.
     pub fn lease(&mut self, mac: [u8; 6]) -> Ipv4Addr {
-        let offer = self.reply(&Packet::discover(mac));
+        let offer = self.reply(&TestPacket::discover(mac));
         assert_eq!(offer.kind, MessageType::Offer);
-        let ack = self.reply(&Packet::select(mac, offer.yiaddr));
+        let ack = self.reply(&TestPacket::select(mac, offer.yiaddr));
         assert_eq!(ack.kind, MessageType::Ack);
         assert_eq!(ack.yiaddr, offer.yiaddr);
         ack.yiaddr
@@ -351,13 +352,13 @@ impl World {
 
 /// A client's packet.
 #[derive(Clone, Debug)]
-pub struct Packet {
+pub struct TestPacket {
     pub header: [u8; 240],
     pub options: Vec<(u8, Vec<u8>)>,
     pub arrival: Arrival,
 }
 
-impl Packet {
+impl TestPacket {
     pub fn new(kind: MessageType, mac: [u8; 6]) -> Self {
         let mut header = [0; 240];
         header[0] = 1;
@@ -488,7 +489,7 @@ pub struct Read {
 }
 
 impl Read {
-    pub fn of(reply: &Reply, packet: &Packet) -> Self {
+    pub fn of(reply: &DhcpReply, packet: &TestPacket) -> Self {
         Self::bytes(reply.encode(&packet.request()))
     }
 
@@ -550,7 +551,7 @@ impl Read {
 }
 
 /// The lease that an outcome made.
-pub fn bound(outcome: &Outcome) -> &Lease {
+pub fn bound(outcome: &ProposalOutcome) -> &Lease {
     match &outcome.result {
         Ok(Effect::Bound(lease)) => lease,
         other => panic!("not bound: {other:?}"),
@@ -558,22 +559,22 @@ pub fn bound(outcome: &Outcome) -> &Lease {
 }
 
 /// Why nothing is sent, if so.
-pub fn silent(action: &Action) -> Option<Reason> {
+pub fn silent(action: &DhcpAction) -> Option<Reason> {
     match action {
-        Action::Silent(reason) => Some(*reason),
+        DhcpAction::Silent(reason) => Some(*reason),
         _ => None,
     }
 }
 
-pub fn release(mac: [u8; 6], address: Ipv4Addr) -> Packet {
-    Packet::new(MessageType::Release, mac)
+pub fn release(mac: [u8; 6], address: Ipv4Addr) -> TestPacket {
+    TestPacket::new(MessageType::Release, mac)
         .ciaddr(address)
         .unicast(address)
         .option(54, &NODE.octets())
 }
 
-pub fn decline(mac: [u8; 6], address: Ipv4Addr) -> Packet {
-    Packet::new(MessageType::Decline, mac)
+pub fn decline(mac: [u8; 6], address: Ipv4Addr) -> TestPacket {
+    TestPacket::new(MessageType::Decline, mac)
         .option(50, &address.octets())
         .option(54, &NODE.octets())
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use muster_node::doctor::access::Access;
-use muster_node::doctor::{Site, judge};
+use muster_node::doctor::{SiteFacts, judge};
 use muster_raft::Cluster;
 use muster_site::commit::propose;
 use muster_storage::Timestamp;
@@ -64,9 +64,9 @@ fn weak_settings_and_failing_partners_are_told_to_who_may_read_them() {
 }
 
 fn judged(access: Access) -> Vec<Finding> {
-    judge(&Site {
+    judge(&SiteFacts {
         access,
-        ..Site::default()
+        ..SiteFacts::default()
     })
 }
 

@@ -13,13 +13,13 @@ use std::ops::Deref;
 use serde_json::Value;
 
 use crate::process::said;
-use crate::process::workstation::{Site, Workstation};
+use crate::process::workstation::{Workstation, WorkstationSite};
 
 const EL_BOOT: &str = "images/pxeboot/vmlinuz images/pxeboot/initrd.img";
 
 /// A user who is logged in to an empty site.
 struct Lab {
-    site: Site,
+    site: WorkstationSite,
     user: Workstation,
 }
 

@@ -16,20 +16,20 @@ use serde_json::{Value, json};
 use super::answer::{for_programs, lacks, parsed, steady};
 use super::{is_recorded_now, kept, last_release, openapi, read, releases, serve, three_runs};
 use crate::process::workstation::until;
-use crate::process::{Node, muster, said, started};
+use crate::process::{NodeProcess, muster, said, started};
 
 /// A node of one, and what its callers remember.
-struct Site {
+struct CalledSite {
     /// Where commands run.
     home: PathBuf,
     dir: PathBuf,
     boot: String,
     /// What stands for `{NAME}`.
     names: BTreeMap<String, String>,
-    _node: Node,
+    _node: NodeProcess,
 }
 
-impl Site {
+impl CalledSite {
     fn new(dir: &Path) -> Self {
         let data = dir.join("n1");
         let mut command = serve(&data);
@@ -232,7 +232,7 @@ fn unchunked(mut body: &[u8]) -> Vec<u8> {
 /// Every call with its answer.
 fn conversation(calls: &str) -> Vec<(&str, Value)> {
     let scratch = tempfile::tempdir().unwrap();
-    let mut site = Site::new(scratch.path());
+    let mut site = CalledSite::new(scratch.path());
     let mut told = Vec::new();
     let mut last = String::new();
     let calls = calls.lines();

@@ -13,7 +13,7 @@ use super::answer::{lacks, steady};
 use super::calls::{argument, exchange};
 use super::{is_recorded_now, kept, last_release, read, releases, serve, three_runs};
 use crate::process::workstation::until;
-use crate::process::{Node, Operator, muster, started};
+use crate::process::{NodeProcess, Operator, muster, started};
 
 /// Everything that can be read, and a text that has a secret in it.
 const READ: &[&str] = &[
@@ -94,7 +94,7 @@ const READ: &[&str] = &[
 ];
 
 /// A node on a directory, the port of its API, and what it reads, without what the node adds.
-fn open(dir: &Path) -> (Node, String, Value) {
+fn open(dir: &Path) -> (NodeProcess, String, Value) {
     let mut command = serve(dir);
     let port = argument(&command, "--api-port");
     let node = started(&mut command, dir);

@@ -20,16 +20,16 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 /// Ends its process, whatever the test does.
-pub struct Node(pub Child);
+pub struct NodeProcess(pub Child);
 
-impl Drop for Node {
+impl Drop for NodeProcess {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
 }
 
-impl Node {
+impl NodeProcess {
     pub fn stop(mut self) -> i32 {
         let pid = Pid::from_raw(i32::try_from(self.0.id()).unwrap());
         kill(pid, Signal::SIGTERM).unwrap();
@@ -145,8 +145,8 @@ pub fn serve(dir: &Path) -> Command {
 }
 
 /// Waits until the node belongs to a cluster and has said so.
-pub fn started(command: &mut Command, dir: &Path) -> Node {
-    let mut node = Node(command.spawn().unwrap());
+pub fn started(command: &mut Command, dir: &Path) -> NodeProcess {
+    let mut node = NodeProcess(command.spawn().unwrap());
     let deadline = Instant::now() + Duration::from_secs(30);
     loop {
         let status = muster()

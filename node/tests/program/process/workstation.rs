@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::{Node, Operator, muster, said, serve, started};
+use super::{NodeProcess, Operator, muster, said, serve, started};
 
 pub const PASSWORD: &str = "correct-horse";
 
@@ -25,8 +25,8 @@ pub fn until(what: &str, mut is_so: impl FnMut() -> bool) {
 }
 
 /// A cluster of one node, with a machine `NAME-1`.
-pub struct Site {
-    pub node: Option<Node>,
+pub struct WorkstationSite {
+    pub node: Option<NodeProcess>,
     pub dir: PathBuf,
     pub url: String,
     pub record: Value,
@@ -46,12 +46,12 @@ impl Workstation {
     }
 
     /// Starts a site whose data directory is `name` in the home directory.
-    pub fn site(&self, name: &str) -> Site {
+    pub fn site(&self, name: &str) -> WorkstationSite {
         self.site_by(name, serve(&self.path(name)).arg("--found"))
     }
 
     /// The same with the last released version.
-    pub fn old_site(&self, name: &str) -> Site {
+    pub fn old_site(&self, name: &str) -> WorkstationSite {
         let mut old = self.old_program();
         old.args(serve(&self.path(name)).get_args()).arg("--found");
         self.site_by(name, old.stdout(Stdio::null()).stderr(Stdio::null()))
@@ -65,7 +65,7 @@ impl Workstation {
         self.program(said(&kept).trim())
     }
 
-    pub fn site_by(&self, name: &str, command: &mut Command) -> Site {
+    pub fn site_by(&self, name: &str, command: &mut Command) -> WorkstationSite {
         let dir = self.path(name);
         let node = Some(started(command, &dir));
         fs::write(self.path("password"), PASSWORD).unwrap();
@@ -79,7 +79,7 @@ impl Workstation {
         let record: Value = serde_json::from_str(&operator.done(&["nodes", "get", "n1"])).unwrap();
         let url = format!("https://127.0.0.1:{}", record["api_port"]);
         let login = format!("login {url} --ca-file {name}/ca.pem --password-file password");
-        Site {
+        WorkstationSite {
             node,
             dir,
             url,
@@ -149,7 +149,7 @@ impl Workstation {
                 .try_for_each(|byte| sender.send(byte))
         });
         Terminal {
-            process: Node(child),
+            process: NodeProcess(child),
             output,
             tty: self.path("tty"),
         }
@@ -157,7 +157,7 @@ impl Workstation {
 }
 
 pub struct Terminal {
-    process: Node,
+    process: NodeProcess,
     output: Receiver<u8>,
     /// The file with the path of the device.
     tty: PathBuf,

@@ -7,12 +7,12 @@ use std::process::Command;
 use regex::Regex;
 use serde_json::{Value, json};
 
-use crate::process::workstation::{Site, Terminal, Workstation, until};
-use crate::process::{Node, Operator, free_port, said};
+use crate::process::workstation::{Terminal, Workstation, WorkstationSite, until};
+use crate::process::{NodeProcess, Operator, free_port, said};
 
 pub struct Company {
-    pub provider: Option<Node>,
-    pub site: Site,
+    pub provider: Option<NodeProcess>,
+    pub site: WorkstationSite,
     pub desk: Workstation,
     port: String,
     back_port: String,
@@ -90,7 +90,7 @@ impl Company {
         .env("NODE_EXTRA_CA_CERTS", self.site.dir.join("ca.pem"))
         .stdout(log.try_clone().unwrap())
         .stderr(log);
-        self.provider = Some(Node(node.spawn().unwrap()));
+        self.provider = Some(NodeProcess(node.spawn().unwrap()));
         self.provider_logs("listening");
     }
 

@@ -4,22 +4,22 @@ use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use self::Outcome::{Heals, Refuses};
+use self::DamageOutcome::{Heals, Refuses};
 
 /// What becomes of a node that starts on damaged data.
-pub enum Outcome {
+pub enum DamageOutcome {
     /// It has the state of its peers in the end.
     Heals,
     /// It does not start, and says this.
     Refuses(&'static str),
 }
 
-pub struct Case {
+pub struct DamageCase {
     pub name: &'static str,
     pub damage: fn(&Path),
     /// Parts that the check finds damaged, in order.
     pub found: &'static [&'static str],
-    pub start: Outcome,
+    pub start: DamageOutcome,
 }
 
 fn files(dir: &Path, ending: &str) -> Vec<PathBuf> {
@@ -88,7 +88,7 @@ fn halve(path: &Path) {
 }
 
 /// Damage of the log, after which a node must not take part any more.
-const fn log(name: &'static str, damage: fn(&Path)) -> Case {
+const fn log(name: &'static str, damage: fn(&Path)) -> DamageCase {
     refused(name, damage, &["log"], "join again")
 }
 
@@ -98,8 +98,8 @@ const fn refused(
     damage: fn(&Path),
     found: &'static [&'static str],
     says: &'static str,
-) -> Case {
-    Case {
+) -> DamageCase {
+    DamageCase {
         name,
         damage,
         found,
@@ -108,8 +108,12 @@ const fn refused(
 }
 
 /// Damage that a node makes good by itself.
-const fn healed(name: &'static str, damage: fn(&Path), found: &'static [&'static str]) -> Case {
-    Case {
+const fn healed(
+    name: &'static str,
+    damage: fn(&Path),
+    found: &'static [&'static str],
+) -> DamageCase {
+    DamageCase {
         name,
         damage,
         found,
@@ -118,7 +122,7 @@ const fn healed(name: &'static str, damage: fn(&Path), found: &'static [&'static
 }
 
 /// What damages a node whose log reaches back to the beginning.
-pub const WITH_WHOLE_LOG: &[Case] = &[
+pub const WITH_WHOLE_LOG: &[DamageCase] = &[
     healed("nothing", |_| {}, &[]),
     log("a bit in the log's write-ahead log", |dir| {
         let wal = largest(&dir.join("log"), ".log");
@@ -217,7 +221,7 @@ pub const WITH_WHOLE_LOG: &[Case] = &[
 ];
 
 /// What damages a node that gave up the beginning of its log.
-pub const WITH_SNAPSHOT: &[Case] = &[
+pub const WITH_SNAPSHOT: &[DamageCase] = &[
     healed("nothing", |_| {}, &[]),
     healed(
         "the rows missing",

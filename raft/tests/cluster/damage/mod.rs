@@ -7,9 +7,9 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use cases::Outcome::{Heals, Refuses};
-use cases::{Case, WITH_SNAPSHOT, WITH_WHOLE_LOG, flip, largest, snapshot};
-use muster_raft::{Cluster, Error, Limits, Options, Start, damages};
+use cases::DamageOutcome::{Heals, Refuses};
+use cases::{DamageCase, WITH_SNAPSHOT, WITH_WHOLE_LOG, flip, largest, snapshot};
+use muster_raft::{Cluster, ClusterError, Limits, NodeOptions, Start, damages};
 use muster_storage::Actor;
 use tempfile::TempDir;
 
@@ -63,15 +63,15 @@ impl Stopped {
         }
     }
 
-    fn options(&self, dir: &Path, i: usize) -> Options {
+    fn options(&self, dir: &Path, i: usize) -> NodeOptions {
         let mut options = options(dir, &format!("n{i}"), Start::Resume);
         options.limits = self.limits;
         options.peer_port = self.ports[i];
         options
     }
 
-    async fn try_case(&self, case: &Case) {
-        let Case { name, start, .. } = case;
+    async fn try_case(&self, case: &DamageCase) {
+        let DamageCase { name, start, .. } = case;
         println!("{name}");
         let copies: Vec<TempDir> = self.dirs.iter().map(|_| TempDir::new().unwrap()).collect();
         for (dir, copy) in self.dirs.iter().zip(&copies) {
@@ -85,7 +85,10 @@ impl Stopped {
         match start {
             Refuses(words) => {
                 let refused = Cluster::start(self.options(damaged, 2)).await.err();
-                let refused = refused.as_ref().map(Error::to_string).unwrap_or_default();
+                let refused = refused
+                    .as_ref()
+                    .map(ClusterError::to_string)
+                    .unwrap_or_default();
                 assert!(refused.contains(words), "{name}: {refused}");
                 assert!(
                     found.iter().any(|damage| damage.problem.contains(words)),
@@ -207,10 +210,16 @@ async fn a_directory_that_is_gone_is_no_node() {
     let gone = dir.path().join("gone");
     for _ in 0..2 {
         let checked = damages(&gone);
-        assert!(matches!(checked, Err(Error::NoCluster(_))), "{checked:?}");
+        assert!(
+            matches!(checked, Err(ClusterError::NoCluster(_))),
+            "{checked:?}"
+        );
         let refused = Cluster::start(options(&gone, "n0", Start::Resume))
             .await
             .err();
-        assert!(matches!(refused, Some(Error::NoCluster(_))), "{refused:?}");
+        assert!(
+            matches!(refused, Some(ClusterError::NoCluster(_))),
+            "{refused:?}"
+        );
     }
 }

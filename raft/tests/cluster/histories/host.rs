@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, TcpListener};
 
-use muster_raft::{Cluster, Error, Start};
+use muster_raft::{Cluster, ClusterError, Start};
 use muster_storage::NodeId;
 use tempfile::TempDir;
 use uuid::Uuid;
 
-use super::plan::{HOSTS, Host};
+use super::plan::{HOSTS, HostPosition};
 use crate::common::options;
 
 /// The ports of one site. They are below the ephemeral ones, so that no connection takes one while its node is off.
@@ -27,13 +27,13 @@ impl Ports {
         blocks.find_map(reserve).expect("a free block of ports")
     }
 
-    pub fn of(&self, host: Host) -> u16 {
+    pub fn of(&self, host: HostPosition) -> u16 {
         self.first + u16::try_from(host).unwrap()
     }
 }
 
 /// The disk of a node, and the node while it runs.
-pub struct Disk {
+pub struct HistoryDisk {
     pub dir: TempDir,
     pub name: String,
     pub port: u16,
@@ -52,7 +52,7 @@ pub struct LastView {
     pub peers: BTreeMap<NodeId, u16>,
 }
 
-impl Disk {
+impl HistoryDisk {
     pub fn empty(name: String, port: u16) -> Self {
         Self {
             dir: tempfile::tempdir().unwrap(),
@@ -64,7 +64,7 @@ impl Disk {
         }
     }
 
-    pub async fn start(&mut self, start: Start, witness: bool) -> Result<(), Error> {
+    pub async fn start(&mut self, start: Start, witness: bool) -> Result<(), ClusterError> {
         let mut options = options(self.dir.path(), &self.name, start);
         (options.peer_port, options.witness) = (self.port, witness);
         self.node = Some(Cluster::start(options).await?);

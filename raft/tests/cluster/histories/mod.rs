@@ -10,16 +10,16 @@ use futures::StreamExt as _;
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 
-use plan::Step::{self, Join, PowerOff, Recover, Remove, Replace, Rotate};
-use site::Site;
+use plan::OperatorStep::{self, Join, PowerOff, Recover, Remove, Replace, Rotate};
+use site::HistorySite;
 
 const STEPS: usize = 10;
 
 /// A history mostly waits for elections.
 const AT_ONCE: usize = 4;
 
-async fn run(wants_witness: bool, steps: &[Step]) {
-    let mut site = Site::start(wants_witness).await;
+async fn run(wants_witness: bool, steps: &[OperatorStep]) {
+    let mut site = HistorySite::start(wants_witness).await;
     for step in steps {
         site.take(*step).await;
     }
@@ -27,9 +27,9 @@ async fn run(wants_witness: bool, steps: &[Step]) {
 }
 
 /// Odd seeds have a witness.
-fn draw(seed: u64) -> (bool, Vec<Step>) {
+fn draw(seed: u64) -> (bool, Vec<OperatorStep>) {
     let (wants_witness, mut rng) = (seed % 2 == 1, StdRng::seed_from_u64(seed));
-    let mut plan = plan::Plan::new(wants_witness);
+    let mut plan = plan::OperatorPlan::new(wants_witness);
     plan.take(Join(1));
     plan.take(Join(2));
     let mut next = || {

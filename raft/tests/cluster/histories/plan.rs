@@ -9,49 +9,49 @@ use rand::seq::IndexedRandom as _;
 pub const HOSTS: usize = 4;
 
 /// The position of a host. It keeps its address, whichever node runs on it.
-pub type Host = usize;
+pub type HostPosition = usize;
 
 #[derive(Clone, Copy, Debug)]
-pub enum Step {
-    PowerOff(Host),
-    PowerOn(Host),
+pub enum OperatorStep {
+    PowerOff(HostPosition),
+    PowerOn(HostPosition),
     /// The disk stays in the host.
-    Remove(Host),
+    Remove(HostPosition),
     /// Erases the disk of the host first.
-    Join(Host),
+    Join(HostPosition),
     Replace {
-        old: Host,
-        new: Host,
+        old: HostPosition,
+        new: HostPosition,
     },
-    RenewCertificate(Host),
+    RenewCertificate(HostPosition),
     PrepareRotation,
     Rotate,
     /// All members go off first. The others keep their disks.
-    Recover(Host),
+    Recover(HostPosition),
     BackUp,
     /// All disks are lost, except the one that is spared.
     Restore {
-        host: Host,
-        spared: Option<Host>,
+        host: HostPosition,
+        spared: Option<HostPosition>,
     },
 }
 
 /// The site as its operator knows it.
 #[derive(Clone, Default)]
-pub struct Plan {
+pub struct OperatorPlan {
     /// Whether the third node of each cluster is a witness.
     pub wants_witness: bool,
     /// The hosts of the present cluster, and whether each is a witness.
-    pub members: BTreeMap<Host, bool>,
+    pub members: BTreeMap<HostPosition, bool>,
     /// The hosts with the disk of a node, also of one that is no member any more.
-    pub disks: BTreeSet<Host>,
-    pub running: BTreeSet<Host>,
+    pub disks: BTreeSet<HostPosition>,
+    pub running: BTreeSet<HostPosition>,
     has_backup: bool,
     /// Whether the backup has the present cluster's id and CA.
     is_backup_current: bool,
 }
 
-impl Plan {
+impl OperatorPlan {
     /// A cluster of one node, on the first host.
     pub fn new(wants_witness: bool) -> Self {
         let mut plan = Self {
@@ -62,7 +62,7 @@ impl Plan {
         plan
     }
 
-    pub fn running_members(&self) -> impl Iterator<Item = Host> {
+    pub fn running_members(&self) -> impl Iterator<Item = HostPosition> {
         let hosts = self.members.keys().copied();
         hosts.filter(|host| self.running.contains(host))
     }
@@ -72,9 +72,9 @@ impl Plan {
     }
 
     /// Whether the node that joins in this step is a witness.
-    pub fn joins_as_witness(&self, step: Step) -> bool {
+    pub fn joins_as_witness(&self, step: OperatorStep) -> bool {
         match step {
-            Step::Replace { old, .. } => self.members[&old],
+            OperatorStep::Replace { old, .. } => self.members[&old],
             _ => {
                 let has_witness = self.members.values().any(|is_witness| *is_witness);
                 self.wants_witness && !has_witness && self.members.len() >= 2
@@ -83,7 +83,7 @@ impl Plan {
     }
 
     /// Draws the kind of the step first, so that a kind with many variants is not more likely for that.
-    pub fn draw(&self, rng: &mut StdRng) -> Step {
+    pub fn draw(&self, rng: &mut StdRng) -> OperatorStep {
         let mut kinds = self.possible_steps();
         kinds.retain(|(_, steps)| !steps.is_empty());
         let (_, steps) = kinds.choose_weighted(rng, |(weight, _)| *weight).unwrap();
@@ -91,13 +91,16 @@ impl Plan {
     }
 
     /// The steps that can be taken now, by kind, with the weight of each kind.
-    fn possible_steps(&self) -> Vec<(u32, Vec<Step>)> {
+    fn possible_steps(&self) -> Vec<(u32, Vec<OperatorStep>)> {
         let members = || self.members.keys().copied();
         let off = self.disks.difference(&self.running).copied();
         let mut kinds = vec![
-            (4, self.running_members().map(Step::PowerOff).collect()),
-            (2, off.map(Step::PowerOn).collect()),
-            (1, members().map(Step::Recover).collect()),
+            (
+                4,
+                self.running_members().map(OperatorStep::PowerOff).collect(),
+            ),
+            (2, off.map(OperatorStep::PowerOn).collect()),
+            (1, members().map(OperatorStep::Recover).collect()),
             (1, self.restores()),
         ];
         if !self.has_quorum() {
@@ -106,22 +109,22 @@ impl Plan {
         let free = || (0..HOSTS).filter(|host| !self.members.contains_key(host));
         let removals = members().filter(|host| self.can_remove(*host));
         let replacements =
-            members().flat_map(|old| free().map(move |new| Step::Replace { old, new }));
-        let renewals = self.running_members().map(Step::RenewCertificate);
+            members().flat_map(|old| free().map(move |new| OperatorStep::Replace { old, new }));
+        let renewals = self.running_members().map(OperatorStep::RenewCertificate);
         let join_weight = if self.members.len() < 3 { 8 } else { 1 };
         kinds.extend([
-            (2, removals.map(Step::Remove).collect()),
-            (join_weight, free().map(Step::Join).collect()),
+            (2, removals.map(OperatorStep::Remove).collect()),
+            (join_weight, free().map(OperatorStep::Join).collect()),
             (5, replacements.collect()),
             (1, renewals.collect()),
-            (1, vec![Step::PrepareRotation]),
-            (6, vec![Step::Rotate]),
-            (2, vec![Step::BackUp]),
+            (1, vec![OperatorStep::PrepareRotation]),
+            (6, vec![OperatorStep::Rotate]),
+            (2, vec![OperatorStep::BackUp]),
         ]);
         kinds
     }
 
-    fn can_remove(&self, host: Host) -> bool {
+    fn can_remove(&self, host: HostPosition) -> bool {
         let mut after = self.clone();
         after.members.remove(&host);
         let has_server = after.running_members().any(|host| !after.members[&host]);
@@ -129,13 +132,13 @@ impl Plan {
     }
 
     /// An old node cannot tell a restored cluster with an earlier CA from a thief, so the manual has it erased.
-    fn restores(&self) -> Vec<Step> {
+    fn restores(&self) -> Vec<OperatorStep> {
         let mut steps = Vec::new();
         for host in (0..HOSTS).filter(|_| self.has_backup) {
-            steps.push(Step::Restore { host, spared: None });
+            steps.push(OperatorStep::Restore { host, spared: None });
             if self.is_backup_current && self.members.len() > 2 {
                 let others = self.members.keys().filter(|other| **other != host);
-                steps.extend(others.map(|other| Step::Restore {
+                steps.extend(others.map(|other| OperatorStep::Restore {
                     host,
                     spared: Some(*other),
                 }));
@@ -144,24 +147,24 @@ impl Plan {
         steps
     }
 
-    pub fn take(&mut self, step: Step) {
+    pub fn take(&mut self, step: OperatorStep) {
         match step {
-            Step::PowerOff(host) => drop(self.running.remove(&host)),
-            Step::PowerOn(host) => drop(self.running.insert(host)),
-            Step::Remove(host) => drop(self.members.remove(&host)),
-            Step::Join(host) => self.add(host, self.joins_as_witness(step)),
-            Step::Replace { old, new } => {
+            OperatorStep::PowerOff(host) => drop(self.running.remove(&host)),
+            OperatorStep::PowerOn(host) => drop(self.running.insert(host)),
+            OperatorStep::Remove(host) => drop(self.members.remove(&host)),
+            OperatorStep::Join(host) => self.add(host, self.joins_as_witness(step)),
+            OperatorStep::Replace { old, new } => {
                 self.add(new, self.joins_as_witness(step));
                 self.members.remove(&old);
             }
-            Step::RenewCertificate(_) | Step::PrepareRotation => {}
-            Step::Rotate => self.is_backup_current = false,
-            Step::Recover(host) => {
+            OperatorStep::RenewCertificate(_) | OperatorStep::PrepareRotation => {}
+            OperatorStep::Rotate => self.is_backup_current = false,
+            OperatorStep::Recover(host) => {
                 self.running.retain(|host| !self.members.contains_key(host));
                 self.found(host);
             }
-            Step::BackUp => (self.has_backup, self.is_backup_current) = (true, true),
-            Step::Restore { host, spared } => {
+            OperatorStep::BackUp => (self.has_backup, self.is_backup_current) = (true, true),
+            OperatorStep::Restore { host, spared } => {
                 self.disks = spared.into_iter().collect();
                 self.running.clear();
                 self.found(host);
@@ -169,13 +172,13 @@ impl Plan {
         }
     }
 
-    fn found(&mut self, host: Host) {
+    fn found(&mut self, host: HostPosition) {
         self.members.clear();
         self.is_backup_current = false;
         self.add(host, false);
     }
 
-    fn add(&mut self, host: Host, is_witness: bool) {
+    fn add(&mut self, host: HostPosition, is_witness: bool) {
         self.members.insert(host, is_witness);
         self.disks.insert(host);
         self.running.insert(host);

@@ -4,22 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::time::Duration;
 
-use muster_raft::{Cluster, Error, Start, Survivor, restore};
+use muster_raft::{Cluster, ClusterError, Start, Survivor, restore};
 use muster_storage::NodeId;
 use muster_storage::command::PowerCommand;
 use tempfile::TempDir;
 use uuid::Uuid;
 
-use super::host::{Disk, Ports};
-use super::plan::{Host, Plan, Step};
+use super::host::{HistoryDisk, Ports};
+use super::plan::{HostPosition, OperatorPlan, OperatorStep};
 use crate::common::{found, has, proposal, until, voters, write};
 
 const PASSPHRASE: &str = "a long passphrase";
 
-pub struct Site {
-    pub plan: Plan,
+pub struct HistorySite {
+    pub plan: OperatorPlan,
     ports: Ports,
-    disks: BTreeMap<Host, Disk>,
+    disks: BTreeMap<HostPosition, HistoryDisk>,
     /// Numbers the nodes and the writes.
     counter: u32,
     /// The acknowledged writes that the present cluster must have.
@@ -30,11 +30,11 @@ pub struct Site {
     recovered: BTreeMap<Uuid, NodeId>,
 }
 
-impl Site {
+impl HistorySite {
     /// Three nodes, on the first three hosts.
     pub async fn start(wants_witness: bool) -> Self {
         let mut site = Self {
-            plan: Plan::new(wants_witness),
+            plan: OperatorPlan::new(wants_witness),
             ports: Ports::reserve(),
             disks: BTreeMap::new(),
             counter: 0,
@@ -43,32 +43,32 @@ impl Site {
             recovered: BTreeMap::new(),
         };
         site.erase(0).await.start(found(), false).await.unwrap();
-        site.take(Step::Join(1)).await;
-        site.take(Step::Join(2)).await;
+        site.take(OperatorStep::Join(1)).await;
+        site.take(OperatorStep::Join(2)).await;
         site
     }
 
     /// Takes a step, and makes a write if the cluster has a quorum afterwards.
-    pub async fn take(&mut self, step: Step) {
+    pub async fn take(&mut self, step: OperatorStep) {
         match step {
-            Step::PowerOff(host) => self.disk(host).power_off().await,
-            Step::PowerOn(host) => self.power_on(host).await,
-            Step::Remove(host) => self.remove(host).await,
-            Step::Join(host) => self.join(host, step).await,
-            Step::Replace { old, new } => {
+            OperatorStep::PowerOff(host) => self.disk(host).power_off().await,
+            OperatorStep::PowerOn(host) => self.power_on(host).await,
+            OperatorStep::Remove(host) => self.remove(host).await,
+            OperatorStep::Join(host) => self.join(host, step).await,
+            OperatorStep::Replace { old, new } => {
                 self.join(new, step).await;
                 self.replace(old, new).await;
             }
-            Step::RenewCertificate(host) => {
+            OperatorStep::RenewCertificate(host) => {
                 let node = self.node(host);
                 let renewed = node.renew_certificates(Some(node.node_id())).await;
                 renewed.unwrap();
             }
-            Step::PrepareRotation => self.prepare_rotation().await,
-            Step::Rotate => self.rotate().await,
-            Step::Recover(host) => self.recover(host).await,
-            Step::BackUp => self.back_up().await,
-            Step::Restore { host, spared } => self.restore(host, spared).await,
+            OperatorStep::PrepareRotation => self.prepare_rotation().await,
+            OperatorStep::Rotate => self.rotate().await,
+            OperatorStep::Recover(host) => self.recover(host).await,
+            OperatorStep::BackUp => self.back_up().await,
+            OperatorStep::Restore { host, spared } => self.restore(host, spared).await,
         }
         self.plan.take(step);
         if self.plan.has_quorum() {
@@ -107,7 +107,7 @@ impl Site {
     }
 
     /// Whether a former member finds the present cluster where it looks. If not, the manual has its disk erased.
-    fn is_in_reach(&self, host: Host, present: Uuid) -> bool {
+    fn is_in_reach(&self, host: HostPosition, present: Uuid) -> bool {
         let view = &self.disks[&host].view;
         let is_answered = |port: &u16| {
             let mut hosts = self.plan.members.keys();
@@ -121,11 +121,11 @@ impl Site {
         }
     }
 
-    fn disk(&mut self, host: Host) -> &mut Disk {
+    fn disk(&mut self, host: HostPosition) -> &mut HistoryDisk {
         self.disks.get_mut(&host).unwrap()
     }
 
-    fn node(&self, host: Host) -> Cluster {
+    fn node(&self, host: HostPosition) -> Cluster {
         self.disks[&host].node.clone().unwrap()
     }
 
@@ -144,19 +144,21 @@ impl Site {
         format!("{prefix}{}", self.counter)
     }
 
-    async fn erase(&mut self, host: Host) -> &mut Disk {
+    async fn erase(&mut self, host: HostPosition) -> &mut HistoryDisk {
         if let Some(mut old) = self.disks.remove(&host) {
             old.power_off().await;
         }
-        let disk = Disk::empty(self.next_name("n"), self.ports.of(host));
+        let disk = HistoryDisk::empty(self.next_name("n"), self.ports.of(host));
         self.disks.entry(host).or_insert(disk)
     }
 
     /// A superseded node refuses to start, and says why.
-    async fn power_on(&mut self, host: Host) {
+    async fn power_on(&mut self, host: HostPosition) {
         let is_member = self.plan.members.contains_key(&host);
         match self.disk(host).start(Start::Resume, false).await {
-            Err(Error::Diverged(why)) if !is_member => assert!(why.contains("recovered"), "{why}"),
+            Err(ClusterError::Diverged(why)) if !is_member => {
+                assert!(why.contains("recovered"), "{why}")
+            }
             started => started.unwrap(),
         }
     }
@@ -198,7 +200,7 @@ impl Site {
         }
     }
 
-    async fn join(&mut self, host: Host, step: Step) {
+    async fn join(&mut self, host: HostPosition, step: OperatorStep) {
         let (asked, is_witness) = (self.asked(), self.plan.joins_as_witness(step));
         let token = asked.join_token(Duration::from_secs(600), asked.actor());
         let start = Start::Join {
@@ -215,14 +217,14 @@ impl Site {
         }
     }
 
-    async fn remove(&mut self, host: Host) {
+    async fn remove(&mut self, host: HostPosition) {
         let mut others = self.plan.running_members().filter(|other| *other != host);
         let asked = self.node(others.next().unwrap());
         let removed = asked.remove(&self.disks[&host].name, asked.actor()).await;
         removed.unwrap();
     }
 
-    async fn replace(&mut self, old: Host, new: Host) {
+    async fn replace(&mut self, old: HostPosition, new: HostPosition) {
         let (asked, old_name) = (self.node(new), &self.disks[&old].name);
         let replaced = match self.plan.running.contains(&old) {
             true => asked.remove(old_name, asked.actor()).await,
@@ -248,7 +250,7 @@ impl Site {
         finished.await.unwrap();
     }
 
-    async fn recover(&mut self, host: Host) {
+    async fn recover(&mut self, host: HostPosition) {
         for member in Vec::from_iter(self.plan.members.keys().copied()) {
             self.disk(member).power_off().await;
         }
@@ -268,7 +270,7 @@ impl Site {
         self.backup = Some((dir, self.writes.clone()));
     }
 
-    async fn restore(&mut self, host: Host, spared: Option<Host>) {
+    async fn restore(&mut self, host: HostPosition, spared: Option<HostPosition>) {
         self.power_off_all().await;
         self.disks.retain(|host, _| Some(*host) == spared);
         self.erase(host).await;
@@ -280,7 +282,7 @@ impl Site {
     }
 
     /// Starts the one node of a new cluster, and lifts its pause.
-    async fn resume(&mut self, host: Host) {
+    async fn resume(&mut self, host: HostPosition) {
         self.disk(host).start(Start::Resume, false).await.unwrap();
         let node = self.node(host);
         until("the new cluster has started", || node.caught_up_once()).await;

@@ -14,14 +14,14 @@ const PARAMETERS_MAX: usize = 64;
 
 /// Who reads the bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reader {
+pub enum EscapeAudience {
     /// A terminal. It shows no part of any sequence.
     Terminal,
     /// The API's text of a log. It lacks control characters and `ESC [` sequences, and has the rest of other sequences.
     Log,
 }
 
-impl Reader {
+impl EscapeAudience {
     /// The positions of the bytes that it shows.
     pub(crate) fn shown(self, bytes: &[u8]) -> impl Iterator<Item = usize> {
         let mut next = 0;
@@ -72,7 +72,7 @@ fn sequence_length(bytes: &[u8], first_final: u8) -> usize {
 /// The length of a control string, such as a title or a link. Any control ends it.
 fn string_length(bytes: &[u8]) -> usize {
     let is_end = |at: &usize| {
-        Reader::Log
+        EscapeAudience::Log
             .hidden_length(bytes.get(*at..).unwrap_or_default())
             .is_some()
             || matches!(bytes.get(*at), Some(b'\n' | b'\r'))

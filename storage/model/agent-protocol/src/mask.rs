@@ -9,7 +9,7 @@ use std::ops::Range;
 
 use aho_corasick::AhoCorasick;
 
-use crate::escapes::{self, Reader};
+use crate::escapes::{self, EscapeAudience};
 
 /// What is shown in place of a secret.
 pub const HIDDEN: &str = "<secure>";
@@ -62,7 +62,7 @@ impl Mask {
         let mut secrets = places
             .into_iter()
             .filter_map(|place| text.as_bytes().get(place));
-        secrets.any(|secret| Reader::Terminal.shown(secret).count() >= BEYOND_CHANCE)
+        secrets.any(|secret| EscapeAudience::Terminal.shown(secret).count() >= BEYOND_CHANCE)
     }
 
     /// Where secrets are, with the escape sequences inside them.
@@ -78,7 +78,7 @@ impl Mask {
             )
         };
         let mut places = find(bytes);
-        for reader in [Reader::Terminal, Reader::Log] {
+        for reader in [EscapeAudience::Terminal, EscapeAudience::Log] {
             let text = reader.text(bytes);
             if text.len() == bytes.len() {
                 break;
@@ -148,7 +148,7 @@ impl Mask {
     /// How many bytes at the end may be the beginning of a secret that was cut in two.
     pub fn in_doubt_at_end(&self, bytes: &[u8]) -> usize {
         let line = bytes.rsplit(is_line_end).next().unwrap_or_default();
-        let shown = Vec::from_iter(Reader::Terminal.shown(line));
+        let shown = Vec::from_iter(EscapeAudience::Terminal.shown(line));
         let start = match shown.len().checked_sub(self.longest()) {
             Some(first) => shown.get(first).copied().unwrap_or(line.len()),
             None => 0,
@@ -163,7 +163,7 @@ impl Mask {
         };
         let line = bytes.split(is_line_end).next().unwrap_or_default();
         let skipped = escapes::cut_off_length(line);
-        let mut shown = Reader::Terminal.shown(line.get(skipped..).unwrap_or_default());
+        let mut shown = EscapeAudience::Terminal.shown(line.get(skipped..).unwrap_or_default());
         shown.nth(last).map_or(line.len(), |at| skipped + at + 1)
     }
 

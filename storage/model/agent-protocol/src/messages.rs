@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Hardware, Sha256, printable};
 
-/// Where an agent posts its [`Report`], on the TLS port of any node.
+/// Where an agent posts its [`AgentReport`], on the TLS port of any node.
 pub const REPORT_PATH: &str = "/agent/v1/report";
 
 /// The longest report, in bytes.
@@ -17,7 +17,7 @@ pub const REPORT_MAX: usize = 128 << 10;
 /// What an agent says, again and again while it waits. Only changes are stored.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Report {
+pub struct AgentReport {
     /// The card that has its address.
     pub mac: String,
     /// A random text that it chose at its start. By this a node knows it again after its machine was accepted.
@@ -31,7 +31,7 @@ pub struct Report {
 /// What an agent is to do.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Reply {
+pub struct AgentReply {
     /// Whether to restart the machine, because it is to boot something else.
     pub restart: bool,
     /// When to report again.
@@ -61,14 +61,14 @@ pub struct Authorities {
     pub next_ca_sha256: Option<String>,
 }
 
-/// Where an agent posts an [`Enrollment`], a [`Call`] and an [`Ending`].
+/// Where an agent posts an [`Enrollment`], a [`AgentCall`] and an [`ScriptEnding`].
 pub const ENROLL_PATH: &str = "/agent/v1/enroll";
 /// See [`ENROLL_PATH`].
 pub const CALL_PATH: &str = "/agent/v1/call";
 /// See [`ENROLL_PATH`].
 pub const ENDING_PATH: &str = "/agent/v1/ending";
 
-/// Where an agent posts the bytes of [`Answer::wanted_file`]. The start of the script and the name of the file follow.
+/// Where an agent posts the bytes of [`AgentAnswer::wanted_file`]. The start of the script and the name of the file follow.
 pub const FILE_PATH: &str = "/agent/v1/file";
 
 /// Marks the tokens of `machines enroll`, so that scanners find leaked ones.
@@ -78,7 +78,7 @@ pub const INVITATION: &str = "men_";
 /// closes the connection only when the agent is to call again.
 pub const HOLD_SECS: u64 = 50;
 
-/// The most bytes of a log in one [`Progress`].
+/// The most bytes of a log in one [`ScriptProgress`].
 pub const PIECE_MAX: u64 = 256 << 10;
 
 /// How many bytes are kept of the beginning of a log.
@@ -93,7 +93,7 @@ pub const OUTPUTS_MAX: usize = 64;
 /// The most bytes in all outputs of one step.
 pub const OUTPUT_OCTETS_MAX: usize = 64 << 10;
 
-/// The longest [`Ending`], and the longest [`Answer`], in bytes.
+/// The longest [`ScriptEnding`], and the longest [`AgentAnswer`], in bytes.
 pub const MESSAGE_MAX: usize = 8 << 20;
 
 /// Who an agent is. It sends this as `Authorization: Bearer MACHINE:SECRET`, so that a node reads no body of a stranger.
@@ -113,13 +113,13 @@ pub struct Enrollment {
     /// The token of `machines enroll`, of an install, or of a boot.
     pub token: String,
     /// Where the agent runs.
-    pub host: Host,
+    pub host: HostIdentity,
 }
 
 /// What tells a host from one with a copy of its disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Host {
+pub struct HostIdentity {
     /// The UUID that its firmware says.
     pub uuid: String,
     /// The serial that its firmware says.
@@ -131,7 +131,7 @@ pub struct Host {
 /// An agent asks what to do.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Call {
+pub struct AgentCall {
     /// The id of this boot of its machine, as a UUID.
     pub boot: String,
     /// A random UUID that it chose at its start.
@@ -141,12 +141,12 @@ pub struct Call {
     /// The digests of its program, and of one that it could not become.
     pub builds: Vec<String>,
     /// Where it runs. It says so when it asks for work.
-    pub host: Host,
+    pub host: HostIdentity,
     /// The CAs that it has saved.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub authorities: Option<Authorities>,
     /// The script that it is running.
-    pub running: Option<Progress>,
+    pub running: Option<ScriptProgress>,
 }
 
 /// Names one attempt of a step.
@@ -162,7 +162,7 @@ pub struct Ticket {
 /// A script that is running, with a piece of its log.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Progress {
+pub struct ScriptProgress {
     /// The script.
     pub ticket: Ticket,
     /// How many bytes it had printed before the piece.
@@ -174,15 +174,15 @@ pub struct Progress {
 /// What a node says to any request of an enrolled agent.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Answer {
+pub struct AgentAnswer {
     /// The script to run.
     pub script: Option<Script>,
     /// Whether to reboot the machine.
     pub reboot: bool,
-    /// The ticket of that reboot. If the machine refuses it, the agent says why in an [`Ending`].
+    /// The ticket of that reboot. If the machine refuses it, the agent says why in an [`ScriptEnding`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reboot_ticket: Option<Ticket>,
-    /// A file that this node needs before it takes the [`Ending`]. The agent sends it, and then the ending again.
+    /// A file that this node needs before it takes the [`ScriptEnding`]. The agent sends it, and then the ending again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wanted_file: Option<String>,
     /// Whether to stop the script that is running.
@@ -244,7 +244,7 @@ pub struct Program {
 /// How a script has ended. The agent repeats this until a node has committed it.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Ending {
+pub struct ScriptEnding {
     /// The script.
     pub ticket: Ticket,
     /// Whether it has succeeded.
@@ -268,7 +268,7 @@ pub struct Ending {
     pub files: Vec<LeftFile>,
 }
 
-impl Ending {
+impl ScriptEnding {
     /// Makes it a failure, because its files cannot come back.
     pub fn lose_files(&mut self, why: &str) {
         self.done = false;

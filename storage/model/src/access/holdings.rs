@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::rights::{Rights, Rules};
-use super::{Part, Scope, Target, Verb};
+use super::{AccessTarget, Scope, TargetPart, Verb};
 use crate::{Pooled, State};
 
 /// The machines that a user holds, by their names.
@@ -20,7 +20,7 @@ pub(super) struct Holding {
 
 /// The machines that a user holds, if these rules may depend on them.
 pub(super) fn holdings(state: &State, user: &str, rules: &Rules) -> Holdings {
-    if rules.is_fixed() || !rules.allow(Verb::Claim, &Target::any(Scope::POOLS)) {
+    if rules.is_fixed() || !rules.allow(Verb::Claim, &AccessTarget::any(Scope::POOLS)) {
         return Holdings::new();
     }
     let named = state.held_by_user(user).filter_map(|pooled| {
@@ -37,16 +37,21 @@ pub(super) fn holdings(state: &State, user: &str, rules: &Rules) -> Holdings {
 
 impl Rules {
     /// Whether the verb may be done to a machine because the user holds it. No such verb leaves anything behind.
-    pub(super) fn allow_holder(&self, held: &Holdings, verb: Verb, target: &Target<'_>) -> bool {
+    pub(super) fn allow_holder(
+        &self,
+        held: &Holdings,
+        verb: Verb,
+        target: &AccessTarget<'_>,
+    ) -> bool {
         if target.scope != Scope::MACHINES {
             return false;
         }
         let pool = match &target.key {
-            Part::All => return false,
-            Part::Any => Target::any(Scope::POOLS),
-            Part::One(name) => match held.get(&**name) {
+            TargetPart::All => return false,
+            TargetPart::Any => AccessTarget::any(Scope::POOLS),
+            TargetPart::One(name) => match held.get(&**name) {
                 Some(holding) if holding.obstacle.is_some() && verb != Verb::Read => return false,
-                Some(holding) => Target::named(Scope::POOLS, holding.pool.as_str()),
+                Some(holding) => AccessTarget::named(Scope::POOLS, holding.pool.as_str()),
                 None => return false,
             },
         };
@@ -69,7 +74,7 @@ impl Rules {
     }
 
     /// The highest limit of the rules that allow claims from a pool. `u32::MAX` stands for none.
-    fn claim_limit(&self, pool: &Target<'_>) -> u32 {
+    fn claim_limit(&self, pool: &AccessTarget<'_>) -> u32 {
         let allowing = self.iter().filter(|rule| rule.allows(Verb::Claim, pool));
         let limits = allowing.map(|rule| rule.limit.unwrap_or(u32::MAX));
         limits.max().unwrap_or(0)
@@ -79,18 +84,18 @@ impl Rules {
 impl Rights {
     /// How many machines of a pool the user may hold. None if there is no limit.
     pub fn claim_limit(&self, pool: &str) -> Option<u32> {
-        let limit = self.limit_on(&Target::named(Scope::POOLS, pool));
+        let limit = self.limit_on(&AccessTarget::named(Scope::POOLS, pool));
         (limit < u32::MAX).then_some(limit)
     }
 
-    pub(super) fn limit_on(&self, pool: &Target<'_>) -> u32 {
+    pub(super) fn limit_on(&self, pool: &AccessTarget<'_>) -> u32 {
         let limits = self.sets().map(|rules| rules.claim_limit(pool));
         limits.min().unwrap_or(0)
     }
 
     /// Whether the user has claimed a machine and may still claim, or manages its pool.
     pub fn holds_or_manages(&self, pooled: &Pooled) -> bool {
-        let pool = Target::named(Scope::POOLS, pooled.pool.as_str());
+        let pool = AccessTarget::named(Scope::POOLS, pooled.pool.as_str());
         let is_own = pooled.user.as_ref().is_some_and(|it| it.0 == self.user());
         is_own && self.may(Verb::Claim, &pool) || self.may(Verb::Write, &pool)
     }
@@ -100,7 +105,7 @@ impl Rights {
         match state.why_operator_releases(pooled) {
             Some(_) => self.may(
                 Verb::Write,
-                &Target::named(Scope::POOLS, pooled.pool.as_str()),
+                &AccessTarget::named(Scope::POOLS, pooled.pool.as_str()),
             ),
             None => self.holds_or_manages(pooled),
         }

@@ -3,24 +3,26 @@
 use std::sync::{Arc, LazyLock};
 
 use super::holdings::{Holdings, holdings};
-use super::rule::{Rule, Verb};
-use super::target::{Part, Scope, Target};
+use super::rule::{AccessRule, Verb};
+use super::target::{AccessTarget, Scope, TargetPart};
 use super::{ADMIN, JOBS};
 use crate::{
-    Listed as _, Machine, Object, ObjectKind, Provider, Record, Role, Sha256, State, Token, User,
+    Listed as _, Machine, Object, ObjectKind, Provider, Role, Sha256, State, StoredRecord, Token,
+    User,
 };
 
-static EVERYTHING: LazyLock<[Rule; 1]> = LazyLock::new(|| [Rule::new(&[Verb::Admin], "*")]);
+static EVERYTHING: LazyLock<[AccessRule; 1]> =
+    LazyLock::new(|| [AccessRule::new(&[Verb::Admin], "*")]);
 
 /// The rules of some roles.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Rules {
-    fixed: &'static [Rule],
-    roles: Vec<Arc<Record<Object>>>,
+    fixed: &'static [AccessRule],
+    roles: Vec<Arc<StoredRecord<Object>>>,
 }
 
 impl Rules {
-    fn fixed(fixed: &'static [Rule]) -> Self {
+    fn fixed(fixed: &'static [AccessRule]) -> Self {
         Self {
             fixed,
             roles: Vec::new(),
@@ -45,11 +47,11 @@ impl Rules {
         self.roles.is_empty()
     }
 
-    pub(super) fn allow(&self, verb: Verb, target: &Target<'_>) -> bool {
+    pub(super) fn allow(&self, verb: Verb, target: &AccessTarget<'_>) -> bool {
         self.iter().any(|rule| rule.allows(verb, target))
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &Rule> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &AccessRule> {
         let roles = self
             .roles
             .iter()
@@ -59,7 +61,7 @@ impl Rules {
 
     /// Whether a selector names this label, in a rule that allows more than the rules without a selector.
     fn depends_on(&self, label: &str) -> bool {
-        let anyway = |verb, target: &Target<'_>| {
+        let anyway = |verb, target: &AccessTarget<'_>| {
             self.iter()
                 .any(|it| it.selector.is_none() && it.allows(verb, target))
         };
@@ -86,14 +88,14 @@ pub struct Rights {
 
 impl Rights {
     /// Decides whether the verb may be done to the target: a rule of the user must allow it, and one of the token too.
-    pub fn may(&self, verb: Verb, target: &Target<'_>) -> bool {
+    pub fn may(&self, verb: Verb, target: &AccessTarget<'_>) -> bool {
         self.sets()
             .all(|rules| rules.allow(verb, target) || rules.allow_holder(&self.held, verb, target))
     }
 
     /// As [`Rights::may`], without what the user may do only while holding a machine. This decides about all that
     /// outlasts a claim, or is older than it.
-    pub fn may_by_rule(&self, verb: Verb, target: &Target<'_>) -> bool {
+    pub fn may_by_rule(&self, verb: Verb, target: &AccessTarget<'_>) -> bool {
         self.sets().all(|rules| rules.allow(verb, target))
     }
 
@@ -103,9 +105,9 @@ impl Rights {
     }
 
     /// Why the user cannot work on a machine although it is theirs.
-    pub(super) fn holder_obstacle(&self, target: &Target<'_>) -> Option<&str> {
+    pub(super) fn holder_obstacle(&self, target: &AccessTarget<'_>) -> Option<&str> {
         match &target.key {
-            Part::One(name) if target.scope == Scope::MACHINES => {
+            TargetPart::One(name) if target.scope == Scope::MACHINES => {
                 self.held.get(&**name)?.obstacle.as_deref()
             }
             _ => None,
@@ -159,21 +161,21 @@ impl Rights {
     }
 
     /// Whether the thing is there for the user: at least one of its fields may be read.
-    pub fn sees(&self, target: &Target<'_>) -> bool {
+    pub fn sees(&self, target: &AccessTarget<'_>) -> bool {
         self.may(Verb::Read, &target.any_field())
     }
 
     /// Whether a job may be read. It belongs to its machines, and its texts may name any of them.
     pub fn sees_job(&self, state: &State, job: u64) -> bool {
         let reads = |machine: &Machine| {
-            let jobs = Target::machine(machine).field(JOBS);
+            let jobs = AccessTarget::machine(machine).field(JOBS);
             // A holder does not see the jobs of earlier holders.
             match self.held.get(&machine.name) {
                 Some(holding) if job >= holding.first_job => self.may(Verb::Read, &jobs),
                 _ => self.may_by_rule(Verb::Read, &jobs),
             }
         };
-        self.may(Verb::Read, &Target::all(Scope::MACHINES).field(JOBS))
+        self.may(Verb::Read, &AccessTarget::all(Scope::MACHINES).field(JOBS))
             || state.job(job).is_some_and(|(job, _)| {
                 job.ordered_by.0 == self.user
                     || job
@@ -187,10 +189,10 @@ impl Rights {
 
     /// Whether everything is allowed.
     pub fn is_administrator(&self) -> bool {
-        Scope::all().all(|scope| self.may(Verb::Admin, &Target::all(scope)))
+        Scope::all().all(|scope| self.may(Verb::Admin, &AccessTarget::all(scope)))
             && [Verb::Power, Verb::Run]
                 .into_iter()
-                .all(|verb| self.may(verb, &Target::all(Scope::MACHINES)))
+                .all(|verb| self.may(verb, &AccessTarget::all(Scope::MACHINES)))
     }
 
     /// Whether these are the rights of a token with roles of its own.

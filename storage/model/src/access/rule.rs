@@ -6,7 +6,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::target::{Labels, Part, Scope, Target};
+use super::target::{AccessTarget, Labels, Scope, TargetPart};
 use crate::rules::{against_labels, invalid};
 use crate::wildcard::matches;
 use crate::{ObjectKind, PowerAction, Rejection};
@@ -124,7 +124,8 @@ impl fmt::Display for Verb {
 /// Allows verbs on kinds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Rule {
+#[serde(rename = "Rule")]
+pub struct AccessRule {
     /// What is allowed.
     #[schemars(extend("examples" = [["read", "write"]]))]
     pub verbs: Vec<Verb>,
@@ -149,7 +150,7 @@ pub struct Rule {
     pub limit: Option<u32>,
 }
 
-impl Rule {
+impl AccessRule {
     /// Allows these verbs on everything of these kinds, which are separated by spaces.
     pub(crate) fn new(verbs: &[Verb], kinds: &str) -> Self {
         Self {
@@ -159,10 +160,10 @@ impl Rule {
         }
     }
 
-    pub(crate) fn allows(&self, verb: Verb, target: &Target<'_>) -> bool {
+    pub(crate) fn allows(&self, verb: Verb, target: &AccessTarget<'_>) -> bool {
         self.grants(verb, target.scope)
             && (self.is_about(target.scope) || self.reads_as_subnet(verb, target.scope))
-            && (target.key == Part::Any || self.selects(target.labels))
+            && (target.key == TargetPart::Any || self.selects(target.labels))
             && admits(self.names.as_deref(), &target.key, matches)
             && admits(self.fields.as_deref(), &target.field, has_field)
     }
@@ -220,7 +221,7 @@ impl Rule {
 
     /// Whether `may` holds for all that this rule allows. A pattern is asked for as if it were a name, which only a
     /// pattern matches that is at least as wide.
-    pub(super) fn is_within(&self, may: impl Fn(Verb, &Target<'_>) -> bool) -> bool {
+    pub(super) fn is_within(&self, may: impl Fn(Verb, &AccessTarget<'_>) -> bool) -> bool {
         let (keys, fields) = (parts(self.names.as_deref()), parts(self.fields.as_deref()));
         let labels = self.selector.as_ref();
         Scope::all()
@@ -228,7 +229,7 @@ impl Rule {
             .all(|scope| {
                 keys.iter().all(|key| {
                     fields.iter().all(|field| {
-                        let target = Target {
+                        let target = AccessTarget {
                             scope,
                             key: key.clone(),
                             labels,
@@ -337,18 +338,22 @@ fn is_pattern(text: &str) -> bool {
             .contains(['*', ',', ' '])
 }
 
-fn parts(patterns: Option<&[String]>) -> Vec<Part<'_>> {
-    patterns.map_or(vec![Part::All], |all| {
-        all.iter().map(|it| Part::One(it.into())).collect()
+fn parts(patterns: Option<&[String]>) -> Vec<TargetPart<'_>> {
+    patterns.map_or(vec![TargetPart::All], |all| {
+        all.iter().map(|it| TargetPart::One(it.into())).collect()
     })
 }
 
-fn admits(patterns: Option<&[String]>, part: &Part<'_>, fits: fn(&str, &str) -> bool) -> bool {
+fn admits(
+    patterns: Option<&[String]>,
+    part: &TargetPart<'_>,
+    fits: fn(&str, &str) -> bool,
+) -> bool {
     patterns.is_none_or(|patterns| {
         patterns.iter().any(|pattern| match part {
-            Part::All => pattern == "*",
-            Part::Any => true,
-            Part::One(name) => fits(pattern, name),
+            TargetPart::All => pattern == "*",
+            TargetPart::Any => true,
+            TargetPart::One(name) => fits(pattern, name),
         })
     })
 }

@@ -97,7 +97,7 @@ impl fmt::Display for Scope {
 
 /// Which things of a kind, or which fields of a thing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Part<'a> {
+pub enum TargetPart<'a> {
     /// All of them, future ones too.
     All,
     /// At least one, no matter which.
@@ -108,33 +108,33 @@ pub enum Part<'a> {
 
 /// What somebody wants to do something to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Target<'a> {
+pub struct AccessTarget<'a> {
     /// The kind.
     pub scope: Scope,
     /// Which things.
-    pub key: Part<'a>,
+    pub key: TargetPart<'a>,
     /// The labels of the thing, if it has any.
     pub labels: Option<&'a Labels>,
     /// Which fields. One is `NAME`, or `NAME.KEY` for a value in a map such as `labels`.
-    pub field: Part<'a>,
+    pub field: TargetPart<'a>,
 }
 
-impl<'a> Target<'a> {
+impl<'a> AccessTarget<'a> {
     /// Everything of a kind.
     pub fn all(scope: impl Into<Scope>) -> Self {
         Self {
             scope: scope.into(),
-            key: Part::All,
+            key: TargetPart::All,
             labels: None,
-            field: Part::All,
+            field: TargetPart::All,
         }
     }
 
     /// Anything of a kind.
     pub fn any(scope: impl Into<Scope>) -> Self {
         Self {
-            key: Part::Any,
-            field: Part::Any,
+            key: TargetPart::Any,
+            field: TargetPart::Any,
             ..Self::all(scope)
         }
     }
@@ -142,7 +142,7 @@ impl<'a> Target<'a> {
     /// One thing that has no labels, or does not exist.
     pub fn named(scope: impl Into<Scope>, key: impl Into<Cow<'a, str>>) -> Self {
         Self {
-            key: Part::One(key.into()),
+            key: TargetPart::One(key.into()),
             ..Self::all(scope)
         }
     }
@@ -179,7 +179,7 @@ impl<'a> Target<'a> {
     #[must_use]
     pub fn field(&self, field: impl Into<Cow<'a, str>>) -> Self {
         Self {
-            field: Part::One(field.into()),
+            field: TargetPart::One(field.into()),
             ..self.clone()
         }
     }
@@ -188,20 +188,22 @@ impl<'a> Target<'a> {
     #[must_use]
     pub fn any_field(&self) -> Self {
         Self {
-            field: Part::Any,
+            field: TargetPart::Any,
             ..self.clone()
         }
     }
 }
 
-impl fmt::Display for Target<'_> {
+impl fmt::Display for AccessTarget<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Part::One(field) = &self.field {
+        if let TargetPart::One(field) = &self.field {
             write!(f, "`{field}` of ")?;
         }
         match (&self.key, self.scope) {
-            (Part::One(key), scope) => write!(f, "{scope}/{key}"),
-            (Part::All, scope @ (Scope::Objects(_) | Scope::Leases)) => write!(f, "all {scope}"),
+            (TargetPart::One(key), scope) => write!(f, "{scope}/{key}"),
+            (TargetPart::All, scope @ (Scope::Objects(_) | Scope::Leases)) => {
+                write!(f, "all {scope}")
+            }
             (_, scope) => write!(f, "{scope}"),
         }
     }

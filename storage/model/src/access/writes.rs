@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use super::dependents::Dependents;
-use super::{Part, Rights, Scope, Target, Verb};
+use super::{AccessTarget, Rights, Scope, TargetPart, Verb};
 use crate::command::{DiscoveryCommand, PowerCommand, PutMode};
 use crate::{BmcChange, Command, Mac, Machine, Object, ObjectKind, Reference, State};
 
@@ -45,10 +45,10 @@ pub enum Denied {
 
 impl Denied {
     /// A refusal for this reason.
-    pub fn because(verb: Verb, target: &Target<'_>, why: impl Into<String>) -> Self {
+    pub fn because(verb: Verb, target: &AccessTarget<'_>, why: impl Into<String>) -> Self {
         let key = match &target.key {
-            Part::One(key) => key.to_string(),
-            Part::All | Part::Any => String::new(),
+            TargetPart::One(key) => key.to_string(),
+            TargetPart::All | TargetPart::Any => String::new(),
         };
         Self::Forbidden {
             verb,
@@ -61,7 +61,7 @@ impl Denied {
 
 impl Rights {
     /// As [`Rights::may`], with the reason for the user.
-    pub fn require(&self, verb: Verb, target: &Target<'_>) -> Result<(), Denied> {
+    pub fn require(&self, verb: Verb, target: &AccessTarget<'_>) -> Result<(), Denied> {
         if self.may(verb, target) {
             Ok(())
         } else {
@@ -70,7 +70,7 @@ impl Rights {
     }
 
     /// As [`Rights::may_by_rule`], with the reason for the user.
-    fn require_by_rule(&self, verb: Verb, target: &Target<'_>) -> Result<(), Denied> {
+    fn require_by_rule(&self, verb: Verb, target: &AccessTarget<'_>) -> Result<(), Denied> {
         match self.may_by_rule(verb, target) {
             true => Ok(()),
             false => Err(self.lacks(verb, target)),
@@ -87,7 +87,7 @@ impl Rights {
         })
     }
 
-    fn lacks(&self, verb: Verb, target: &Target<'_>) -> Denied {
+    fn lacks(&self, verb: Verb, target: &AccessTarget<'_>) -> Denied {
         if let Some(why) = self.holder_obstacle(target) {
             return Denied::because(verb, target, why);
         }
@@ -140,7 +140,7 @@ impl<'a> Check<'a> {
             Command::Put {
                 mode: PutMode::Reseal,
                 ..
-            } => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
+            } => rights.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
             Command::Put { object, mode } => self.put(object, *mode),
             Command::Apply { object, .. } => {
                 self.put(&state.merged(object, rights.user()), PutMode::Apply)?;
@@ -161,26 +161,26 @@ impl<'a> Check<'a> {
                 );
                 Err(Denied::because(
                     Verb::Write,
-                    &Target::any(ObjectKind::Settings),
+                    &AccessTarget::any(ObjectKind::Settings),
                     why,
                 ))
             }
             Command::Expect { kind, key, .. } => match state.object(*kind, key) {
-                Some(record) if !rights.sees(&Target::object(state, &record.object)) => {
-                    Err(rights.lacks(Verb::Write, &Target::named(*kind, key)))
+                Some(record) if !rights.sees(&AccessTarget::object(state, &record.object)) => {
+                    Err(rights.lacks(Verb::Write, &AccessTarget::named(*kind, key)))
                 }
                 _ => Ok(()),
             },
             Command::ExpectLock { machine, .. } => self.machine(*machine).map(drop),
             Command::ImportLeases { .. } => {
-                rights.require(Verb::Write, &Target::all(Scope::Leases))
+                rights.require(Verb::Write, &AccessTarget::all(Scope::Leases))
             }
             Command::EndLease { address } => {
-                rights.require(Verb::Delete, &Target::any(Scope::Leases))?;
+                rights.require(Verb::Delete, &AccessTarget::any(Scope::Leases))?;
                 let lease = state
                     .lease(*address)
-                    .map(|it| Target::lease(state, &it.object));
-                let lease = lease.unwrap_or_else(|| Target::all(Scope::Leases));
+                    .map(|it| AccessTarget::lease(state, &it.object));
+                let lease = lease.unwrap_or_else(|| AccessTarget::all(Scope::Leases));
                 match rights.sees(&lease) {
                     true => rights.require(Verb::Delete, &lease),
                     false => Err(Denied::Hidden {
@@ -192,16 +192,20 @@ impl<'a> Check<'a> {
             Command::OrderInstall {
                 machine, bootenv, ..
             } => {
-                rights.require(Verb::Install, &Target::machine(self.machine(*machine)?))?;
+                rights.require(
+                    Verb::Install,
+                    &AccessTarget::machine(self.machine(*machine)?),
+                )?;
                 Reference::to_bootenv(bootenv, true).map_or(Ok(()), |it| self.names(&it))
             }
-            Command::CancelInstall { machine } => {
-                rights.require(Verb::Install, &Target::machine(self.machine(*machine)?))
-            }
+            Command::CancelInstall { machine } => rights.require(
+                Verb::Install,
+                &AccessTarget::machine(self.machine(*machine)?),
+            ),
             Command::LockMachine { machine, .. } | Command::UnlockMachine { machine } => rights
                 .require(
                     Verb::Write,
-                    &Target::machine(self.machine(*machine)?).field("locked"),
+                    &AccessTarget::machine(self.machine(*machine)?).field("locked"),
                 ),
             Command::LabelMachine {
                 machine,
@@ -213,7 +217,7 @@ impl<'a> Check<'a> {
                 for name in set.keys().chain(remove) {
                     rights.require(
                         Verb::Write,
-                        &Target::machine(&machine).field(format!("labels.{name}")),
+                        &AccessTarget::machine(&machine).field(format!("labels.{name}")),
                     )?;
                 }
                 machine.labels.retain(|name, _| !remove.contains(name));
@@ -221,38 +225,38 @@ impl<'a> Check<'a> {
                 self.put(&Object::Machine(machine), PutMode::Replace)
             }
             Command::RenameMachine(rename) => self.rename(rename),
-            Command::Power(command) => {
-                match **command {
-                    PowerCommand::Change {
-                        machine,
-                        ref change,
-                        ..
-                    } => {
-                        rights.require(
-                            Verb::of_action(change.action()),
-                            &Target::machine(self.machine(machine)?),
-                        )?;
-                        match change {
-                            BmcChange::Firmware(update) => self
-                                .names(&Reference::needed(ObjectKind::Artifact, &update.artifact)),
-                            BmcChange::Raid(raid) if raid.may_erase => rights.require_by_rule(
-                                Verb::Install,
-                                &Target::machine(self.machine(machine)?),
-                            ),
-                            _ => Ok(()),
+            Command::Power(command) => match **command {
+                PowerCommand::Change {
+                    machine,
+                    ref change,
+                    ..
+                } => {
+                    rights.require(
+                        Verb::of_action(change.action()),
+                        &AccessTarget::machine(self.machine(machine)?),
+                    )?;
+                    match change {
+                        BmcChange::Firmware(update) => {
+                            self.names(&Reference::needed(ObjectKind::Artifact, &update.artifact))
                         }
+                        BmcChange::Raid(raid) if raid.may_erase => rights.require_by_rule(
+                            Verb::Install,
+                            &AccessTarget::machine(self.machine(machine)?),
+                        ),
+                        _ => Ok(()),
                     }
-                    PowerCommand::ConfirmFlashEnded { machine } => {
-                        rights.require(Verb::Firmware, &Target::machine(self.machine(machine)?))
-                    }
-                    PowerCommand::Forget { machine } => rights
-                        .require_by_rule(Verb::Power, &Target::machine(self.machine(machine)?)),
-                    PowerCommand::Order { machine, .. } | PowerCommand::Cancel { machine } => {
-                        rights.require(Verb::Power, &Target::machine(self.machine(machine)?))
-                    }
-                    _ => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
                 }
-            }
+                PowerCommand::ConfirmFlashEnded { machine } => rights.require(
+                    Verb::Firmware,
+                    &AccessTarget::machine(self.machine(machine)?),
+                ),
+                PowerCommand::Forget { machine } => rights
+                    .require_by_rule(Verb::Power, &AccessTarget::machine(self.machine(machine)?)),
+                PowerCommand::Order { machine, .. } | PowerCommand::Cancel { machine } => {
+                    rights.require(Verb::Power, &AccessTarget::machine(self.machine(machine)?))
+                }
+                _ => rights.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
+            },
             // It could become any machine.
             Command::Discovery(command)
                 if matches!(
@@ -260,7 +264,7 @@ impl<'a> Check<'a> {
                     DiscoveryCommand::Ignore { .. } | DiscoveryCommand::Forget { .. }
                 ) =>
             {
-                rights.require(Verb::Write, &Target::all(Scope::MACHINES))
+                rights.require(Verb::Write, &AccessTarget::all(Scope::MACHINES))
             }
             Command::Job(command) => self.job(command),
             Command::Claim(command) => self.claim(command),
@@ -274,7 +278,7 @@ impl<'a> Check<'a> {
             }
             // Commands about members and keys, and those that only nodes write. A new command is among them until it
             // is listed above.
-            _ => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
+            _ => rights.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
         }
     }
 
@@ -285,11 +289,11 @@ impl<'a> Check<'a> {
         kind: ObjectKind,
         key: &str,
     ) -> Result<Option<&'a Object>, Denied> {
-        self.rights.require(verb, &Target::any(kind))?;
+        self.rights.require(verb, &AccessTarget::any(kind))?;
         let object = self.state.object(kind, key).map(|record| &record.object);
         let target = object.map_or_else(
-            || Target::named(kind, key),
-            |it| Target::object(self.state, it),
+            || AccessTarget::named(kind, key),
+            |it| AccessTarget::object(self.state, it),
         );
         if !self.rights.sees(&target) {
             return Err(hidden(kind, key));
@@ -301,7 +305,7 @@ impl<'a> Check<'a> {
     fn machine(&self, uuid: Uuid) -> Result<&'a Machine, Denied> {
         let machine = self
             .known_machine(uuid)
-            .filter(|it| self.rights.sees(&Target::machine(it)));
+            .filter(|it| self.rights.sees(&AccessTarget::machine(it)));
         machine.ok_or_else(|| hidden(ObjectKind::Machine, &uuid.to_string()))
     }
 
@@ -312,8 +316,8 @@ impl<'a> Check<'a> {
     }
 
     /// An object that is written. A reservation has the labels of its machine, also of a new one.
-    fn target<'t>(&'t self, object: &'t Object) -> Target<'t> {
-        let target = Target::object(self.state, object);
+    fn target<'t>(&'t self, object: &'t Object) -> AccessTarget<'t> {
+        let target = AccessTarget::object(self.state, object);
         match object {
             Object::Reservation(reservation) => {
                 let machine = reservation.machine.and_then(|it| self.known_machine(it));

@@ -7,8 +7,8 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::{
-    AgentHost, AgentProcess, Attempt, Bmc, Log, NextAction, OutputValue, ReturnedFile, Revision,
-    Sealed, Sha256, SkippedTarget, Task,
+    AgentHost, AgentProcess, Attempt, Bmc, NextAction, OutputValue, ReturnedFile, Revision,
+    ScriptLog, Sealed, Sha256, SkippedTarget, Task,
 };
 
 /// A write about a job or an agent.
@@ -199,7 +199,7 @@ pub struct StepReport {
     /// What it has said, or why it has failed.
     pub message: String,
     /// What it has printed.
-    pub log: Option<Log>,
+    pub log: Option<ScriptLog>,
     /// What it leaves for later steps.
     pub outputs: BTreeMap<String, OutputValue>,
     /// Those outputs that become params of the machine, or of the profile of the task.

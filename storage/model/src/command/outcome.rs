@@ -10,7 +10,7 @@ use crate::{Install, Lease, NodeId, ObjectKind, Revision};
 /// The outcome of a proposal. It is the same on every node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Outcome {
+pub struct ProposalOutcome {
     /// The revision of the proposal.
     pub revision: Revision,
     /// What the command did, or why it was refused.

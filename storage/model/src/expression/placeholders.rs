@@ -1,7 +1,7 @@
 //! Fills in `$PARAM` and `{{ VARIABLE }}` in selectors and names. They are filled in at the order.
 
 use super::lexer::{Lexer, is_in_name};
-use super::{Known, Lookup, Variable, as_text};
+use super::{KnownVariable, Lookup, Variable, as_text};
 
 /// The longest text with placeholders, in bytes, before and after they are filled in.
 const LENGTH_MAX: usize = 4096;
@@ -30,7 +30,7 @@ pub fn fill_in(text: &str, lookup: Lookup<'_>) -> Result<String, String> {
 
 /// The text with a word for each placeholder, so that its form can be checked before any order.
 pub fn check_placeholders(text: &str) -> Result<String, String> {
-    fill_in(text, &|_| Known::text("x"))
+    fill_in(text, &|_| KnownVariable::text("x"))
 }
 
 /// The placeholder with which a text begins, and what follows it.
@@ -61,8 +61,8 @@ fn placeholder(text: &str) -> Result<Option<(Variable, &str)>, String> {
 
 fn value_of(variable: &Variable, lookup: Lookup<'_>) -> Result<String, String> {
     match lookup(variable) {
-        Known::Value(value) => Ok(as_text(&value)),
-        Known::Secret => Err(format!("{variable} is a secret, and cannot be used here")),
-        Known::Undefined => Err(format!("{variable} has no value; set it")),
+        KnownVariable::Value(value) => Ok(as_text(&value)),
+        KnownVariable::Secret => Err(format!("{variable} is a secret, and cannot be used here")),
+        KnownVariable::Undefined => Err(format!("{variable} has no value; set it")),
     }
 }

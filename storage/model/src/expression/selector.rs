@@ -53,12 +53,12 @@ pub struct LabelValue {
 impl Selector {
     /// Reads a selector. The error says what is wrong with it.
     pub fn parse(text: &str) -> Result<Self, String> {
-        parse::selector(text, parse::Reader::Search)
+        parse::selector(text, parse::SelectorReader::Search)
     }
 
     /// Reads a selector of a workflow or a task, after its placeholders were filled in.
     pub fn of_workflow(text: &str) -> Result<Self, String> {
-        parse::selector(text, parse::Reader::Workflow)
+        parse::selector(text, parse::SelectorReader::Workflow)
     }
 
     /// Its terms.

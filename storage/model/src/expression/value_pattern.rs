@@ -8,10 +8,10 @@ const DIGITS_MAX: usize = 12;
 
 /// A pattern with `[…]` or `{…}`. It fits a whole value, or a host name before its domain. Letter case does not count.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ValuePattern(Vec<Part>);
+pub struct ValuePattern(Vec<PatternPart>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Part {
+enum PatternPart {
     Letter(char),
     /// `?`
     AnyLetter,
@@ -27,7 +27,7 @@ enum Part {
         from: Vec<char>,
         to: Vec<char>,
     },
-    OneOf(Vec<Vec<Part>>),
+    OneOf(Vec<Vec<PatternPart>>),
 }
 
 /// The positions in a value up to which a pattern has matched.
@@ -66,7 +66,7 @@ impl ValuePattern {
 }
 
 /// Where these parts can end, if they begin at one of `starts`.
-fn advance(parts: &[Part], letters: &[char], mut starts: Positions) -> Positions {
+fn advance(parts: &[PatternPart], letters: &[char], mut starts: Positions) -> Positions {
     for part in parts {
         let Some(&first) = starts.first() else {
             break;
@@ -78,13 +78,13 @@ fn advance(parts: &[Part], letters: &[char], mut starts: Positions) -> Positions
             fitting.map(|at| at + 1).collect()
         };
         starts = match part {
-            Part::Letter(wanted) => one_letter(&|letter| letter == wanted),
-            Part::AnyLetter => one_letter(&|_| true),
-            Part::AnyText => (first..=letters.len()).collect(),
-            Part::Class { ranges, is_negated } => one_letter(&|letter| {
+            PatternPart::Letter(wanted) => one_letter(&|letter| letter == wanted),
+            PatternPart::AnyLetter => one_letter(&|_| true),
+            PatternPart::AnyText => (first..=letters.len()).collect(),
+            PatternPart::Class { ranges, is_negated } => one_letter(&|letter| {
                 ranges.iter().any(|range| range.contains(letter)) != *is_negated
             }),
-            Part::Numbers { from, to } => {
+            PatternPart::Numbers { from, to } => {
                 let spans = starts
                     .iter()
                     .flat_map(|at| (from.len()..=to.len()).map(move |width| *at..at + width));
@@ -95,7 +95,7 @@ fn advance(parts: &[Part], letters: &[char], mut starts: Positions) -> Positions
                 });
                 fitting.map(|span| span.end).collect()
             }
-            Part::OneOf(items) => {
+            PatternPart::OneOf(items) => {
                 let ends = items
                     .iter()
                     .flat_map(|item| advance(item, letters, starts.clone()));
@@ -116,17 +116,17 @@ fn is_between(digits: &[char], from: &[char], to: &[char]) -> bool {
         && (digits.len() < to.len() || digits <= to)
 }
 
-fn wildcards(text: &str) -> Vec<Part> {
+fn wildcards(text: &str) -> Vec<PatternPart> {
     let part = |letter| match letter {
-        '*' => Part::AnyText,
-        '?' => Part::AnyLetter,
-        letter => Part::Letter(letter),
+        '*' => PatternPart::AnyText,
+        '?' => PatternPart::AnyLetter,
+        letter => PatternPart::Letter(letter),
     };
     text.chars().map(part).collect()
 }
 
 /// What stands in brackets or braces: `01-10,15`, `1:5`, `1..5`, `web,db`, `a-c` or `!a`.
-fn set_of(inside: &str, is_list: bool) -> Result<Part, String> {
+fn set_of(inside: &str, is_list: bool) -> Result<PatternPart, String> {
     if inside.is_empty() || inside.contains(['[', '{']) {
         return Err(
             "write a range or a list between the brackets, as in [01-10] or {web,db}".to_owned(),
@@ -146,13 +146,13 @@ fn set_of(inside: &str, is_list: bool) -> Result<Part, String> {
             Some((from, to)) if (from.len(), from) > (to.len(), to) => {
                 Err(format!("{from} comes after {to}"))
             }
-            Some((from, to)) if is_number(from) => Ok(vec![Part::Numbers {
+            Some((from, to)) if is_number(from) => Ok(vec![PatternPart::Numbers {
                 from: from.chars().collect(),
                 to: to.chars().collect(),
             }]),
             Some((from, to)) => class(&format!("{from}-{to}")).map(|letters| vec![letters]),
         });
-    items.collect::<Result<_, _>>().map(Part::OneOf)
+    items.collect::<Result<_, _>>().map(PatternPart::OneOf)
 }
 
 /// The two ends of a range of numbers or of letters.
@@ -170,7 +170,7 @@ fn is_number(text: &str) -> bool {
 }
 
 /// A class of letters, as in `[abx-z]` or `[!0]`.
-fn class(inside: &str) -> Result<Part, String> {
+fn class(inside: &str) -> Result<PatternPart, String> {
     let negated = inside.strip_prefix(['!', '^']);
     let letters = Vec::from_iter(negated.unwrap_or(inside).chars());
     if letters.is_empty() || inside.contains([':', '/']) {
@@ -191,7 +191,7 @@ fn class(inside: &str) -> Result<Part, String> {
             }
         };
     }
-    Ok(Part::Class {
+    Ok(PatternPart::Class {
         ranges,
         is_negated: negated.is_some(),
     })

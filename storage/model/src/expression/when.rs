@@ -17,7 +17,7 @@ use std::cmp::Ordering;
 use serde_json::Value;
 
 use super::lexer::Lexer;
-use super::{Known, Lookup, Variable, as_text};
+use super::{KnownVariable, Lookup, Variable, as_text};
 
 /// The longest condition, in bytes.
 const LENGTH_MAX: usize = 1000;
@@ -76,7 +76,9 @@ impl When {
             Self::Any(parts) => has_part(parts, true, lookup)?,
             Self::All(parts) => !has_part(parts, false, lookup)?,
             Self::Not(inner) => !inner.holds(lookup)?,
-            Self::IsDefined(Operand::Variable(variable)) => lookup(variable) != Known::Undefined,
+            Self::IsDefined(Operand::Variable(variable)) => {
+                lookup(variable) != KnownVariable::Undefined
+            }
             Self::IsDefined(Operand::Literal(_)) => true,
             Self::IsTrue(operand) => operand
                 .text(lookup)?
@@ -147,9 +149,9 @@ impl Operand {
         match self {
             Self::Literal(value) => Ok(Some(value.clone())),
             Self::Variable(variable) => match lookup(variable) {
-                Known::Undefined => Ok(None),
-                Known::Value(value) => Ok(Some(value)),
-                Known::Secret => Err(format!(
+                KnownVariable::Undefined => Ok(None),
+                KnownVariable::Value(value) => Ok(Some(value)),
+                KnownVariable::Secret => Err(format!(
                     "{variable} is a secret, so only `is defined` can be asked of it"
                 )),
             },
@@ -212,8 +214,8 @@ fn read_comparison(words: &mut Lexer<'_>) -> Result<When, String> {
         if words.take(sign) {
             let right = read_operand(words)?;
             // Without variables, only a literal can fail.
-            left.number(&|_| Known::Undefined)?;
-            right.number(&|_| Known::Undefined)?;
+            left.number(&|_| KnownVariable::Undefined)?;
+            right.number(&|_| KnownVariable::Undefined)?;
             return Ok(When::Ordered(left, orders, right));
         }
     }

@@ -1,7 +1,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind};
+use super::{HelpGroup, KindOfObject};
 use crate::command::Rejection;
 use crate::state::State;
 use crate::values::Sha256;
@@ -25,7 +25,7 @@ pub struct Artifact {
     pub size: u64,
 }
 
-impl Kind for Artifact {
+impl KindOfObject for Artifact {
     const ONE: &'static str = "artifact";
     const MANY: &'static str = "artifacts";
     const GROUP: HelpGroup = HelpGroup::Boot;

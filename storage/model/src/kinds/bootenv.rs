@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind, ObjectKind, Reference};
+use super::{HelpGroup, KindOfObject, ObjectKind, Reference};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::rules::{check_name, invalid};
@@ -223,7 +223,7 @@ impl Bootenv {
     }
 }
 
-impl Kind for Bootenv {
+impl KindOfObject for Bootenv {
     const ONE: &'static str = "bootenv";
     const MANY: &'static str = "bootenvs";
     const GROUP: HelpGroup = HelpGroup::Boot;

@@ -1,7 +1,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind, SecretField};
+use super::{HelpGroup, KindOfObject, SecretField};
 use crate::records::Sealed;
 
 /// How certificates and keys look in examples.
@@ -37,7 +37,7 @@ pub struct Certificate {
     pub for_syslog: bool,
 }
 
-impl Kind for Certificate {
+impl KindOfObject for Certificate {
     const ONE: &'static str = "certificate";
     const MANY: &'static str = "certificates";
     const GROUP: HelpGroup = HelpGroup::Access;

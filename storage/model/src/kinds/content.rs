@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
-    Bootenv, HelpGroup, Kind, Object, ObjectKind, Param, Reference, Task, Template, Workflow,
+    Bootenv, HelpGroup, KindOfObject, Object, ObjectKind, Param, Reference, Task, Template,
+    Workflow,
 };
 use crate::command::Rejection;
 use crate::rules::{check_name, invalid};
@@ -115,7 +116,7 @@ impl Content {
     }
 }
 
-impl Kind for Content {
+impl KindOfObject for Content {
     const ONE: &'static str = "content";
     const MANY: &'static str = "content";
     const GROUP: HelpGroup = HelpGroup::Install;

@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind, ObjectKind, Reference};
+use super::{HelpGroup, KindOfObject, ObjectKind, Reference};
 use crate::command::Rejection;
 use crate::records::DiscoveryReport;
 use crate::rules::{against_labels, check_name, invalid};
@@ -206,7 +206,7 @@ impl DiscoveryRule {
     }
 }
 
-impl Kind for DiscoveryRule {
+impl KindOfObject for DiscoveryRule {
     const ONE: &'static str = "rule";
     const MANY: &'static str = "rules";
     const GROUP: HelpGroup = HelpGroup::AddMachines;

@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind, Machine, ObjectKind, Reference, SecretField};
+use super::{HelpGroup, KindOfObject, Machine, ObjectKind, Reference, SecretField};
 use crate::Mark;
 use crate::command::Rejection;
 use crate::records::Sealed;
@@ -62,7 +62,7 @@ impl Expected {
     }
 }
 
-impl Kind for Expected {
+impl KindOfObject for Expected {
     const ONE: &'static str = "expected";
     const MANY: &'static str = "expected";
     const GROUP: HelpGroup = HelpGroup::AddMachines;

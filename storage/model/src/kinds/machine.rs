@@ -5,7 +5,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::{HelpGroup, Kind, LOCAL, ObjectKind, Params, ParamsMut, Reference, SecretField};
+use super::{
+    HelpGroup, KindOfObject, LOCAL, ObjectKind, Params, ParamsMut, Reference, SecretField,
+};
 use crate::SharedParams;
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
@@ -131,7 +133,7 @@ impl Default for Machine {
     }
 }
 
-impl Kind for Machine {
+impl KindOfObject for Machine {
     const ONE: &'static str = "machine";
     const MANY: &'static str = "machines";
     const GROUP: HelpGroup = HelpGroup::AddMachines;

@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind, ObjectKind, Reference};
+use super::{HelpGroup, KindOfObject, ObjectKind, Reference};
 use crate::command::Rejection;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
@@ -135,7 +135,7 @@ impl Medium {
     }
 }
 
-impl Kind for Medium {
+impl KindOfObject for Medium {
     const ONE: &'static str = "medium";
     const MANY: &'static str = "media";
     const GROUP: HelpGroup = HelpGroup::Install;

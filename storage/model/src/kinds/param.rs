@@ -2,7 +2,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{HIDDEN, HelpGroup, Kind};
+use super::{HIDDEN, HelpGroup, KindOfObject};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::records::Sealed;
@@ -96,7 +96,7 @@ impl Purpose {
     }
 }
 
-impl Kind for Param {
+impl KindOfObject for Param {
     const ONE: &'static str = "param";
     const MANY: &'static str = "params";
     const GROUP: HelpGroup = HelpGroup::Install;

@@ -1,7 +1,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind, ObjectKind, Reference, Workflow};
+use super::{HelpGroup, KindOfObject, ObjectKind, Reference, Workflow};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::expression::Selector;
@@ -88,7 +88,7 @@ impl MachinePool {
     }
 }
 
-impl Kind for MachinePool {
+impl KindOfObject for MachinePool {
     const ONE: &'static str = "pool";
     const MANY: &'static str = "pools";
     const GROUP: HelpGroup = HelpGroup::Install;

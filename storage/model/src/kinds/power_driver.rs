@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind, SecretField};
+use super::{HelpGroup, KindOfObject, SecretField};
 use crate::command::Rejection;
 use crate::records::{PowerAction, Sealed};
 use crate::rules::{check_name, invalid};
@@ -152,7 +152,7 @@ impl PowerDriver {
     }
 }
 
-impl Kind for PowerDriver {
+impl KindOfObject for PowerDriver {
     const ONE: &'static str = "driver";
     const MANY: &'static str = "drivers";
     const GROUP: HelpGroup = HelpGroup::AddMachines;

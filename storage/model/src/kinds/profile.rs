@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{HelpGroup, Kind, ObjectKind, Params, ParamsMut, Reference};
+use super::{HelpGroup, KindOfObject, ObjectKind, Params, ParamsMut, Reference};
 use crate::records::Sealed;
 use crate::values::{Loaders, LocalBoot};
 
@@ -47,7 +47,7 @@ impl Profile {
     }
 }
 
-impl Kind for Profile {
+impl KindOfObject for Profile {
     const ONE: &'static str = "profile";
     const MANY: &'static str = "profiles";
     const GROUP: HelpGroup = HelpGroup::Install;

@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind, Reference, Role};
+use super::{HelpGroup, KindOfObject, Reference, Role};
 use crate::command::Rejection;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
@@ -64,7 +64,7 @@ impl Provider {
     pub const SESSION_SECS_MAX: u32 = 12 * 3600;
 }
 
-impl Kind for Provider {
+impl KindOfObject for Provider {
     const ONE: &'static str = "provider";
     const MANY: &'static str = "providers";
     const GROUP: HelpGroup = HelpGroup::Access;

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::{HelpGroup, Kind, ObjectKind, Reference};
+use super::{HelpGroup, KindOfObject, ObjectKind, Reference};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::rules::{check_name, invalid, is_host_name};
@@ -187,7 +187,7 @@ impl Default for Reservation {
     }
 }
 
-impl Kind for Reservation {
+impl KindOfObject for Reservation {
     const ONE: &'static str = "reservation";
     const MANY: &'static str = "reservations";
     const GROUP: HelpGroup = HelpGroup::Addresses;

@@ -1,8 +1,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind};
-use crate::access::{ADMIN, Rule, Verb};
+use super::{HelpGroup, KindOfObject};
+use crate::access::{ADMIN, AccessRule, Verb};
 use crate::command::Rejection;
 use crate::rules::invalid;
 use crate::state::State;
@@ -26,35 +26,35 @@ pub struct Role {
     /// What it allows. Whatever no rule allows is refused.
     #[serde(default)]
     #[schemars(extend("examples" = [[{"verbs": ["write"], "kinds": ["machines"], "selector": {"rack": "r1"}}]]))]
-    pub rules: Vec<Rule>,
+    pub rules: Vec<AccessRule>,
 }
 
 impl Role {
     /// The roles that every cluster has. They are stored, so they change only with a new schema.
     pub fn built_in() -> [Self; 4] {
         use Verb::{Admin, Delete, Install, Read, Render, Use, Write};
-        let role = |name: &str, description: &str, rules: &[Rule]| Self {
+        let role = |name: &str, description: &str, rules: &[AccessRule]| Self {
             name: name.to_owned(),
             description: Some(description.to_owned()),
             rules: rules.to_vec(),
         };
         let booted = "content params profiles templates artifacts media bootenvs";
-        let view = Rule::new(
+        let view = AccessRule::new(
             &[Read],
             &format!("settings {booted} machines subnets reservations leases cluster metrics"),
         );
         let operate = [
             view.clone(),
-            Rule::new(&[Use], booted),
-            Rule::new(&[Write, Delete, Install, Render], "machines"),
-            Rule::new(&[Write, Delete], "reservations leases"),
+            AccessRule::new(&[Use], booted),
+            AccessRule::new(&[Write, Delete, Install, Render], "machines"),
+            AccessRule::new(&[Write, Delete], "reservations leases"),
         ];
         [
-            role(ADMIN, "Does everything", &[Rule::new(&[Admin], "*")]),
+            role(ADMIN, "Does everything", &[AccessRule::new(&[Admin], "*")]),
             role(
                 "monitoring",
                 "Reads metrics",
-                &[Rule::new(&[Read], "metrics")],
+                &[AccessRule::new(&[Read], "metrics")],
             ),
             role("operator", "Installs and changes machines", &operate),
             role(
@@ -68,9 +68,10 @@ impl Role {
     /// A further built-in role. No role that people wrote can have its name.
     pub fn job_operator() -> Self {
         let [_, _, mut role, _] = Self::built_in();
-        role.rules.push(Rule::new(&[Verb::Use], "tasks workflows"));
         role.rules
-            .push(Rule::new(&[Verb::Power, Verb::Run], "machines"));
+            .push(AccessRule::new(&[Verb::Use], "tasks workflows"));
+        role.rules
+            .push(AccessRule::new(&[Verb::Power, Verb::Run], "machines"));
         let description =
             "As `operator`; also switches machines, and runs tasks that others have written";
         Self {
@@ -110,7 +111,7 @@ impl Role {
     }
 }
 
-impl Kind for Role {
+impl KindOfObject for Role {
     const ONE: &'static str = "role";
     const MANY: &'static str = "roles";
     const GROUP: HelpGroup = HelpGroup::Access;

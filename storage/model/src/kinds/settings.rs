@@ -11,7 +11,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::bootenv::HOLD;
-use super::{HelpGroup, Kind, ObjectKind, Reference, Role, Zone};
+use super::{HelpGroup, KindOfObject, ObjectKind, Reference, Role, Zone};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::rules::{check_attempts, invalid, is_host};
@@ -354,7 +354,7 @@ impl Default for ArtifactSettings {
     }
 }
 
-impl Kind for Settings {
+impl KindOfObject for Settings {
     const ONE: &'static str = "settings";
     const MANY: &'static str = "settings";
     const GROUP: HelpGroup = HelpGroup::Cluster;

@@ -5,7 +5,7 @@ use ipnet::Ipv4Net;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind, ObjectKind, Reference};
+use super::{HelpGroup, KindOfObject, ObjectKind, Reference};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::rules::{check_name, invalid};
@@ -180,7 +180,7 @@ pub enum Match {
     ClientId,
 }
 
-impl Kind for Subnet {
+impl KindOfObject for Subnet {
     const ONE: &'static str = "subnet";
     const MANY: &'static str = "subnets";
     const GROUP: HelpGroup = HelpGroup::Addresses;

@@ -7,7 +7,7 @@ use ipnet::Ipv6Net;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind, ObjectKind, Reference};
+use super::{HelpGroup, KindOfObject, ObjectKind, Reference};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::rules::{check_name, invalid, is_host_name};
@@ -247,7 +247,7 @@ impl Subnet6 {
     }
 }
 
-impl Kind for Subnet6 {
+impl KindOfObject for Subnet6 {
     const ONE: &'static str = "subnet6";
     const MANY: &'static str = "subnets6";
     const GROUP: HelpGroup = HelpGroup::Addresses;

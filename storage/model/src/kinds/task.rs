@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::workflow::against_selector;
-use super::{HelpGroup, Kind};
+use super::{HelpGroup, KindOfObject};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::expression::check_placeholders;
@@ -163,7 +163,7 @@ fn is_no_output(name: &str) -> String {
     format!("`{name}` is no name of an output; {}", Output::NAMES)
 }
 
-impl Kind for Task {
+impl KindOfObject for Task {
     const ONE: &'static str = "task";
     const MANY: &'static str = "tasks";
     const GROUP: HelpGroup = HelpGroup::Jobs;

@@ -1,7 +1,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind, ObjectKind};
+use super::{HelpGroup, KindOfObject, ObjectKind};
 
 /// A text that is rendered for each machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -30,7 +30,7 @@ impl Template {
     }
 }
 
-impl Kind for Template {
+impl KindOfObject for Template {
     const ONE: &'static str = "template";
     const MANY: &'static str = "templates";
     const GROUP: HelpGroup = HelpGroup::Boot;

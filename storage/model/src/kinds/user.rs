@@ -1,7 +1,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HIDDEN, HelpGroup, Kind, Reference, Role};
+use super::{HIDDEN, HelpGroup, KindOfObject, Reference, Role};
 use crate::command::Rejection;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
@@ -77,7 +77,7 @@ impl User {
     }
 }
 
-impl Kind for User {
+impl KindOfObject for User {
     const ONE: &'static str = "user";
     const MANY: &'static str = "users";
     const GROUP: HelpGroup = HelpGroup::Access;

@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HIDDEN, HelpGroup, Kind, SecretField, User};
+use super::{HIDDEN, HelpGroup, KindOfObject, SecretField, User};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::records::Sealed;
@@ -68,7 +68,7 @@ pub struct Webhook {
 }
 
 impl Webhook {
-    /// The name of the encrypted value of a header in [`Kind::sealed`].
+    /// The name of the encrypted value of a header in [`KindOfObject::sealed`].
     pub fn sealed_name(header: &str) -> String {
         format!("{SEALED_HEADER}{header}")
     }
@@ -92,7 +92,7 @@ pub enum WebhookFormat {
     Teams,
 }
 
-impl Kind for Webhook {
+impl KindOfObject for Webhook {
     const ONE: &'static str = "webhook";
     const MANY: &'static str = "webhooks";
     const GROUP: HelpGroup = HelpGroup::Changes;

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{HelpGroup, Kind, ObjectKind, Reference, Task};
+use super::{HelpGroup, KindOfObject, ObjectKind, Reference, Task};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::expression::{Selector, When, check_placeholders};
@@ -243,7 +243,7 @@ impl Workflow {
     }
 }
 
-impl Kind for Workflow {
+impl KindOfObject for Workflow {
     const ONE: &'static str = "workflow";
     const MANY: &'static str = "workflows";
     const GROUP: HelpGroup = HelpGroup::Jobs;

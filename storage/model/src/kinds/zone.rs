@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::zone_publishing::{PublishMode, TsigAlgorithm};
-use super::{HelpGroup, Kind, ObjectKind, SecretField, Subnet, Subnet6};
+use super::{HelpGroup, KindOfObject, ObjectKind, SecretField, Subnet, Subnet6};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::records::Sealed;
@@ -314,7 +314,7 @@ impl Zone {
     }
 }
 
-impl Kind for Zone {
+impl KindOfObject for Zone {
     const ONE: &'static str = "zone";
     const MANY: &'static str = "zones";
     const GROUP: HelpGroup = HelpGroup::Addresses;

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use serde_json::{Map, Value, json};
 
-type Fields = Map<String, Value>;
+type NetplanFields = Map<String, Value>;
 
 /// The keys of a link, and what netplan calls them.
 const KEYS: [(&str, &str); 6] = [
@@ -33,7 +33,7 @@ const PARAMETERS: [(&str, &str); 9] = [
 ];
 
 /// The settings as netplan, if they are of version 1.
-pub fn convert(settings: &Fields) -> Option<Fields> {
+pub fn convert(settings: &NetplanFields) -> Option<NetplanFields> {
     settings
         .get("version")
         .filter(|it| **it == 1 || **it == "1")?;
@@ -60,8 +60,9 @@ pub fn convert(settings: &Fields) -> Option<Fields> {
         let name = entry.remove("name")?.as_str()?.to_owned();
         links.push((kind, name, link(kind, entry)));
     }
-    let mut converted = Fields::from_iter([("version".to_owned(), 2.into())]);
-    let lacks = |it: &Fields| it.contains_key("addresses") && !it.contains_key("nameservers");
+    let mut converted = NetplanFields::from_iter([("version".to_owned(), 2.into())]);
+    let lacks =
+        |it: &NetplanFields| it.contains_key("addresses") && !it.contains_key("nameservers");
     let lacking = Vec::from_iter(
         links
             .iter()
@@ -84,12 +85,12 @@ pub fn convert(settings: &Fields) -> Option<Fields> {
     Some(converted)
 }
 
-fn link(kind: &str, mut entry: Fields) -> Fields {
+fn link(kind: &str, mut entry: NetplanFields) -> NetplanFields {
     // MAAS repeats the name here.
     entry.remove("id");
     let subnets = items(entry.remove("subnets"));
     let set = entry.into_iter().filter(|(_, value)| !value.is_null());
-    let mut link: Fields = set.map(|(key, it)| (renamed(&KEYS, &key), it)).collect();
+    let mut link: NetplanFields = set.map(|(key, it)| (renamed(&KEYS, &key), it)).collect();
     if kind == "ethernets"
         && let Some(mac) = link.remove("macaddress")
     {
@@ -115,7 +116,7 @@ fn link(kind: &str, mut entry: Fields) -> Fields {
     link
 }
 
-fn add_subnet(link: &mut Fields, mut subnet: Fields) {
+fn add_subnet(link: &mut NetplanFields, mut subnet: NetplanFields) {
     let kind = subnet.remove("type").unwrap_or_default();
     let setting = match kind.as_str().unwrap_or_default() {
         "dhcp" | "dhcp4" => Some(("dhcp4", true.into())),
@@ -151,7 +152,7 @@ fn add_subnet(link: &mut Fields, mut subnet: Fields) {
     link.extend(subnet);
 }
 
-fn route(mut route: Fields) -> Fields {
+fn route(mut route: NetplanFields) -> NetplanFields {
     let to = with_prefix(&mut route, "destination").or_else(|| with_prefix(&mut route, "network"));
     route.extend(to.map(|it| ("to".to_owned(), it)));
     if let Some(via) = route.remove("gateway") {
@@ -161,7 +162,7 @@ fn route(mut route: Fields) -> Fields {
 }
 
 /// Takes an address out, together with its `netmask` or `prefix`.
-fn with_prefix(fields: &mut Fields, key: &str) -> Option<Value> {
+fn with_prefix(fields: &mut NetplanFields, key: &str) -> Option<Value> {
     let address = fields.remove(key)?;
     let mask = fields.remove("netmask").or_else(|| fields.remove("prefix"));
     let (Some(text), Some(mask)) = (address.as_str().filter(|it| !it.contains('/')), mask) else {
@@ -175,7 +176,7 @@ fn with_prefix(fields: &mut Fields, key: &str) -> Option<Value> {
     Some(format!("{text}/{}", length.map_or(mask, |it| it.to_string())).into())
 }
 
-fn add_nameservers(link: &mut Fields, addresses: Option<Value>, search: Option<Value>) {
+fn add_nameservers(link: &mut NetplanFields, addresses: Option<Value>, search: Option<Value>) {
     for (key, given) in [("addresses", addresses), ("search", search)] {
         for item in items(given) {
             if let Value::Object(all) = link.entry("nameservers").or_insert_with(|| json!({})) {
@@ -187,9 +188,9 @@ fn add_nameservers(link: &mut Fields, addresses: Option<Value>, search: Option<V
 
 /// Gives name servers to the link that they name, or else to those with addresses that are `lacking` their own.
 fn place_nameservers(
-    entry: &Fields,
+    entry: &NetplanFields,
     lacking: &[String],
-    links: &mut [(&str, String, Fields)],
+    links: &mut [(&str, String, NetplanFields)],
 ) -> bool {
     let named = entry.get("interface");
     let mut is_placed = named.is_none();
@@ -204,12 +205,12 @@ fn place_nameservers(
 }
 
 /// Gives a route to the link on which its gateway is.
-fn place_route(mut entry: Fields, links: &mut [(&str, String, Fields)]) -> bool {
+fn place_route(mut entry: NetplanFields, links: &mut [(&str, String, NetplanFields)]) -> bool {
     entry.remove("id");
     let route = route(entry);
     let via = route.get("via").and_then(Value::as_str);
     let via = via.and_then(|it| it.parse::<IpAddr>().ok());
-    let has_gateway = |link: &Fields| {
+    let has_gateway = |link: &NetplanFields| {
         let mut networks = super::prefixes(link.get("addresses"));
         networks.any(|it: IpNet| via.is_some_and(|via| it.contains(&via)))
     };
@@ -233,7 +234,7 @@ fn items(value: Option<Value>) -> Vec<Value> {
     }
 }
 
-fn push(fields: &mut Fields, key: &str, item: Value) {
+fn push(fields: &mut NetplanFields, key: &str, item: Value) {
     if let Value::Array(items) = fields.entry(key).or_insert_with(|| json!([]))
         && !items.contains(&item)
     {

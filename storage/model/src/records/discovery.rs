@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::hardware::{Hardware, Mark, Part};
+use super::hardware::{Hardware, HardwarePart, Mark};
 use crate::{Mac, Revision, Sha256, Timestamp};
 
 /// What the agent of a machine has said in one boot.
@@ -64,7 +64,7 @@ pub struct HardwareChange {
     /// Whether the machine has got it.
     pub added: bool,
     /// The part.
-    pub part: Part,
+    pub part: HardwarePart,
 }
 
 /// Something that a machine of this site once had. It is kept until an administrator forgets it, so that no rule installs

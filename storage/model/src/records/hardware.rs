@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 /// A part of a machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename = "HardwarePart")]
-pub struct Part {
+pub struct HardwarePart {
     /// What it is, for example `disk`.
     pub kind: String,
     /// Its serial or MAC.
@@ -25,7 +25,7 @@ pub struct Part {
     pub about: String,
 }
 
-impl Part {
+impl HardwarePart {
     /// The parts that can be replaced, for people, each with what identifies it.
     pub(crate) fn all_of(hardware: &Hardware) -> Vec<Self> {
         let part = |kind: &str, id: &str, about: String| Self {

@@ -136,17 +136,19 @@ pub struct Attempt {
 /// The result that a machine reported for an attempt. Its token proved that the machine was given this attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Verdict {
+#[serde(rename = "Verdict")]
+pub struct InstallVerdict {
     /// The attempt.
     pub attempt: Attempt,
     /// The result.
-    pub status: Status,
+    pub status: InstallStatus,
 }
 
 /// The result of an install attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Status {
+#[serde(rename = "Status")]
+pub enum InstallStatus {
     /// The machine is installed.
     Done,
     /// The install failed.

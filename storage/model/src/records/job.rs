@@ -3,7 +3,7 @@
 mod run;
 
 pub use run::{
-    Failure, Log, NextAction, ReturnedFile, Run, RunChange, RunPhase, Start, StepOutcome,
+    NextAction, ReturnedFile, Run, RunChange, RunFailure, RunPhase, ScriptLog, Start, StepOutcome,
     StepResult,
 };
 
@@ -116,7 +116,8 @@ pub struct Delegation {
 /// The machine that does the steps of a block with `one`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Choice {
+#[serde(rename = "Choice")]
+pub struct ChosenMachine {
     /// The block.
     pub block: usize,
     /// The machine.
@@ -132,7 +133,7 @@ pub struct JobStep {
     /// Its group. The groups run one after the other.
     pub group: usize,
     /// What it does.
-    pub work: Work,
+    pub work: StepWork,
     /// How long it may take, in seconds.
     pub timeout_secs: u32,
     /// Params that come before all others.
@@ -146,7 +147,8 @@ pub struct JobStep {
 /// What a step does.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Work {
+#[serde(rename = "Work")]
+pub enum StepWork {
     /// Runs the task with this name.
     Task(String),
     /// Installs with this bootenv.
@@ -195,7 +197,7 @@ pub struct JobStatus {
     pub is_cancelled: bool,
     /// Who was chosen for its steps with `one`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub chosen: Vec<Choice>,
+    pub chosen: Vec<ChosenMachine>,
     /// The machines that were chosen and have not answered, the latest last. Others are chosen before them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub silent: Vec<Uuid>,
@@ -263,14 +265,14 @@ impl Job {
     }
 
     /// What a step does.
-    pub fn work(&self, step: usize) -> Option<&Work> {
+    pub fn work(&self, step: usize) -> Option<&StepWork> {
         self.steps.get(step).map(|it| &it.work)
     }
 
     /// The task of a step, if it has one.
     pub fn task(&self, step: usize) -> Option<&Task> {
         match self.work(step)? {
-            Work::Task(name) => self.tasks.get(name),
+            StepWork::Task(name) => self.tasks.get(name),
             _ => None,
         }
     }
@@ -356,17 +358,18 @@ impl Job {
 
     /// Whether a step destroys data.
     pub fn destroys(&self, step: usize) -> bool {
-        matches!(self.work(step), Some(Work::Install(_)))
+        matches!(self.work(step), Some(StepWork::Install(_)))
             || self.task(step).is_some_and(|it| it.destroys)
     }
 
     /// Whether a step takes the machine out of service.
     pub fn disrupts(&self, step: usize) -> bool {
         match self.work(step) {
-            None | Some(Work::Approve(_) | Work::BmcPassword | Work::Power(PowerAction::On)) => {
-                false
-            }
-            Some(Work::Task(_)) => self.task(step).is_some_and(|it| it.destroys || it.reboots),
+            None
+            | Some(
+                StepWork::Approve(_) | StepWork::BmcPassword | StepWork::Power(PowerAction::On),
+            ) => false,
+            Some(StepWork::Task(_)) => self.task(step).is_some_and(|it| it.destroys || it.reboots),
             Some(_) => true,
         }
     }
@@ -379,14 +382,14 @@ impl Job {
     /// The power action that a step orders.
     pub fn power_action(&self, step: usize) -> Option<PowerAction> {
         match self.work(step)? {
-            Work::Power(action) => Some(*action),
-            Work::Bios => Some(PowerAction::Bios),
-            Work::Firmware(_) => Some(PowerAction::Firmware),
-            Work::BmcPassword => Some(PowerAction::Password),
-            Work::Raid => Some(PowerAction::Raid),
-            Work::Boot(bootenv) if bootenv == LOCAL => self.power.then_some(PowerAction::Cycle),
-            Work::Install(_) | Work::Boot(_) => self.power.then_some(PowerAction::Netboot),
-            Work::Task(_) | Work::Reboot | Work::Approve(_) => None,
+            StepWork::Power(action) => Some(*action),
+            StepWork::Bios => Some(PowerAction::Bios),
+            StepWork::Firmware(_) => Some(PowerAction::Firmware),
+            StepWork::BmcPassword => Some(PowerAction::Password),
+            StepWork::Raid => Some(PowerAction::Raid),
+            StepWork::Boot(bootenv) if bootenv == LOCAL => self.power.then_some(PowerAction::Cycle),
+            StepWork::Install(_) | StepWork::Boot(_) => self.power.then_some(PowerAction::Netboot),
+            StepWork::Task(_) | StepWork::Reboot | StepWork::Approve(_) => None,
         }
     }
 }
@@ -398,7 +401,7 @@ impl Block {
     }
 }
 
-impl Work {
+impl StepWork {
     /// Whether it is one power action, and nothing else.
     pub fn is_power_action(&self) -> bool {
         matches!(
@@ -408,7 +411,7 @@ impl Work {
     }
 }
 
-impl fmt::Display for Work {
+impl fmt::Display for StepWork {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Task(name) => f.write_str(name),

@@ -79,7 +79,7 @@ pub struct Fact {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<NodeId>,
     /// The step.
-    pub step: Step,
+    pub step: TimelineStep,
 }
 
 fn once() -> u32 {
@@ -94,7 +94,8 @@ fn is_once(times: &u32) -> bool {
 /// A step of a boot. Each step says only what a node saw: a script that was served may never have run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Step {
+#[serde(rename = "Step")]
+pub enum TimelineStep {
     /// The firmware or a loader was offered an address.
     Offered {
         /// The address.
@@ -179,7 +180,7 @@ pub enum Step {
     },
 }
 
-impl Step {
+impl TimelineStep {
     /// Whether it is an answer of DHCP to the firmware or a loader.
     pub fn is_dhcp_answer(&self) -> bool {
         matches!(
@@ -222,7 +223,7 @@ pub struct Seen {
     /// When the node saw it, by the cluster's time.
     pub at: Timestamp,
     /// The step.
-    pub step: Step,
+    pub step: TimelineStep,
 }
 
 /// A new fact of a timeline, as an event.

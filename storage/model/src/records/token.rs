@@ -22,7 +22,7 @@ pub struct Token {
     pub roles: Option<Vec<String>>,
     /// The sign-on that it ends with.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub session: Option<Session>,
+    pub session: Option<SignOnSession>,
     /// Set if it only lets an upload of another token continue. It is revoked with that one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent: Option<Sha256>,
@@ -50,7 +50,8 @@ impl Token {
 /// How somebody signed on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Session {
+#[serde(rename = "Session")]
+pub enum SignOnSession {
     /// With a password. The session ends when the password changes.
     Password,
     /// With a provider. The session ends when the provider says so.

@@ -6,11 +6,11 @@ use uuid::Uuid;
 
 use super::budgets::Budget;
 use super::objects::mac_swaps::last_versions;
-use super::row::{Row, RowKey};
+use super::row::{RowKey, StateRow};
 use super::table::{Context, State};
-use crate::command::{Command, Effect, Entry, Outcome, Proposal, Rejection};
-use crate::event::{Action, Change, Subject};
-use crate::{Applied, BootReport, NodeId, Revision, Step, Timestamp, Verdict};
+use crate::command::{Command, CommandEntry, Effect, Proposal, ProposalOutcome, Rejection};
+use crate::event::{ChangeAction, StateChange, Subject};
+use crate::{Applied, BootReport, InstallVerdict, NodeId, Revision, TimelineStep, Timestamp};
 
 /// How many characters of a callback its event has. The last callback of each machine is also stored completely,
 /// while there is room.
@@ -21,7 +21,11 @@ impl State {
     ///
     /// `revision` is the revision of the first proposal in the entry. This function is deterministic: the same entries
     /// in the same order give the same rows, outcomes and changes on every node. A refused proposal changes nothing.
-    pub fn apply(&mut self, revision: Revision, entry: &Entry) -> Vec<(Outcome, Vec<Arc<Change>>)> {
+    pub fn apply(
+        &mut self,
+        revision: Revision,
+        entry: &CommandEntry,
+    ) -> Vec<(ProposalOutcome, Vec<Arc<StateChange>>)> {
         if let Some(found) = self.outdated_schema(entry) {
             return self.refuse_outdated(revision, entry, found);
         }
@@ -54,7 +58,7 @@ impl State {
                 }
                 let changes = std::mem::take(&mut self.changes);
                 self.record(&changes);
-                (Outcome { revision, result }, changes)
+                (ProposalOutcome { revision, result }, changes)
             })
             .collect();
         self.undo.clear();
@@ -69,7 +73,7 @@ impl State {
         meta.schema = meta.schema.max(1);
         meta.forgotten = self.trim_history().unwrap_or(meta.forgotten);
         meta.retries_forgotten = self.forget(at).unwrap_or(meta.retries_forgotten);
-        self.put(RowKey::Meta, Some(Row::Meta(meta)));
+        self.put(RowKey::Meta, Some(StateRow::Meta(meta)));
     }
 
     /// Executes the command of a proposal, and all that follows from it. The caller takes back a refused one.
@@ -208,7 +212,7 @@ impl State {
             Command::DropKeys { below } => self.drop_keys(context, *below),
             Command::Alert(alert) => {
                 let subject = Subject::Alert((**alert).clone());
-                self.changed(context, Action::Created, subject);
+                self.changed(context, ChangeAction::Created, subject);
                 Ok(Effect::Done)
             }
             Command::Report {
@@ -302,13 +306,13 @@ impl State {
         context: Context<'_>,
         machine: Uuid,
         body: &str,
-        verdict: Option<Verdict>,
+        verdict: Option<InstallVerdict>,
         node: Option<NodeId>,
     ) -> Result<Effect, Rejection> {
         self.named_machine(machine)?;
         // The machine has sent nothing, so there is no report to store.
         if let Some(verdict) = verdict
-            && verdict.status == crate::Status::Unconfirmed
+            && verdict.status == crate::InstallStatus::Unconfirmed
         {
             return self.settle_install(context, machine, verdict, node);
         }
@@ -331,10 +335,10 @@ impl State {
                 .pooled(machine)
                 .is_some_and(crate::Pooled::keeps_report)
         {
-            self.put(RowKey::Report(machine), Some(Row::Report(kept)));
+            self.put(RowKey::Report(machine), Some(StateRow::Report(kept)));
         }
-        self.changed(context, Action::Created, Subject::Report(told));
-        self.note(context, machine, node, Step::Reported);
+        self.changed(context, ChangeAction::Created, Subject::Report(told));
+        self.note(context, machine, node, TimelineStep::Reported);
         match verdict {
             None => Ok(Effect::Done),
             Some(verdict) => self.settle_install(context, machine, verdict, node),

@@ -5,7 +5,7 @@
 
 use serde::Serialize;
 
-use super::row::Row;
+use super::row::StateRow;
 use super::table::State;
 use crate::command::{Bind, Rejection};
 use crate::event::Subject;
@@ -148,14 +148,14 @@ impl Budget {
 pub(super) struct Spent([u64; Budget::ALL.len()]);
 
 impl Spent {
-    pub fn charge(&mut self, row: Option<&Row>) {
+    pub fn charge(&mut self, row: Option<&StateRow>) {
         if let Some((budget, octets)) = row.and_then(price) {
             let spent = &mut self.0[budget as usize];
             *spent = spent.saturating_add(octets);
         }
     }
 
-    pub fn refund(&mut self, row: Option<&Row>) {
+    pub fn refund(&mut self, row: Option<&StateRow>) {
         if let Some((budget, octets)) = row.and_then(price) {
             let spent = &mut self.0[budget as usize];
             *spent = spent.saturating_sub(octets);
@@ -169,60 +169,60 @@ pub(super) fn row_cost(value: &impl Serialize) -> u64 {
 }
 
 /// The budget of a row, and what it takes of it.
-fn price(row: &Row) -> Option<(Budget, u64)> {
+fn price(row: &StateRow) -> Option<(Budget, u64)> {
     Some(match row {
-        Row::Object(it) => (Budget::of_kind(it.object.kind()), row_cost(&it.object)),
-        Row::Applied(it) => (Budget::Applied, row_cost(it)),
-        Row::Token(it) => (Budget::Tokens, row_cost(it)),
-        Row::JoinToken(it) => (Budget::Tokens, row_cost(it)),
-        Row::FormerSecret(name, _) => (Budget::FormerSecrets, row_cost(name)),
-        Row::Job(it) => (Budget::Jobs, row_cost(it)),
-        Row::JobStatus(it) => (Budget::Jobs, row_cost(it)),
-        Row::Run(it) => (Budget::Jobs, row_cost(it)),
-        Row::Output(it) => (Budget::Outputs, row_cost(it)),
-        Row::Report(it) => (Budget::Reports, row_cost(it)),
-        Row::Discovered(it) => (Budget::Discovered, row_cost(it)),
-        Row::Inventory(it) => (Budget::Hardware, row_cost(it)),
-        Row::Health(health) => (Budget::Hardware, row_cost(health)),
-        Row::Pooled(it) => (Budget::Claims, row_cost(it)),
-        Row::Claim(it) => (Budget::Claims, row_cost(it)),
-        Row::Unerased(unerased) => (Budget::Claims, row_cost(unerased)),
-        Row::BlockedAddress(blocked) => {
+        StateRow::Object(it) => (Budget::of_kind(it.object.kind()), row_cost(&it.object)),
+        StateRow::Applied(it) => (Budget::Applied, row_cost(it)),
+        StateRow::Token(it) => (Budget::Tokens, row_cost(it)),
+        StateRow::JoinToken(it) => (Budget::Tokens, row_cost(it)),
+        StateRow::FormerSecret(name, _) => (Budget::FormerSecrets, row_cost(name)),
+        StateRow::Job(it) => (Budget::Jobs, row_cost(it)),
+        StateRow::JobStatus(it) => (Budget::Jobs, row_cost(it)),
+        StateRow::Run(it) => (Budget::Jobs, row_cost(it)),
+        StateRow::Output(it) => (Budget::Outputs, row_cost(it)),
+        StateRow::Report(it) => (Budget::Reports, row_cost(it)),
+        StateRow::Discovered(it) => (Budget::Discovered, row_cost(it)),
+        StateRow::Inventory(it) => (Budget::Hardware, row_cost(it)),
+        StateRow::Health(health) => (Budget::Hardware, row_cost(health)),
+        StateRow::Pooled(it) => (Budget::Claims, row_cost(it)),
+        StateRow::Claim(it) => (Budget::Claims, row_cost(it)),
+        StateRow::Unerased(unerased) => (Budget::Claims, row_cost(unerased)),
+        StateRow::BlockedAddress(blocked) => {
             (Budget::of_kind(ObjectKind::Reservation), row_cost(blocked))
         }
-        Row::TenantNetwork(source) => (Budget::Objects, row_cost(source)),
-        Row::DeletedMachine(deleted) => (Budget::Objects, row_cost(deleted)),
-        Row::PoolExit(exit) => (Budget::Claims, row_cost(exit)),
-        Row::FormerMark(it) => (Budget::Marks, row_cost(it)),
+        StateRow::TenantNetwork(source) => (Budget::Objects, row_cost(source)),
+        StateRow::DeletedMachine(deleted) => (Budget::Objects, row_cost(deleted)),
+        StateRow::PoolExit(exit) => (Budget::Claims, row_cost(exit)),
+        StateRow::FormerMark(it) => (Budget::Marks, row_cost(it)),
         // Other events take about as much memory as they have stored bytes, and those have a limit.
-        Row::Event(change) => match &change.subject {
+        StateRow::Event(change) => match &change.subject {
             Subject::Object(object) => (Budget::Events, row_cost(object)),
             _ => return None,
         },
-        Row::Lease(record) => {
+        StateRow::Lease(record) => {
             let lease = &record.object;
             let id = lease.client_id.as_deref();
             let octets = lease_cost(id, lease.hostname.as_deref(), lease.relay.as_deref());
             (Budget::LongLeases, octets)
         }
         // A machine or a node has at most one of each, of a small size.
-        Row::Meta(_)
-        | Row::Cluster(_)
-        | Row::Member(_)
-        | Row::Identifier(_)
-        | Row::Install(_)
-        | Row::Lock(_)
-        | Row::Lifecycle(_)
-        | Row::Timeline(_)
-        | Row::Power(_)
-        | Row::Agents(_) => return None,
+        StateRow::Meta(_)
+        | StateRow::Cluster(_)
+        | StateRow::Member(_)
+        | StateRow::Identifier(_)
+        | StateRow::Install(_)
+        | StateRow::Lock(_)
+        | StateRow::Lifecycle(_)
+        | StateRow::Timeline(_)
+        | StateRow::Power(_)
+        | StateRow::Agents(_) => return None,
         // Their tables have limits of their own.
-        Row::Remembered(_)
-        | Row::Tail(_)
-        | Row::JournalFile(_)
-        | Row::Delivery(_)
-        | Row::ProviderKeys(_)
-        | Row::Tally(_) => return None,
+        StateRow::Remembered(_)
+        | StateRow::Tail(_)
+        | StateRow::JournalFile(_)
+        | StateRow::Delivery(_)
+        | StateRow::ProviderKeys(_)
+        | StateRow::Tally(_) => return None,
     })
 }
 
@@ -321,7 +321,7 @@ impl State {
         if needed == 0 {
             return Ok(());
         }
-        let old = self.leases.get(&bind.address).cloned().map(Row::Lease);
+        let old = self.leases.get(&bind.address).cloned().map(StateRow::Lease);
         let freed = old.as_ref().and_then(price).map_or(0, |(_, octets)| octets);
         self.check_room(Budget::LongLeases, freed, needed)
     }

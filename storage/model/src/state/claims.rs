@@ -27,11 +27,11 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use super::budgets::{Budget, row_cost};
-use super::row::{Row, RowKey};
+use super::row::{RowKey, StateRow};
 use super::table::{Context, State};
 use crate::access::{ADMIN, Rights};
 use crate::command::{ClaimCommand, Effect, Rejection};
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::journal::Act;
 use crate::rules::not_found;
 use crate::{
@@ -281,7 +281,7 @@ impl State {
             machine,
             revision: context.revision,
         };
-        self.put(RowKey::PoolExit(machine), Some(Row::PoolExit(exit)));
+        self.put(RowKey::PoolExit(machine), Some(StateRow::PoolExit(exit)));
     }
 
     /// The rows of the machines that a claim holds.
@@ -314,15 +314,19 @@ impl State {
     pub(super) fn forget_pooled(&mut self, context: Context<'_>, machine: Uuid) {
         if let Some(known) = self.pooled(machine).cloned() {
             self.put(RowKey::Pooled(machine), None);
-            self.changed(context, Action::Deleted, Subject::Pooled(Box::new(known)));
+            self.changed(
+                context,
+                ChangeAction::Deleted,
+                Subject::Pooled(Box::new(known)),
+            );
         }
     }
 
     pub(super) fn write_pooled(&mut self, context: Context<'_>, pooled: Pooled) {
         let action = match self.pooled(pooled.machine) {
             Some(known) if *known == pooled => return,
-            Some(_) => Action::Updated,
-            None => Action::Created,
+            Some(_) => ChangeAction::Updated,
+            None => ChangeAction::Created,
         };
         self.changed(context, action, Subject::Pooled(Box::new(pooled.clone())));
         self.put_pooled(pooled);
@@ -330,12 +334,12 @@ impl State {
 
     fn put_pooled(&mut self, pooled: Pooled) {
         let key = RowKey::Pooled(pooled.machine);
-        self.put(key, Some(Row::Pooled(Arc::new(pooled))));
+        self.put(key, Some(StateRow::Pooled(Arc::new(pooled))));
     }
 
     fn put_claim(&mut self, claim: MachineClaim) {
         let key = RowKey::Claim(claim.holder.clone(), claim.pool.clone());
-        self.put(key, Some(Row::Claim(Arc::new(claim))));
+        self.put(key, Some(StateRow::Claim(Arc::new(claim))));
     }
 }
 

@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::row::{Row, RowKey};
+use super::row::{RowKey, StateRow};
 use super::table::{Context, State};
-use crate::command::{Effect, Outcome, Rejection, Remember, RequestId};
+use crate::command::{Effect, ProposalOutcome, Rejection, Remember, RequestId};
 use crate::{Revision, Sha256, Timestamp};
 
 /// The most proposals that are remembered for retries. The fastest possible writes fill this in some seconds.
@@ -52,7 +52,7 @@ pub struct Remembered {
 
 /// All remembered proposals, by id and by age.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Memory {
+pub(super) struct ProposalMemory {
     by_request: BTreeMap<RequestId, (Remembered, usize)>,
     retries: ByAge,
     keys: ByAge,
@@ -65,10 +65,10 @@ struct ByAge {
     octets: usize,
 }
 
-impl Memory {
-    pub fn rows(&self) -> impl Iterator<Item = Row> + '_ {
+impl ProposalMemory {
+    pub fn rows(&self) -> impl Iterator<Item = StateRow> + '_ {
         let all = self.by_request.values();
-        all.map(|(remembered, _)| Row::Remembered(Box::new(remembered.clone())))
+        all.map(|(remembered, _)| StateRow::Remembered(Box::new(remembered.clone())))
     }
 
     /// Adds a proposal, with the size of its row, or removes it. Returns the proposal that had this id before.
@@ -138,7 +138,7 @@ impl State {
         &mut self,
         context: Context<'_>,
         remember: Option<Remember>,
-    ) -> Result<Option<Outcome>, Rejection> {
+    ) -> Result<Option<ProposalOutcome>, Rejection> {
         let Some(remember) = remember else {
             return Ok(None);
         };
@@ -148,7 +148,7 @@ impl State {
             (Remember::Key { asked }, Some(first)) if first.asked != Some(asked) => {
                 Err(Rejection::KeyReused)
             }
-            (_, Some(first)) => Ok(Some(Outcome {
+            (_, Some(first)) => Ok(Some(ProposalOutcome {
                 revision: first.revision,
                 result: Ok(first.effect.clone()),
             })),
@@ -181,7 +181,7 @@ impl State {
         };
         self.put(
             RowKey::Remembered(context.request),
-            Some(Row::Remembered(Box::new(remembered))),
+            Some(StateRow::Remembered(Box::new(remembered))),
         );
     }
 
@@ -199,7 +199,7 @@ impl State {
 
     /// Makes room for one more key. Fails if even the oldest key is too young to be deleted.
     fn make_room(&mut self, now: Timestamp) -> Result<(), Rejection> {
-        let Memory {
+        let ProposalMemory {
             by_request, keys, ..
         } = &self.remembered;
         if keys.requests.len() < KEYS_MAX && keys.octets < OCTETS_MAX {

@@ -16,11 +16,11 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use super::budgets::{Budget, row_cost};
-use super::row::{Row, RowKey};
+use super::row::{RowKey, StateRow};
 use super::table::{Context, State};
 use crate::command::{DiscoveryCommand, Effect, Rejection};
-use crate::event::{Action, Subject};
-use crate::records::{HardwareMarks as _, Part};
+use crate::event::{ChangeAction, Subject};
+use crate::records::{HardwareMarks as _, HardwarePart};
 use crate::{
     Discovered, DiscoveryReport, Expected, FormerMark, Hardware, HardwareChange, Inventory, Mac,
     Machine, Mark, Tally, Timestamp,
@@ -151,7 +151,7 @@ impl State {
                     ignored: true,
                     ..self.listed(*mac)?
                 };
-                self.write_discovered(context, Action::Updated, found);
+                self.write_discovered(context, ChangeAction::Updated, found);
             }
             DiscoveryCommand::Forget { mac } => {
                 self.unlist(context, self.listed(*mac)?.sighting.mac)
@@ -200,7 +200,7 @@ impl State {
                 ignored: false,
                 over_limit_of: None,
             };
-            self.write_discovered(context, Action::Created, found);
+            self.write_discovered(context, ChangeAction::Created, found);
             return Ok(());
         };
         let freed = row_cost(&known.sighting);
@@ -210,7 +210,7 @@ impl State {
         }
         self.write_discovered(
             context,
-            Action::Updated,
+            ChangeAction::Updated,
             Discovered {
                 sighting,
                 seen_at,
@@ -228,7 +228,7 @@ impl State {
         });
         tally.add(secs, now);
         self.drop_old_tallies(now);
-        self.put(RowKey::Tally(rule.to_owned()), Some(Row::Tally(tally)));
+        self.put(RowKey::Tally(rule.to_owned()), Some(StateRow::Tally(tally)));
     }
 
     /// Gives back what a machine has taken of the limit a minute. That limit is for strangers: a rule has its own, and
@@ -236,7 +236,7 @@ impl State {
     fn uncount(&mut self, accepted: &Discovered) {
         if let Some(mut tally) = self.discovery.tallies.get(NEW).cloned() {
             tally.remove(60, accepted.found_at);
-            self.put(RowKey::Tally(NEW.to_owned()), Some(Row::Tally(tally)));
+            self.put(RowKey::Tally(NEW.to_owned()), Some(StateRow::Tally(tally)));
         }
     }
 
@@ -249,17 +249,17 @@ impl State {
         }
     }
 
-    fn write_discovered(&mut self, context: Context<'_>, action: Action, found: Discovered) {
+    fn write_discovered(&mut self, context: Context<'_>, action: ChangeAction, found: Discovered) {
         self.changed(context, action, Subject::Discovered(found.sighting.mac));
         self.put(
             RowKey::Discovered(found.sighting.mac),
-            Some(Row::Discovered(Arc::new(found))),
+            Some(StateRow::Discovered(Arc::new(found))),
         );
     }
 
     fn unlist(&mut self, context: Context<'_>, mac: Mac) {
         self.put(RowKey::Discovered(mac), None);
-        self.changed(context, Action::Deleted, Subject::Discovered(mac));
+        self.changed(context, ChangeAction::Deleted, Subject::Discovered(mac));
     }
 
     /// The parts that the machine has lost count against the share of `removed_by`.
@@ -306,10 +306,10 @@ impl State {
         self.check_room(Budget::Hardware, freed, row_cost(&inventory))?;
         self.put(
             RowKey::Inventory(machine),
-            Some(Row::Inventory(Arc::new(inventory))),
+            Some(StateRow::Inventory(Arc::new(inventory))),
         );
         self.note_inventory(machine, has_old_disks);
-        self.changed(context, Action::Updated, Subject::Hardware(machine));
+        self.changed(context, ChangeAction::Updated, Subject::Hardware(machine));
         self.follow_order(context, machine);
         Ok(())
     }
@@ -340,8 +340,8 @@ impl State {
 }
 
 fn differences(old: &Hardware, new: &Hardware, at: Timestamp) -> Vec<HardwareChange> {
-    let (mut lost, mut got) = (Part::all_of(old), Vec::new());
-    for part in Part::all_of(new) {
+    let (mut lost, mut got) = (HardwarePart::all_of(old), Vec::new());
+    for part in HardwarePart::all_of(new) {
         match lost.iter().position(|it| *it == part) {
             Some(place) => drop(lost.remove(place)),
             // The first word of a switch is no change.

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use super::table::State;
-use crate::command::{Entry, Outcome, Proposal, Rejection};
-use crate::{Change, Install, Object, ObjectKind, Record, Revision, Timestamp};
+use crate::command::{CommandEntry, Proposal, ProposalOutcome, Rejection};
+use crate::{Install, Object, ObjectKind, Revision, StateChange, StoredRecord, Timestamp};
 
 /// A copy of the parts of the state that the writes of users need. It has no leases and no history.
 #[derive(Debug)]
@@ -82,13 +82,16 @@ impl DryRunState {
         &mut self,
         at: Timestamp,
         proposal: Proposal,
-    ) -> Option<(Outcome, Vec<Arc<Change>>)> {
+    ) -> Option<(ProposalOutcome, Vec<Arc<StateChange>>)> {
         let revision = Revision(self.0.revision().0.saturating_add(1));
         let (at, proposals) = (
             Timestamp(at.0.saturating_add(self.0.time_set_back())),
             vec![proposal],
         );
-        let applied = self.0.apply(revision, &Entry { at, proposals }).pop();
+        let applied = self
+            .0
+            .apply(revision, &CommandEntry { at, proposals })
+            .pop();
         self.0.take_rows().ok().and(applied)
     }
 
@@ -105,7 +108,7 @@ impl DryRunState {
             }
         }
         if found.is_empty() {
-            let record = Record {
+            let record = StoredRecord {
                 revision: Revision::default(),
                 created_at: Timestamp::default(),
                 updated_at: Timestamp::default(),

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use super::State;
 use super::dhcp::client_index::ClientIndex;
 use crate::{
-    ClientKey, Expected, Lease, LeaseState, Listed as _, Mac, Mark, Object, ObjectKind, Record,
-    Revision, Timestamp,
+    ClientKey, Expected, Lease, LeaseState, Listed as _, Mac, Mark, Object, ObjectKind, Revision,
+    StoredRecord, Timestamp,
 };
 
 impl State {
@@ -16,8 +16,8 @@ impl State {
         &mut self,
         kind: ObjectKind,
         key: &str,
-        new: Option<Record<Object>>,
-    ) -> Option<Arc<Record<Object>>> {
+        new: Option<StoredRecord<Object>>,
+    ) -> Option<Arc<StoredRecord<Object>>> {
         let new = new.map(Arc::new);
         let table = self.objects.entry(kind).or_default();
         let old = match &new {
@@ -93,8 +93,8 @@ impl State {
     pub(super) fn index_lease(
         &mut self,
         address: Ipv4Addr,
-        new: Option<Arc<Record<Lease>>>,
-    ) -> Option<Arc<Record<Lease>>> {
+        new: Option<Arc<StoredRecord<Lease>>>,
+    ) -> Option<Arc<StoredRecord<Lease>>> {
         let old = match &new {
             Some(record) => self.leases.insert(address, Arc::clone(record)),
             None => self.leases.remove(&address),
@@ -125,8 +125,8 @@ impl State {
     }
 
     /// Fills the empty table of leases and its indexes. Trees that are built in one go take less time and half the memory.
-    pub(super) fn load_leases(&mut self, records: Vec<Arc<Record<Lease>>>) {
-        let by_address = |record: Arc<Record<Lease>>| (record.object.address, record);
+    pub(super) fn load_leases(&mut self, records: Vec<Arc<StoredRecord<Lease>>>) {
+        let by_address = |record: Arc<StoredRecord<Lease>>| (record.object.address, record);
         let table: BTreeMap<_, _> = records.into_iter().map(by_address).collect();
         let records = || table.values().map(Arc::as_ref);
         let leases = || records().map(|record| &record.object);
@@ -144,19 +144,19 @@ impl State {
     }
 }
 
-fn due_entry(record: &Record<Lease>) -> Option<(Timestamp, Ipv4Addr)> {
+fn due_entry(record: &StoredRecord<Lease>) -> Option<(Timestamp, Ipv4Addr)> {
     let lease = &record.object;
     (!lease.free).then_some((lease.held_until, lease.address))
 }
 
-fn released_entry(record: &Record<Lease>) -> Option<(Revision, Ipv4Addr)> {
+fn released_entry(record: &StoredRecord<Lease>) -> Option<(Revision, Ipv4Addr)> {
     let lease = &record.object;
     lease
         .is_returned()
         .then_some((record.revision, lease.address))
 }
 
-fn identified_entry(record: &Record<Lease>) -> Option<(Mac, Ipv4Addr)> {
+fn identified_entry(record: &StoredRecord<Lease>) -> Option<(Mac, Ipv4Addr)> {
     let lease = &record.object;
     let counts = lease.state == LeaseState::Bound && matches!(lease.client, ClientKey::Id(_));
     Some((lease.mac.filter(|_| counts)?, lease.address))

@@ -42,7 +42,7 @@ mod variables;
 
 pub use agent::AgentAction;
 pub(super) use plan::{ERASE_DISKS, serials_to_erase};
-pub use plan::{Plan, Unavailable};
+pub use plan::{JobPlan, Unavailable};
 pub use secrets::JobSecret;
 pub(super) use table::JobTables;
 
@@ -51,10 +51,10 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use super::budgets::Budget;
-use super::row::{Row, RowKey};
+use super::row::{RowKey, StateRow};
 use super::table::{Context, Meta, State};
 use crate::command::{Effect, JobCommand, JobOrder, Rejection};
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::{
     Actor, Agents, Job, JobPhase, JobStatus, JobStep, Machine, Output, Run, RunChange, RunPhase,
     Sha256, Timestamp,
@@ -256,7 +256,7 @@ impl State {
         if let Some(why) = plan.refusal() {
             return Err(Rejection::Conflict(why));
         }
-        let Plan { job, runs, .. } = plan;
+        let JobPlan { job, runs, .. } = plan;
         if self.may_not_run(context.actor, &job, runs.iter()) {
             return Err(lost_on_the_way(context.actor));
         }
@@ -274,9 +274,9 @@ impl State {
             chosen: Vec::new(),
             silent: Vec::new(),
         };
-        self.put(RowKey::Job(id), Some(Row::Job(Arc::clone(&job))));
-        self.changed(context, Action::Created, Subject::Job(status.clone()));
-        self.put(RowKey::JobStatus(id), Some(Row::JobStatus(status)));
+        self.put(RowKey::Job(id), Some(StateRow::Job(Arc::clone(&job))));
+        self.changed(context, ChangeAction::Created, Subject::Job(status.clone()));
+        self.put(RowKey::JobStatus(id), Some(StateRow::JobStatus(status)));
         for mut run in runs {
             (run.step, run.phase) = match job.steps_of(&run).next() {
                 Some((step, first)) if first.group == 0 => (step, RunPhase::Queued),
@@ -337,9 +337,9 @@ impl State {
             deleted_job: self.meta.deleted_job.max(Some(job)),
             ..self.meta.clone()
         };
-        self.put(RowKey::Meta, Some(Row::Meta(meta)));
+        self.put(RowKey::Meta, Some(StateRow::Meta(meta)));
         self.remove_job(job);
-        self.changed(context, Action::Deleted, Subject::Job(status));
+        self.changed(context, ChangeAction::Deleted, Subject::Job(status));
         Ok(())
     }
 
@@ -359,7 +359,7 @@ impl State {
         let mut status = known.clone();
         change(&mut status);
         if status != *known {
-            self.put(RowKey::JobStatus(job), Some(Row::JobStatus(status)));
+            self.put(RowKey::JobStatus(job), Some(StateRow::JobStatus(status)));
         }
     }
 
@@ -371,7 +371,7 @@ impl State {
         }
         self.put(
             RowKey::Run(run.job, run.machine),
-            Some(Row::Run(Arc::new(run))),
+            Some(StateRow::Run(Arc::new(run))),
         );
     }
 
@@ -399,7 +399,7 @@ impl State {
         });
         self.changed(
             context,
-            Action::Updated,
+            ChangeAction::Updated,
             Subject::Run(RunChange {
                 job,
                 machine,
@@ -429,8 +429,11 @@ impl State {
             since: context.at,
             ..known
         };
-        self.put(RowKey::JobStatus(job), Some(Row::JobStatus(status.clone())));
-        self.changed(context, Action::Updated, Subject::Job(status));
+        self.put(
+            RowKey::JobStatus(job),
+            Some(StateRow::JobStatus(status.clone())),
+        );
+        self.changed(context, ChangeAction::Updated, Subject::Job(status));
         if !phase.is_open() {
             let all = self
                 .jobs

@@ -17,10 +17,10 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::row::{Row, RowKey};
+use super::row::{RowKey, StateRow};
 use super::table::{Context, State};
 use crate::command::{Effect, LifecycleCommand, Rejection};
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::journal::Act;
 use crate::rules::check_reason;
 use crate::{Lifecycle, ServiceNote};
@@ -122,7 +122,7 @@ impl State {
         reason: Option<&str>,
     ) {
         let subject = Subject::Lifecycle(Box::new(lifecycle.clone()));
-        self.changed(context, Action::Updated, subject.clone());
+        self.changed(context, ChangeAction::Updated, subject.clone());
         if let Some(act) = self.act_on_machine(context, action, lifecycle.machine, subject) {
             let detail = reason.unwrap_or_default().to_owned();
             self.append_act(context, Act { detail, ..act });
@@ -132,7 +132,7 @@ impl State {
 
     pub(super) fn put_lifecycle(&mut self, lifecycle: Lifecycle) {
         let key = RowKey::Lifecycle(lifecycle.machine);
-        self.put(key, Some(Row::Lifecycle(Arc::new(lifecycle))));
+        self.put(key, Some(StateRow::Lifecycle(Arc::new(lifecycle))));
     }
 }
 

@@ -2,23 +2,23 @@
 
 use std::sync::Arc;
 
-use super::row::{Digest, Row, RowKey};
+use super::row::{Digest, RowKey, StateRow};
 use super::table::{State, Stored};
 use crate::schema::{self, Corrupt};
-use crate::{Lease, Record};
+use crate::{Lease, StoredRecord};
 
 /// A stored row, decoded and hashed.
 #[derive(Debug)]
 pub struct DecodedRow {
     key: RowKey,
-    row: Row,
+    row: StateRow,
     stored: Stored,
 }
 
 impl DecodedRow {
     /// Decodes a stored key and its value.
     pub fn new(key: &[u8], value: &[u8]) -> Result<Self, Corrupt> {
-        let (row_key, row) = Row::decode(key, value)?;
+        let (row_key, row) = StateRow::decode(key, value)?;
         Ok(Self {
             key: row_key,
             row,
@@ -30,7 +30,7 @@ impl DecodedRow {
     }
 
     /// The row.
-    pub fn row(&self) -> &Row {
+    pub fn row(&self) -> &StateRow {
         &self.row
     }
 
@@ -45,7 +45,7 @@ impl DecodedRow {
 pub struct PartialState {
     state: State,
     /// These are indexed at the end, all at once.
-    leases: Vec<Arc<Record<Lease>>>,
+    leases: Vec<Arc<StoredRecord<Lease>>>,
 }
 
 impl PartialState {
@@ -53,7 +53,7 @@ impl PartialState {
     pub fn add(&mut self, DecodedRow { key, row, stored }: DecodedRow) {
         self.state.count_stored(&row, stored);
         match row {
-            Row::Lease(record) => self.leases.push(record),
+            StateRow::Lease(record) => self.leases.push(record),
             row => drop(self.state.index(&key, Some(row), stored)),
         }
     }

@@ -13,10 +13,12 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::row::{Row, RowKey};
+use super::row::{RowKey, StateRow};
 use super::table::{Context, Meta, State};
-use crate::command::{Actor, Command, Entry, Outcome, Refounding, Rejection, RequestId};
-use crate::event::{Action, Change, Subject};
+use crate::command::{
+    Actor, Command, CommandEntry, ProposalOutcome, Refounding, Rejection, RequestId,
+};
+use crate::event::{ChangeAction, StateChange, Subject};
 use crate::journal::{Act, Origin};
 use crate::records::InstallPhase;
 use crate::schema::{self, Corrupt};
@@ -107,7 +109,7 @@ impl State {
         self.changes.clear();
         self.disband(context, identity.clone())?;
         // Nobody was expelled, so the next CA of a rotation is as safe as it was.
-        self.put(RowKey::Cluster, Some(Row::Cluster(identity)));
+        self.put(RowKey::Cluster, Some(StateRow::Cluster(identity)));
         // The tokens of machines end with the old cluster. An installer that cannot report must not be started again.
         self.suspend_installs(|install| install.phase == InstallPhase::Open);
         let id = self.enter_member(context, &refounding.member);
@@ -141,12 +143,16 @@ impl State {
             retries_forgotten: retries_forgotten.unwrap_or(self.meta.retries_forgotten),
             ..self.meta.clone()
         };
-        self.put(RowKey::Meta, Some(Row::Meta(meta)));
+        self.put(RowKey::Meta, Some(StateRow::Meta(meta)));
     }
 
     /// The audit entry follows from this change.
     fn note_migration(&mut self, context: Context<'_>) {
-        self.changed(context, Action::Updated, Subject::Schema(schema::OLDEST));
+        self.changed(
+            context,
+            ChangeAction::Updated,
+            Subject::Schema(schema::OLDEST),
+        );
     }
 
     /// Rewrites the rows that schema 10 reads differently. The cluster still has schema 9.
@@ -157,7 +163,7 @@ impl State {
     }
 
     /// The schema by whose rules an entry was decided, if this version lacks them.
-    pub(super) fn outdated_schema(&self, entry: &Entry) -> Option<u16> {
+    pub(super) fn outdated_schema(&self, entry: &CommandEntry) -> Option<u16> {
         if self.cluster.is_some() {
             return self.needs_migration().then(|| self.schema());
         }
@@ -175,14 +181,14 @@ impl State {
     pub(super) fn refuse_outdated(
         &mut self,
         revision: Revision,
-        entry: &Entry,
+        entry: &CommandEntry,
         found: u16,
-    ) -> Vec<(Outcome, Vec<Arc<Change>>)> {
+    ) -> Vec<(ProposalOutcome, Vec<Arc<StateChange>>)> {
         let problem = Corrupt::Older { found };
         let rejection = Rejection::Conflict(problem.to_string());
         self.stop(problem);
         let refuse = |position| {
-            let outcome = Outcome {
+            let outcome = ProposalOutcome {
                 revision: Revision(revision.0.saturating_add(position)),
                 result: Err(rejection.clone()),
             };

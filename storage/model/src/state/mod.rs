@@ -52,13 +52,13 @@ pub use dry_run::DryRunState;
 pub use interfaces::{
     AddressConflict, AddressRival, AddressSource, MachineAddress, MachineInterface, NetworkSource,
 };
-pub use jobs::{AgentAction, JobSecret, Plan, Unavailable};
+pub use jobs::{AgentAction, JobPlan, JobSecret, Unavailable};
 pub use lifecycle::MachineStatus;
 pub use load::{DecodedRow, PartialState};
 pub use objects::mac_takeovers::MacTakeover;
 pub use objects::params::{GLOBAL, Kept, Owner, ParamValue, resolve, value_in};
 pub use power::PAUSED;
-pub use row::{Digest, Row, RowKey, RowWrite};
+pub use row::{Digest, RowKey, RowWrite, StateRow};
 pub use table::{
     ClusterIdentity, EVENTS_MAX, EVENTS_OCTETS_MAX, Gone, KeyChange, Meta, NextAuthority, State,
 };

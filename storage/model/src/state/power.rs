@@ -20,10 +20,10 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::row::{Row, RowKey};
+use super::row::{RowKey, StateRow};
 use super::table::{Context, Meta, State};
 use crate::command::{Claimant, Effect, PowerCommand, Rejection};
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::rules::{check_name, invalid};
 use crate::{
     Alert, AlertKind, Batch, Bmc, BmcChange, BmcIdentity, Ended, Machine, NodeId, Power,
@@ -394,7 +394,7 @@ impl State {
         };
         self.changed(
             context,
-            Action::Created,
+            ChangeAction::Created,
             Subject::Alert(Alert { node, trouble }),
         );
     }
@@ -500,7 +500,7 @@ impl State {
         match self.power(machine).cloned() {
             None if after.is_some() => self.put(
                 RowKey::Power(machine),
-                Some(Row::Power(Arc::new(self.power_or_blank(machine)))),
+                Some(StateRow::Power(Arc::new(self.power_or_blank(machine)))),
             ),
             Some(_) if new.is_none() => {
                 self.forget_health(machine);
@@ -560,7 +560,7 @@ impl State {
             paused,
             ..self.meta.clone()
         };
-        self.put(RowKey::Meta, Some(Row::Meta(meta)));
+        self.put(RowKey::Meta, Some(StateRow::Meta(meta)));
     }
 
     /// What is known of the power of a machine, which may be nothing.
@@ -614,13 +614,13 @@ impl State {
         if told(&known) != told(&power) {
             self.changed(
                 context,
-                Action::Updated,
+                ChangeAction::Updated,
                 Subject::Power(Box::new(power.clone())),
             );
         }
         self.put(
             RowKey::Power(power.machine),
-            Some(Row::Power(Arc::new(power))),
+            Some(StateRow::Power(Arc::new(power))),
         );
     }
 }

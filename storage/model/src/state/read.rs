@@ -7,10 +7,10 @@ use std::sync::{Arc, LazyLock};
 use uuid::Uuid;
 
 use super::table::{ClusterIdentity, Gone, State};
-use crate::event::Change;
+use crate::event::StateChange;
 use crate::{
     Artifact, BootReport, Bootenv, Identifier, JoinToken, Lease, Listed, Mac, Machine, Member,
-    NodeId, Object, ObjectKind, Param, Profile, Record, Revision, Settings, Sha256, Subnet,
+    NodeId, Object, ObjectKind, Param, Profile, Revision, Settings, Sha256, StoredRecord, Subnet,
     Template, Timestamp, Token, User, parse_uuid,
 };
 
@@ -31,7 +31,7 @@ impl State {
     }
 
     /// All members with their revisions and times, by id.
-    pub fn member_records(&self) -> impl Iterator<Item = &Record<Member>> {
+    pub fn member_records(&self) -> impl Iterator<Item = &StoredRecord<Member>> {
         self.members.values().map(Arc::as_ref)
     }
 
@@ -61,7 +61,7 @@ impl State {
     }
 
     /// An object with its revision and times. To find a machine by UUID or MAC, use [`State::machine`].
-    pub fn object(&self, kind: ObjectKind, key: &str) -> Option<&Arc<Record<Object>>> {
+    pub fn object(&self, kind: ObjectKind, key: &str) -> Option<&Arc<StoredRecord<Object>>> {
         self.objects.get(&kind)?.get(key)
     }
 
@@ -70,7 +70,7 @@ impl State {
         &'a self,
         kind: ObjectKind,
         after: Option<&str>,
-    ) -> impl Iterator<Item = &'a Arc<Record<Object>>> + use<'a> {
+    ) -> impl Iterator<Item = &'a Arc<StoredRecord<Object>>> + use<'a> {
         use std::ops::Bound;
         let from = after.map_or(Bound::Unbounded, |key| Bound::Excluded(key.to_owned()));
         self.objects
@@ -137,7 +137,7 @@ impl State {
     }
 
     /// A machine by name, UUID or MAC, with its record.
-    pub fn machine_record(&self, key: &str) -> Option<&Arc<Record<Object>>> {
+    pub fn machine_record(&self, key: &str) -> Option<&Arc<StoredRecord<Object>>> {
         let machines = self.objects.get(&ObjectKind::Machine)?;
         if let Some(record) = machines.get(key) {
             return Some(record);
@@ -173,7 +173,7 @@ impl State {
     }
 
     /// A lease by address, with its record.
-    pub fn lease(&self, address: Ipv4Addr) -> Option<&Arc<Record<Lease>>> {
+    pub fn lease(&self, address: Ipv4Addr) -> Option<&Arc<StoredRecord<Lease>>> {
         self.leases.get(&address)
     }
 
@@ -181,7 +181,7 @@ impl State {
     pub fn leases_after(
         &self,
         after: Option<Ipv4Addr>,
-    ) -> impl Iterator<Item = &Arc<Record<Lease>>> {
+    ) -> impl Iterator<Item = &Arc<StoredRecord<Lease>>> {
         use std::ops::Bound;
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         self.leases
@@ -193,7 +193,7 @@ impl State {
     pub fn events_after(
         &self,
         after: Revision,
-    ) -> Result<impl Iterator<Item = &Arc<Change>>, Gone> {
+    ) -> Result<impl Iterator<Item = &Arc<StateChange>>, Gone> {
         if after < self.meta.forgotten {
             return Err(Gone(after));
         }

@@ -13,14 +13,14 @@ use super::dhcp::without_quorum::BlockedAddress;
 use super::interfaces::NetworkSource;
 use super::table::{ClusterIdentity, Meta};
 use crate::command::RequestId;
-use crate::event::Change;
+use crate::event::StateChange;
 use crate::journal::{Delivery, JournalFile, Receiver, Stream, TailEntry};
 use crate::schema::{self, Corrupt};
 use crate::{
     Agents, Applied, BootReport, DeletedMachine, Discovered, FormerMark, HardwareHealth,
     Identifier, Install, Inventory, Job, JobStatus, JoinToken, Lease, Lifecycle, Lock, Mac,
     MachineClaim, Mark, Member, NodeId, Object, ObjectKind, Output, PoolExit, Pooled, Power,
-    ProviderKeys, Record, Revision, Run, Sha256, Tally, Timeline, Token, UnerasedMachine,
+    ProviderKeys, Revision, Run, Sha256, StoredRecord, Tally, Timeline, Token, UnerasedMachine,
 };
 
 /// The key of a row. Its encoded form begins with a byte for the table, and sorts in the same order as the table.
@@ -109,13 +109,14 @@ pub enum RowKey {
 /// The value of a row.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Row {
+#[serde(rename = "Row")]
+pub enum StateRow {
     /// See [`RowKey::Meta`].
     Meta(Meta),
     /// See [`RowKey::Cluster`].
     Cluster(ClusterIdentity),
     /// See [`RowKey::Member`].
-    Member(Record<Member>),
+    Member(StoredRecord<Member>),
     /// See [`RowKey::Identifier`].
     Identifier(Identifier),
     /// See [`RowKey::JoinToken`].
@@ -123,13 +124,13 @@ pub enum Row {
     /// See [`RowKey::Token`].
     Token(Token),
     /// See [`RowKey::Object`].
-    Object(Box<Record<Object>>),
+    Object(Box<StoredRecord<Object>>),
     /// See [`RowKey::Lease`].
-    Lease(Arc<Record<Lease>>),
+    Lease(Arc<StoredRecord<Lease>>),
     /// See [`RowKey::Report`].
     Report(BootReport),
     /// See [`RowKey::Event`].
-    Event(Arc<Change>),
+    Event(Arc<StateChange>),
     /// See [`RowKey::Remembered`].
     Remembered(Box<Remembered>),
     /// See [`RowKey::Install`].
@@ -195,7 +196,7 @@ pub enum Row {
 pub struct RowWrite {
     /// The encoded [`RowKey`].
     pub key: Vec<u8>,
-    /// The encoded [`Row`].
+    /// The encoded [`StateRow`].
     pub value: Option<Vec<u8>>,
 }
 
@@ -262,7 +263,7 @@ impl RowKey {
     }
 }
 
-impl Row {
+impl StateRow {
     /// The key of this row. For an event it includes `event_position`, its position among the changes of its revision.
     pub fn key(&self, event_position: u32) -> RowKey {
         match self {

@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::audit::journal::Journal;
 use super::budgets::{Budget, Spent};
 use super::claims::ClaimTables;
-use super::deduplication::Memory;
+use super::deduplication::ProposalMemory;
 use super::dhcp::address_pool::{Pools, Reservations};
 use super::dhcp::client_index::ClientIndex;
 use super::dhcp::without_quorum::{BlockedAddress, RemovedNode};
@@ -21,15 +21,15 @@ use super::jobs::JobTables;
 use super::lifecycle::LifecycleTables;
 use super::objects::label_index::LabelIndex;
 use super::power::PowerTable;
-use super::row::{Digest, Row, RowKey, RowWrite};
+use super::row::{Digest, RowKey, RowWrite, StateRow};
 use crate::command::{Actor, RequestId};
-use crate::event::{Action, Change, Subject};
+use crate::event::{ChangeAction, StateChange, Subject};
 use crate::journal::Origin;
 use crate::schema::Corrupt;
 use crate::{
     Applied, BootReport, Identifier, Install, JoinToken, Lease, Lock, Mac, Member, NodeId, Object,
-    ObjectKind, Octets, ProviderKeys, Record, Revision, SealedKey, Sha256, Timeline, Timestamp,
-    Token,
+    ObjectKind, Octets, ProviderKeys, Revision, SealedKey, Sha256, StoredRecord, Timeline,
+    Timestamp, Token,
 };
 
 /// The most events that are kept. Clients that ask for older ones get HTTP 410.
@@ -44,13 +44,13 @@ pub const EVENTS_OCTETS_MAX: usize = 64 << 20;
 pub struct State {
     pub(super) meta: Meta,
     pub(super) cluster: Option<Arc<ClusterIdentity>>,
-    pub(super) members: BTreeMap<NodeId, Arc<Record<Member>>>,
+    pub(super) members: BTreeMap<NodeId, Arc<StoredRecord<Member>>>,
     pub(super) identifiers: BTreeMap<Ipv4Addr, Identifier>,
     pub(super) blocked_addresses: BTreeMap<Ipv4Addr, BlockedAddress>,
     pub(super) join_tokens: BTreeMap<Sha256, JoinToken>,
     pub(super) tokens: BTreeMap<Sha256, Token>,
-    pub(super) objects: BTreeMap<ObjectKind, BTreeMap<String, Arc<Record<Object>>>>,
-    pub(super) leases: BTreeMap<Ipv4Addr, Arc<Record<Lease>>>,
+    pub(super) objects: BTreeMap<ObjectKind, BTreeMap<String, Arc<StoredRecord<Object>>>>,
+    pub(super) leases: BTreeMap<Ipv4Addr, Arc<StoredRecord<Lease>>>,
     pub(super) reports: BTreeMap<Uuid, BootReport>,
     pub(super) installs: BTreeMap<Uuid, Arc<Install>>,
     pub(super) locks: BTreeMap<Uuid, Arc<Lock>>,
@@ -58,7 +58,7 @@ pub struct State {
     pub(super) applied: BTreeMap<ObjectKind, BTreeMap<String, Arc<Applied>>>,
     pub(super) events: VecDeque<Event>,
     events_octets: usize,
-    pub(super) remembered: Memory,
+    pub(super) remembered: ProposalMemory,
     pub(super) journal: Journal,
     pub(super) power: PowerTable,
     pub(super) discovery: DiscoveryTables,
@@ -93,8 +93,8 @@ pub struct State {
     digest: Digest,
     // What the present entry has changed so far.
     pending: Vec<RowWrite>,
-    pub(super) undo: Vec<(RowKey, Option<Row>)>,
-    pub(super) changes: Vec<Arc<Change>>,
+    pub(super) undo: Vec<(RowKey, Option<StateRow>)>,
+    pub(super) changes: Vec<Arc<StateChange>>,
     corrupt: Option<Corrupt>,
 }
 
@@ -144,7 +144,7 @@ pub(super) struct Event {
     /// Its position among the changes of its revision.
     pub position: u32,
     /// The change.
-    pub change: Arc<Change>,
+    pub change: Arc<StateChange>,
     /// The size and digest of its row.
     stored: Stored,
 }
@@ -263,63 +263,72 @@ impl State {
     }
 
     /// Adds a row that was read from the disk to the digest and the budgets.
-    pub(super) fn count_stored(&mut self, row: &Row, stored: Stored) {
+    pub(super) fn count_stored(&mut self, row: &StateRow, stored: Stored) {
         self.digest.add(stored.digest);
         self.spent.charge(Some(row));
     }
 
     /// All rows, in the order of their keys.
     pub fn rows(&self) -> Result<Vec<RowWrite>, Corrupt> {
-        let mut rows = vec![(RowKey::Meta, Row::Meta(self.meta.clone()))];
+        let mut rows = vec![(RowKey::Meta, StateRow::Meta(self.meta.clone()))];
         if let Some(cluster) = &self.cluster {
-            rows.push((RowKey::Cluster, Row::Cluster((**cluster).clone())));
+            rows.push((RowKey::Cluster, StateRow::Cluster((**cluster).clone())));
         }
         let others = self
             .members
             .values()
-            .map(|m| Row::Member((**m).clone()))
-            .chain(self.identifiers.values().cloned().map(Row::Identifier))
-            .chain(self.blocked_addresses().cloned().map(Row::BlockedAddress))
-            .chain(self.join_tokens.values().cloned().map(Row::JoinToken))
-            .chain(self.tokens.values().cloned().map(Row::Token))
+            .map(|m| StateRow::Member((**m).clone()))
+            .chain(self.identifiers.values().cloned().map(StateRow::Identifier))
+            .chain(
+                self.blocked_addresses()
+                    .cloned()
+                    .map(StateRow::BlockedAddress),
+            )
+            .chain(self.join_tokens.values().cloned().map(StateRow::JoinToken))
+            .chain(self.tokens.values().cloned().map(StateRow::Token))
             .chain(
                 self.objects
                     .values()
                     .flat_map(BTreeMap::values)
-                    .map(|o| Row::Object(Box::new((**o).clone()))),
+                    .map(|o| StateRow::Object(Box::new((**o).clone()))),
             )
             .chain(
                 self.leases
                     .values()
-                    .map(|record| Row::Lease(Arc::clone(record))),
+                    .map(|record| StateRow::Lease(Arc::clone(record))),
             )
-            .chain(self.reports.values().cloned().map(Row::Report))
-            .chain(self.installs.values().cloned().map(Row::Install))
-            .chain(self.locks.values().cloned().map(Row::Lock))
-            .chain(self.timelines.values().cloned().map(Row::Timeline))
+            .chain(self.reports.values().cloned().map(StateRow::Report))
+            .chain(self.installs.values().cloned().map(StateRow::Install))
+            .chain(self.locks.values().cloned().map(StateRow::Lock))
+            .chain(self.timelines.values().cloned().map(StateRow::Timeline))
             .chain(
                 self.applied
                     .values()
                     .flat_map(BTreeMap::values)
                     .cloned()
-                    .map(Row::Applied),
+                    .map(StateRow::Applied),
             )
             .chain(self.remembered.rows())
             .chain(self.journal.rows())
-            .chain(self.power.rows.values().cloned().map(Row::Power))
-            .chain(self.power.health.values().cloned().map(Row::Health))
+            .chain(self.power.rows.values().cloned().map(StateRow::Power))
+            .chain(self.power.health.values().cloned().map(StateRow::Health))
             .chain(self.discovery.rows())
             .chain(self.jobs.rows())
             .chain(self.claims.rows())
             .chain(self.lifecycles.rows())
             .chain(self.networks.rows())
-            .chain(self.provider_keys.values().cloned().map(Row::ProviderKeys))
+            .chain(
+                self.provider_keys
+                    .values()
+                    .cloned()
+                    .map(StateRow::ProviderKeys),
+            )
             .map(|row| (row.key(0), row));
         rows.extend(others);
         rows.extend(self.events.iter().map(|event| {
             (
                 RowKey::Event(event.change.revision, event.position),
-                Row::Event(Arc::clone(&event.change)),
+                StateRow::Event(Arc::clone(&event.change)),
             )
         }));
         let mut writes = rows
@@ -356,7 +365,7 @@ impl State {
     }
 
     /// Adds a change. It becomes an event when the whole proposal has been applied.
-    pub(super) fn changed(&mut self, context: Context<'_>, action: Action, subject: Subject) {
+    pub(super) fn changed(&mut self, context: Context<'_>, action: ChangeAction, subject: Subject) {
         // Secrets are removed now, because events are kept longer than the declaration that makes a param secure.
         let subject = match subject {
             Subject::Object(object) => {
@@ -364,7 +373,7 @@ impl State {
             }
             other => other,
         };
-        self.changes.push(Arc::new(Change {
+        self.changes.push(Arc::new(StateChange {
             revision: context.revision,
             at: context.at,
             actor: context.actor.clone(),
@@ -373,11 +382,11 @@ impl State {
         }));
     }
 
-    pub(super) fn record(&mut self, changes: &[Arc<Change>]) {
+    pub(super) fn record(&mut self, changes: &[Arc<StateChange>]) {
         for (change, position) in changes.iter().zip(0u32..) {
             self.put(
                 RowKey::Event(change.revision, position),
-                Some(Row::Event(Arc::clone(change))),
+                Some(StateRow::Event(Arc::clone(change))),
             );
         }
     }
@@ -417,9 +426,9 @@ impl State {
 
     /// Writes or deletes a row. This is the only way to change one: it also updates the tables, the indexes and the
     /// digest, and notes the change for the disk and for a rollback.
-    pub(super) fn put(&mut self, key: RowKey, row: Option<Row>) {
+    pub(super) fn put(&mut self, key: RowKey, row: Option<StateRow>) {
         let encoded = key.encode();
-        let value = match row.as_ref().map(Row::encode).transpose() {
+        let value = match row.as_ref().map(StateRow::encode).transpose() {
             Ok(value) => value,
             Err(problem) => {
                 self.stop(problem);
@@ -461,22 +470,27 @@ impl State {
     }
 
     /// Writes a row into its table and the indexes, or deletes it there. Returns the old row.
-    pub(super) fn index(&mut self, key: &RowKey, row: Option<Row>, stored: Stored) -> Option<Row> {
+    pub(super) fn index(
+        &mut self,
+        key: &RowKey,
+        row: Option<StateRow>,
+        stored: Stored,
+    ) -> Option<StateRow> {
         match (key, row) {
             (RowKey::Object(kind, name), row) => {
                 let new = match row {
-                    Some(Row::Object(record)) => Some(*record),
+                    Some(StateRow::Object(record)) => Some(*record),
                     _ => None,
                 };
                 self.index_object(*kind, name, new)
-                    .map(|record| Row::Object(Box::new(Arc::unwrap_or_clone(record))))
+                    .map(|record| StateRow::Object(Box::new(Arc::unwrap_or_clone(record))))
             }
             (RowKey::Lease(address), row) => {
                 let new = match row {
-                    Some(Row::Lease(record)) => Some(record),
+                    Some(StateRow::Lease(record)) => Some(record),
                     _ => None,
                 };
-                self.index_lease(*address, new).map(Row::Lease)
+                self.index_lease(*address, new).map(StateRow::Lease)
             }
             (RowKey::Event(revision, position), row) => {
                 let place = (*revision, *position);
@@ -486,7 +500,7 @@ impl State {
                 if let Some(old) = &old {
                     self.events_octets = self.events_octets.saturating_sub(old.stored.octets);
                 }
-                if let Some(Row::Event(change)) = row {
+                if let Some(StateRow::Event(change)) = row {
                     self.events_octets = self.events_octets.saturating_add(stored.octets);
                     let event = Event {
                         position: *position,
@@ -495,75 +509,77 @@ impl State {
                     };
                     self.events.insert(at, event);
                 }
-                old.map(|event| Row::Event(event.change))
+                old.map(|event| StateRow::Event(event.change))
             }
             (RowKey::Meta, row) => {
                 let new = match row {
-                    Some(Row::Meta(meta)) => meta,
+                    Some(StateRow::Meta(meta)) => meta,
                     _ => Meta::default(),
                 };
                 let old = std::mem::replace(&mut self.meta, new);
-                (old != Meta::default()).then_some(Row::Meta(old))
+                (old != Meta::default()).then_some(StateRow::Meta(old))
             }
             (RowKey::Cluster, row) => {
                 let new = match row {
-                    Some(Row::Cluster(cluster)) => Some(Arc::new(cluster)),
+                    Some(StateRow::Cluster(cluster)) => Some(Arc::new(cluster)),
                     _ => None,
                 };
                 std::mem::replace(&mut self.cluster, new)
-                    .map(|old| Row::Cluster(Arc::unwrap_or_clone(old)))
+                    .map(|old| StateRow::Cluster(Arc::unwrap_or_clone(old)))
             }
-            (RowKey::Member(id), Some(Row::Member(record))) => self
+            (RowKey::Member(id), Some(StateRow::Member(record))) => self
                 .members
                 .insert(*id, Arc::new(record))
-                .map(|old| Row::Member(Arc::unwrap_or_clone(old))),
+                .map(|old| StateRow::Member(Arc::unwrap_or_clone(old))),
             (RowKey::Member(id), _) => self
                 .members
                 .remove(id)
-                .map(|old| Row::Member(Arc::unwrap_or_clone(old))),
+                .map(|old| StateRow::Member(Arc::unwrap_or_clone(old))),
             (RowKey::BlockedAddress(address), row) => self.index_blocked_address(*address, row),
-            (RowKey::Identifier(address), Some(Row::Identifier(identifier))) => self
+            (RowKey::Identifier(address), Some(StateRow::Identifier(identifier))) => self
                 .identifiers
                 .insert(*address, identifier)
-                .map(Row::Identifier),
+                .map(StateRow::Identifier),
             (RowKey::Identifier(address), _) => {
-                self.identifiers.remove(address).map(Row::Identifier)
+                self.identifiers.remove(address).map(StateRow::Identifier)
             }
-            (RowKey::JoinToken(hash), Some(Row::JoinToken(token))) => {
-                self.join_tokens.insert(*hash, token).map(Row::JoinToken)
+            (RowKey::JoinToken(hash), Some(StateRow::JoinToken(token))) => self
+                .join_tokens
+                .insert(*hash, token)
+                .map(StateRow::JoinToken),
+            (RowKey::JoinToken(hash), _) => self.join_tokens.remove(hash).map(StateRow::JoinToken),
+            (RowKey::Token(hash), Some(StateRow::Token(token))) => {
+                self.tokens.insert(*hash, token).map(StateRow::Token)
             }
-            (RowKey::JoinToken(hash), _) => self.join_tokens.remove(hash).map(Row::JoinToken),
-            (RowKey::Token(hash), Some(Row::Token(token))) => {
-                self.tokens.insert(*hash, token).map(Row::Token)
-            }
-            (RowKey::Token(hash), _) => self.tokens.remove(hash).map(Row::Token),
+            (RowKey::Token(hash), _) => self.tokens.remove(hash).map(StateRow::Token),
             (RowKey::Remembered(request), row) => {
                 let new = match row {
-                    Some(Row::Remembered(remembered)) => Some(*remembered),
+                    Some(StateRow::Remembered(remembered)) => Some(*remembered),
                     _ => None,
                 };
                 self.remembered
                     .index(*request, new, stored.octets)
-                    .map(|old| Row::Remembered(Box::new(old)))
+                    .map(|old| StateRow::Remembered(Box::new(old)))
             }
-            (RowKey::Report(machine), Some(Row::Report(report))) => {
-                self.reports.insert(*machine, report).map(Row::Report)
+            (RowKey::Report(machine), Some(StateRow::Report(report))) => {
+                self.reports.insert(*machine, report).map(StateRow::Report)
             }
-            (RowKey::Report(machine), _) => self.reports.remove(machine).map(Row::Report),
-            (RowKey::Install(machine), Some(Row::Install(install))) => {
-                self.installs.insert(*machine, install).map(Row::Install)
+            (RowKey::Report(machine), _) => self.reports.remove(machine).map(StateRow::Report),
+            (RowKey::Install(machine), Some(StateRow::Install(install))) => self
+                .installs
+                .insert(*machine, install)
+                .map(StateRow::Install),
+            (RowKey::Install(machine), _) => self.installs.remove(machine).map(StateRow::Install),
+            (RowKey::Lock(machine), Some(StateRow::Lock(lock))) => {
+                self.locks.insert(*machine, lock).map(StateRow::Lock)
             }
-            (RowKey::Install(machine), _) => self.installs.remove(machine).map(Row::Install),
-            (RowKey::Lock(machine), Some(Row::Lock(lock))) => {
-                self.locks.insert(*machine, lock).map(Row::Lock)
-            }
-            (RowKey::Lock(machine), _) => self.locks.remove(machine).map(Row::Lock),
+            (RowKey::Lock(machine), _) => self.locks.remove(machine).map(StateRow::Lock),
             (RowKey::Timeline(machine), row) => {
                 let new = match row {
-                    Some(Row::Timeline(timeline)) => Some(timeline),
+                    Some(StateRow::Timeline(timeline)) => Some(timeline),
                     _ => None,
                 };
-                self.index_timeline(*machine, new).map(Row::Timeline)
+                self.index_timeline(*machine, new).map(StateRow::Timeline)
             }
             (
                 RowKey::Tail(..)
@@ -572,13 +588,14 @@ impl State {
                 | RowKey::FormerSecret(_),
                 row,
             ) => self.journal.index(key, row, stored.digest),
-            (RowKey::ProviderKeys(issuer), Some(Row::ProviderKeys(keys))) => self
+            (RowKey::ProviderKeys(issuer), Some(StateRow::ProviderKeys(keys))) => self
                 .provider_keys
                 .insert(issuer.clone(), keys)
-                .map(Row::ProviderKeys),
-            (RowKey::ProviderKeys(issuer), _) => {
-                self.provider_keys.remove(issuer).map(Row::ProviderKeys)
-            }
+                .map(StateRow::ProviderKeys),
+            (RowKey::ProviderKeys(issuer), _) => self
+                .provider_keys
+                .remove(issuer)
+                .map(StateRow::ProviderKeys),
             (RowKey::Lifecycle(_) | RowKey::DeletedMachine(..), row) => {
                 self.lifecycles.index(key, row)
             }
@@ -611,10 +628,10 @@ impl State {
             (RowKey::Applied(kind, key), row) => {
                 let table = self.applied.entry(*kind).or_default();
                 let old = match row {
-                    Some(Row::Applied(applied)) => table.insert(key.clone(), applied),
+                    Some(StateRow::Applied(applied)) => table.insert(key.clone(), applied),
                     _ => table.remove(key),
                 };
-                old.map(Row::Applied)
+                old.map(StateRow::Applied)
             }
         }
     }

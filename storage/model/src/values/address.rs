@@ -57,9 +57,9 @@ fn is_six(text: &str) -> bool {
 }
 
 /// An address, read as people write it.
-struct Written(Ipv4Addr);
+struct WrittenAddress(Ipv4Addr);
 
-impl<'de> Deserialize<'de> for Written {
+impl<'de> Deserialize<'de> for WrittenAddress {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         text(deserializer, parse_address).map(Self)
     }
@@ -76,7 +76,7 @@ fn text<'de, D: Deserializer<'de>, T, E: fmt::Display>(
 /// Deserializes an address.
 pub fn one<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Ipv4Addr, D::Error> {
     if deserializer.is_human_readable() {
-        Written::deserialize(deserializer).map(|written| written.0)
+        WrittenAddress::deserialize(deserializer).map(|written| written.0)
     } else {
         Ipv4Addr::deserialize(deserializer)
     }
@@ -85,7 +85,7 @@ pub fn one<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Ipv4Addr, D::Er
 /// Deserializes an address that may be absent.
 pub fn maybe<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Ipv4Addr>, D::Error> {
     if deserializer.is_human_readable() {
-        let written = Option::<Written>::deserialize(deserializer)?;
+        let written = Option::<WrittenAddress>::deserialize(deserializer)?;
         Ok(written.map(|written| written.0))
     } else {
         Option::deserialize(deserializer)
@@ -95,7 +95,7 @@ pub fn maybe<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Ipv4Ad
 /// Deserializes a list of addresses.
 pub fn addresses<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Ipv4Addr>, D::Error> {
     if deserializer.is_human_readable() {
-        let written = Vec::<Written>::deserialize(deserializer)?;
+        let written = Vec::<WrittenAddress>::deserialize(deserializer)?;
         Ok(written.into_iter().map(|written| written.0).collect())
     } else {
         Vec::deserialize(deserializer)

@@ -2,15 +2,15 @@
 
 use muster_model::access::Rights;
 use muster_model::journal::{Origin, Proof};
-use muster_model::{Actor, Command, Identity, Rejection, Revision, Session, Token};
+use muster_model::{Actor, Command, Identity, Rejection, Revision, SignOnSession, Token};
 use serde_json::json;
 
 use super::{change, delete, eve, put, racks, token};
-use crate::site::{Site, entry};
+use crate::site::{ModelSite, entry};
 
 #[test]
 fn only_a_new_user_with_a_password_gets_the_default_roles() {
-    let mut site = Site::new();
+    let mut site = ModelSite::new();
     site.run(put("settings", json!({"default_roles": ["admin"]})));
     let user = |name| put("user", json!({"name": name, "password_hash": "x"}));
     let viewer = json!({"name": "eve", "password_hash": "x", "roles": ["viewer"]});
@@ -72,7 +72,7 @@ fn a_write_that_was_on_its_way_ends_with_its_token() {
         token: Some(token.id()),
         ..Origin::default()
     }));
-    let result = |site: &Site| {
+    let result = |site: &ModelSite| {
         site.state
             .clone()
             .apply(Revision::new(999, 0), &late)
@@ -101,7 +101,7 @@ fn nobody_signs_on_under_the_name_of_another() {
             changed_secs: None,
         },
         token: Token {
-            session: Some(Session::Provider { id: None }),
+            session: Some(SignOnSession::Provider { id: None }),
             ..token(1, name)
         },
     };
@@ -132,7 +132,7 @@ fn a_put_without_roles_keeps_the_fields_that_go_with_them() {
         json!({"default_roles": [], "site_names": ["a"], "journal": {"audit_days": 2000}}),
     ));
     site.run(put("user", json!({"name": "eve", "disabled": true})));
-    let kept = |site: &Site| {
+    let kept = |site: &ModelSite| {
         (
             site.state.settings().journal.audit_days,
             site.state.user("eve").unwrap().disabled,

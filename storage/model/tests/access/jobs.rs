@@ -6,11 +6,11 @@ use muster_model::{Agents, Arch, Command, Sha256};
 use serde_json::json;
 
 use super::{change, delete, eve, put, racks, role};
-use crate::site::Site;
+use crate::site::ModelSite;
 
 /// The task `hello` includes the template `outer`, and that includes `inner`.
 #[rustfmt::skip]
-fn site() -> Site {
+fn site() -> ModelSite {
     let mut site = racks();
     site.run(put("template", json!({"name": "inner", "contents": ""})));
     site.run(put("template", json!({"name": "outer", "contents": "{% include \"inner\" %}"})));
@@ -30,7 +30,7 @@ fn site() -> Site {
     site
 }
 
-fn order(site: &Site, name: &str, machines: &[&str]) -> Command {
+fn order(site: &ModelSite, name: &str, machines: &[&str]) -> Command {
     let machines = machines
         .iter()
         .map(|it| site.state.machine(it).unwrap().uuid);

@@ -6,14 +6,14 @@ use muster_model::{Command, Sha256, State};
 use serde_json::json;
 
 use super::{change, delete, put, racks};
-use crate::site::Site;
+use crate::site::ModelSite;
 
-fn newest(site: &Site) -> JournalEntry {
+fn newest(site: &ModelSite) -> JournalEntry {
     JournalEntry::decode(&site.state.tail(Audit, 0).next_back().unwrap().stored.0).unwrap()
 }
 
 /// The row of a file with the whole tail.
-fn file(site: &Site) -> JournalFile {
+fn file(site: &ModelSite) -> JournalFile {
     let (first, (last, chain)) = (
         site.state.tail(Audit, 0).next().unwrap(),
         site.state.journal_head(Audit),

@@ -1,7 +1,7 @@
 //! The decision itself, as a table.
 
 use muster_model::access::Verb::{Admin, Delete, Install, Power, Read, Secrets, Use, Write};
-use muster_model::access::{Rights, Scope, Target, Verb};
+use muster_model::access::{AccessTarget, Rights, Scope, Verb};
 use muster_model::{Command, Token};
 use serde_json::json;
 
@@ -10,8 +10,11 @@ use super::{delete, eve, put, racks, role, token};
 #[test]
 fn rules_allow_what_they_name_and_nothing_else() {
     let fixed = racks().state;
-    let [m1, m2] = ["m1", "m2"].map(|name| Target::machine(fixed.machine(name).unwrap()));
-    let (all, any) = (Target::all(Scope::MACHINES), Target::any(Scope::MACHINES));
+    let [m1, m2] = ["m1", "m2"].map(|name| AccessTarget::machine(fixed.machine(name).unwrap()));
+    let (all, any) = (
+        AccessTarget::all(Scope::MACHINES),
+        AccessTarget::any(Scope::MACHINES),
+    );
     #[rustfmt::skip]
     let cases = [
         ("read machines", Read, &m1, true),
@@ -23,9 +26,9 @@ fn rules_allow_what_they_name_and_nothing_else() {
         ("install machines", Write, &m1, false),
         ("write machines", Delete, &m1, false),
         ("write,delete,install,render *", Secrets, &m1, false),
-        ("read *", Secrets, &Target::all(Scope::Backups), false),
+        ("read *", Secrets, &AccessTarget::all(Scope::Backups), false),
         ("admin machines", Secrets, &m1, true),
-        ("admin machines", Admin, &Target::any(Scope::Cluster), false),
+        ("admin machines", Admin, &AccessTarget::any(Scope::Cluster), false),
         ("power machines", Power, &m1, true),
         ("power machines", Write, &m1, false),
         ("write,delete,install,render,secrets *", Power, &m1, false),
@@ -36,7 +39,7 @@ fn rules_allow_what_they_name_and_nothing_else() {
         ("install machines rack=r1", Install, &any, true),
         ("install machines rack=r1", Install, &all, false),
         ("install machines rack=r1 row=a", Install, &m1, false),
-        ("read leases rack=r1", Read, &Target::named(Scope::Leases, "10.0.0.9"), false),
+        ("read leases rack=r1", Read, &AccessTarget::named(Scope::Leases, "10.0.0.9"), false),
         // The value of a label is only ever a text.
         ("read machines rack=*", Read, &m1, false),
         ("read machines rack=r*", Read, &m1, false),
@@ -86,7 +89,7 @@ fn no_role_means_no_right() {
         assert!(Scope::all().all(|scope| {
             Verb::ALL
                 .iter()
-                .all(|verb| !rights.may(*verb, &Target::any(scope)))
+                .all(|verb| !rights.may(*verb, &AccessTarget::any(scope)))
         }));
     }
 }
@@ -112,7 +115,7 @@ fn a_token_may_what_it_and_its_user_may_now() {
         site.run(step.clone());
         let rights = Rights::of_token(&site.state, site.state.tokens().next().unwrap()).unwrap();
         assert_eq!(
-            [Read, Write, Delete].map(|verb| rights.may(verb, &Target::all(Scope::MACHINES))),
+            [Read, Write, Delete].map(|verb| rights.may(verb, &AccessTarget::all(Scope::MACHINES))),
             expected,
             "{step:?}"
         );

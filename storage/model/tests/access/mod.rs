@@ -13,7 +13,7 @@ use muster_model::command::PutMode;
 use muster_model::{Command, ObjectKind, Sha256, Timestamp, Token};
 use serde_json::{Value, json};
 
-use crate::site::Site;
+use crate::site::ModelSite;
 
 fn put(kind: &str, fields: Value) -> Command {
     let object = kind.parse::<ObjectKind>().unwrap().read(fields).unwrap();
@@ -31,7 +31,7 @@ fn delete(kind: &str, key: &str) -> Command {
 }
 
 /// Writes a stored object with these fields replaced.
-fn change(site: &Site, kind: &str, key: &str, fields: Value) -> Command {
+fn change(site: &ModelSite, kind: &str, key: &str, fields: Value) -> Command {
     let mut all = site
         .state
         .object(kind.parse().unwrap(), key)
@@ -52,8 +52,8 @@ fn token(number: u8, user: &str) -> Token {
 }
 
 /// Two racks with a machine each. `m1` has the profile `p1` and the bootenv `b1`, whose template `t1` includes `part1`.
-fn racks() -> Site {
-    let mut site = Site::new();
+fn racks() -> ModelSite {
+    let mut site = ModelSite::new();
     site.run(put("user", json!({"name": "admin", "password_hash": "x"})));
     for n in [1, 2] {
         let [profile, part, template, bootenv, name, rack] =
@@ -97,7 +97,7 @@ fn role(name: &str, text: &str) -> Command {
 }
 
 /// Gives the user `eve` these rules and no others.
-fn eve(site: &mut Site, text: &str) -> Rights {
+fn eve(site: &mut ModelSite, text: &str) -> Rights {
     site.run(role("own", text));
     site.run(put(
         "user",

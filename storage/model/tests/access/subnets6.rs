@@ -1,6 +1,6 @@
 //! Who may read and write IPv6 subnets, and which ones are refused.
 
-use muster_model::access::{Target, Verb};
+use muster_model::access::{AccessTarget, Verb};
 use muster_model::{Command, ObjectKind};
 use serde_json::{Value, json};
 
@@ -29,7 +29,7 @@ fn rules_of_older_versions_read_ipv6_subnets_but_do_not_write_them() {
         ("admin *", true, true),
     ] {
         let rights = eve(&mut site, rules);
-        let may = |verb| rights.may(verb, &Target::all(ObjectKind::Subnet6));
+        let may = |verb| rights.may(verb, &AccessTarget::all(ObjectKind::Subnet6));
         assert_eq!(
             (may(Verb::Read), may(Verb::Write)),
             (reads, writes),

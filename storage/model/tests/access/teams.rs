@@ -5,7 +5,7 @@ use muster_model::command::{JobCommand, JobOrder};
 use serde_json::{Value, json};
 
 use super::{change, delete, eve, put, racks};
-use crate::site::Site;
+use crate::site::ModelSite;
 
 const TEAM: &str = "write,power machines rack=r1; write reservations rack=r1; write expected";
 const NEW_UUID: &str = "6f1c2a9e-3b7d-4c58-9a10-2d4e8b7f5c31";
@@ -15,7 +15,7 @@ fn bmc(address: &str) -> Value {
 }
 
 #[rustfmt::skip]
-fn site() -> Site {
+fn site() -> ModelSite {
     let mut site = racks();
     let theirs = json!({"rack": "r2", "serial": "7XK2Q53"});
     site.run(change(&site, "machine", "m2", json!({"bmc": bmc("10.0.1.2"), "labels": theirs})));
@@ -36,7 +36,7 @@ fn site() -> Site {
     site
 }
 
-fn check(site: &mut Site, cases: Vec<(&str, Command, &str)>) {
+fn check(site: &mut ModelSite, cases: Vec<(&str, Command, &str)>) {
     for (rules, command, expected) in cases {
         let decided = eve(site, rules).check(&site.state, &command);
         let said = decided.map_or_else(|denied| denied.to_string(), |()| "allowed".to_owned());

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use muster_model::command::PutMode;
 use muster_model::{
-    Actor, Command, Entry, Object, Proposal, Remember, RequestId, Revision, Sha256, State,
+    Actor, Command, CommandEntry, Object, Proposal, Remember, RequestId, Revision, Sha256, State,
     Timestamp, schema,
 };
 use samples::{MACHINE, client, samples};
@@ -58,7 +58,7 @@ fn name_of(command: &Command) -> &'static str {
 
 const COMMANDS: usize = 33;
 
-fn entries() -> Vec<(&'static str, Entry)> {
+fn entries() -> Vec<(&'static str, CommandEntry)> {
     samples()
         .into_iter()
         .zip(1u64..)
@@ -72,7 +72,7 @@ fn entries() -> Vec<(&'static str, Entry)> {
                     command,
                 )
             };
-            let entry = Entry {
+            let entry = CommandEntry {
                 at: Timestamp(1_800_000_000_000 + number * 1000),
                 proposals: vec![proposal],
             };
@@ -136,7 +136,7 @@ fn what_schema_2_has_more_has_frozen_entries() {
     };
     let samples = [put, label, release].map(|command| {
         let proposal = Proposal::new(RequestId(Uuid::nil()), Actor("test".into()), command);
-        let entry = Entry {
+        let entry = CommandEntry {
             at: Timestamp(1_800_000_000_000),
             proposals: vec![proposal],
         };

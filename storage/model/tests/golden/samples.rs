@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use muster_model::command::{Bind, DhcpClient, Founding, PutMode, Refounding, Traits};
 use muster_model::{
     Alert, AlertKind, Artifact, ArtifactSettings, Attempt, Bootenv, Class, Command, Condition,
-    InstallPhase, JoinToken, Loader, Loaders, LocalBoot, Mac, Machine, Member, NodeId, Object,
-    ObjectKind, Octets, Param, Platform, Profile, RenderedFile, Reservation, Revision, Sealed,
-    SealedKey, Seen, Settings, Sha256, Status, Step, Subnet, Template, TextOctets, Timestamp,
-    Token, Verdict,
+    InstallPhase, InstallStatus, InstallVerdict, JoinToken, Loader, Loaders, LocalBoot, Mac,
+    Machine, Member, NodeId, Object, ObjectKind, Octets, Param, Platform, Profile, RenderedFile,
+    Reservation, Revision, Sealed, SealedKey, Seen, Settings, Sha256, Subnet, Template, TextOctets,
+    TimelineStep, Timestamp, Token,
 };
 use serde_json::json;
 use uuid::Uuid;
@@ -32,31 +32,31 @@ fn order_install(attempts: Option<u32>) -> (&'static str, Command) {
 }
 
 /// One of each.
-fn steps() -> Vec<Step> {
+fn steps() -> Vec<TimelineStep> {
     let address = [10, 77, 0, 50].into();
     let path = || "lab/vmlinuz".to_owned();
     vec![
-        Step::Offered { address },
-        Step::Bound { address },
-        Step::Loader {
+        TimelineStep::Offered { address },
+        TimelineStep::Bound { address },
+        TimelineStep::Loader {
             name: "snponly.efi".into(),
         },
-        Step::Script {
+        TimelineStep::Script {
             boots: "hold".into(),
             revision: Revision(7),
             attempt: None,
             why: String::new(),
         },
-        Step::Kernel { path: path() },
-        Step::Initrd { path: path() },
-        Step::File { path: path() },
-        Step::Reported,
-        Step::Install {
+        TimelineStep::Kernel { path: path() },
+        TimelineStep::Initrd { path: path() },
+        TimelineStep::File { path: path() },
+        TimelineStep::Reported,
+        TimelineStep::Install {
             phase: InstallPhase::Cancelled,
             why: "admin cancelled it".into(),
         },
-        Step::Stalled,
-        Step::Script {
+        TimelineStep::Stalled,
+        TimelineStep::Script {
             boots: "lab".into(),
             revision: Revision(7),
             attempt: Some(1),
@@ -503,12 +503,12 @@ pub fn samples() -> Vec<(&'static str, Command)> {
             Command::Report {
                 machine: MACHINE,
                 body: "installed".into(),
-                verdict: Some(Verdict {
+                verdict: Some(InstallVerdict {
                     attempt: Attempt {
                         order: order(),
                         number: 1,
                     },
-                    status: Status::Done,
+                    status: InstallStatus::Done,
                 }),
                 node: Some(NodeId(1)),
             },

@@ -28,7 +28,7 @@ fn is_published(world: &World) -> bool {
 #[test]
 fn without_ipv4_the_address_of_the_firmware_counts() {
     let mut world = world();
-    world.saw(A, Step::Bound6 { address: ADDRESS });
+    world.saw(A, TimelineStep::Bound6 { address: ADDRESS });
     assert!(is_published(&world));
     world.order(1);
     world.boot(A);
@@ -39,12 +39,12 @@ fn without_ipv4_the_address_of_the_firmware_counts() {
 fn with_ipv4_an_address_counts_from_its_use_by_an_os_until_the_next_install() {
     let mut world = world();
     let address = [10, 77, 0, 50].into();
-    world.saw(A, Step::Bound { address });
-    world.saw(A, Step::Bound6 { address: ADDRESS });
+    world.saw(A, TimelineStep::Bound { address });
+    world.saw(A, TimelineStep::Bound6 { address: ADDRESS });
     assert!(!is_published(&world));
 
-    world.saw(A, Step::OsBound6 { address: ADDRESS });
-    for boot in [Step::Bound6 { address: ADDRESS }, kernel()] {
+    world.saw(A, TimelineStep::OsBound6 { address: ADDRESS });
+    for boot in [TimelineStep::Bound6 { address: ADDRESS }, kernel()] {
         world.saw(A, boot);
         assert!(is_published(&world));
     }
@@ -58,7 +58,7 @@ fn with_ipv4_an_address_counts_from_its_use_by_an_os_until_the_next_install() {
 /// A machine with IPv4, whose installer has started. Returns the order of the install.
 fn start_install(world: &mut World) -> Revision {
     let address = [10, 77, 0, 50].into();
-    world.saw(A, Step::Bound { address });
+    world.saw(A, TimelineStep::Bound { address });
     let order = world.order(1);
     world.boot(A);
     order
@@ -74,16 +74,16 @@ fn the_request_of_an_installer_confirms_nothing() {
     for has_firmware_asked in [true, false] {
         let mut world = world();
         if has_firmware_asked {
-            world.saw(A, Step::Bound6 { address: ADDRESS });
+            world.saw(A, TimelineStep::Bound6 { address: ADDRESS });
         }
         let order = start_install(&mut world);
-        world.saw(A, Step::OsBound6 { address: ADDRESS });
+        world.saw(A, TimelineStep::OsBound6 { address: ADDRESS });
         assert!(!is_new(&world), "its renewals write nothing");
-        world.report(order, 1, Status::Done);
+        world.report(order, 1, InstallStatus::Done);
         assert!(!is_published(&world));
 
         assert!(is_new(&world));
-        world.saw(A, Step::OsBound6 { address: ADDRESS });
+        world.saw(A, TimelineStep::OsBound6 { address: ADDRESS });
         assert!(is_published(&world));
     }
 }
@@ -91,11 +91,11 @@ fn the_request_of_an_installer_confirms_nothing() {
 #[test]
 fn an_install_over_ipv6_leaves_its_address() {
     let mut world = world();
-    world.saw(A, Step::Bound6 { address: ADDRESS });
+    world.saw(A, TimelineStep::Bound6 { address: ADDRESS });
     let order = start_install(&mut world);
-    world.saw(A, Step::Used6 { address: ADDRESS });
-    world.report(order, 1, Status::Done);
-    world.saw(A, Step::Bound6 { address: ADDRESS });
+    world.saw(A, TimelineStep::Used6 { address: ADDRESS });
+    world.report(order, 1, InstallStatus::Done);
+    world.saw(A, TimelineStep::Bound6 { address: ADDRESS });
     assert!(is_published(&world));
 }
 
@@ -127,9 +127,9 @@ fn a_static_ipv4_address_counts_unless_it_may_be_for_storage() {
         let mut machine = world.state.machine("m1").unwrap().clone();
         machine.params.insert("network".into(), network.clone());
         world.put(Object::Machine(machine));
-        world.saw(A, Step::Bound6 { address: ADDRESS });
+        world.saw(A, TimelineStep::Bound6 { address: ADDRESS });
         assert_eq!(is_published(&world), keeps_record, "{network}");
-        world.saw(A, Step::OsBound6 { address: ADDRESS });
+        world.saw(A, TimelineStep::OsBound6 { address: ADDRESS });
         assert!(is_published(&world), "{network}");
     }
 }

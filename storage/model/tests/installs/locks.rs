@@ -35,7 +35,7 @@ fn a_locked_machine_stays_as_it_is() {
 
 #[test]
 fn of_a_lock_and_an_order_the_first_wins() {
-    let codes = |outcomes: Vec<Outcome>| {
+    let codes = |outcomes: Vec<ProposalOutcome>| {
         let codes = outcomes.into_iter().map(|outcome| code(outcome.result));
         codes.collect::<Vec<_>>()
     };
@@ -66,7 +66,7 @@ fn a_machine_that_is_deleted_leaves_nothing() {
     let mut world = World::new();
     let order = world.order(3);
     world.boot(A);
-    world.report(order, 1, Status::Failed);
+    world.report(order, 1, InstallStatus::Failed);
     world.order(3);
     world.boot(A);
     let delete = Command::Delete {

@@ -5,12 +5,12 @@ use muster_model::event::Subject;
 use muster_model::schema;
 use muster_model::state::{BootClient, BootTarget};
 use muster_model::{
-    Actor, Command, Effect, Entry, Mac, NodeId, Outcome, Proposal, Rejection, RequestId, Revision,
-    State, Timestamp,
+    Actor, Command, CommandEntry, Effect, Mac, NodeId, Proposal, ProposalOutcome, Rejection,
+    RequestId, Revision, State, Timestamp,
 };
 use muster_model::{
-    AlertKind, Artifact, Attempt, Bootenv, FACTS_MAX, Install, InstallPhase, Machine, Object,
-    ObjectKind, Seen, Settings, Sha256, Status, Step, Timeline, Verdict,
+    AlertKind, Artifact, Attempt, Bootenv, FACTS_MAX, Install, InstallPhase, InstallStatus,
+    InstallVerdict, Machine, Object, ObjectKind, Seen, Settings, Sha256, Timeline, TimelineStep,
 };
 use uuid::Uuid;
 
@@ -72,12 +72,12 @@ impl World {
     }
 
     /// All in one entry.
-    fn batch(&mut self, commands: Vec<Command>) -> Vec<Outcome> {
+    fn batch(&mut self, commands: Vec<Command>) -> Vec<ProposalOutcome> {
         self.index += 1;
         let proposals = commands
             .into_iter()
             .map(|command| Proposal::new(RequestId(Uuid::nil()), Actor("tester".into()), command));
-        let entry = Entry {
+        let entry = CommandEntry {
             at: self.now,
             proposals: proposals.collect(),
         };
@@ -127,12 +127,12 @@ impl World {
         }
     }
 
-    fn saw(&mut self, node: NodeId, step: Step) {
+    fn saw(&mut self, node: NodeId, step: TimelineStep) {
         let at = self.now;
         self.saw_at(node, at, step);
     }
 
-    fn saw_at(&mut self, node: NodeId, at: Timestamp, step: Step) {
+    fn saw_at(&mut self, node: NodeId, at: Timestamp, step: TimelineStep) {
         let machine = M1;
         let seen = vec![Seen { machine, at, step }];
         self.propose(Command::Saw { node, seen }).expect("noted");
@@ -164,12 +164,12 @@ impl World {
         install.attempt
     }
 
-    fn report(&mut self, order: Revision, number: u32, status: Status) -> TokenUse {
+    fn report(&mut self, order: Revision, number: u32, status: InstallStatus) -> TokenUse {
         let attempt = Attempt { order, number };
         let report = Command::Report {
             machine: M1,
             body: "said".into(),
-            verdict: Some(Verdict { attempt, status }),
+            verdict: Some(InstallVerdict { attempt, status }),
             node: Some(A),
         };
         match self.propose(report) {
@@ -241,8 +241,8 @@ fn lock(reason: &str) -> Command {
 const UNLOCK: Command = Command::UnlockMachine { machine: M1 };
 const CANCEL: Command = Command::CancelInstall { machine: M1 };
 
-fn kernel() -> Step {
-    Step::Kernel { path: "k".into() }
+fn kernel() -> TimelineStep {
+    TimelineStep::Kernel { path: "k".into() }
 }
 
 fn code(result: Result<Effect, Rejection>) -> &'static str {

@@ -54,15 +54,21 @@ fn a_machine_is_installed_and_boots_its_disk_from_then_on() {
     assert!(matches!(world.target(), BootTarget::Install { .. }));
     assert_eq!(world.install().phase, InstallPhase::Armed);
     assert_eq!(world.boot(A), 1);
-    assert_eq!(world.report(order, 1, Status::Done), TokenUse::Used);
+    assert_eq!(world.report(order, 1, InstallStatus::Done), TokenUse::Used);
     assert_eq!(world.install().phase, InstallPhase::Installed);
     assert_eq!(
         (world.bootenv(), world.target()),
         ("local", BootTarget::Local)
     );
     // The answer may have been lost: it says so again, to another node.
-    assert_eq!(world.report(order, 1, Status::Done), TokenUse::Repeated);
-    assert_eq!(world.report(order, 1, Status::Failed), TokenUse::Spent);
+    assert_eq!(
+        world.report(order, 1, InstallStatus::Done),
+        TokenUse::Repeated
+    );
+    assert_eq!(
+        world.report(order, 1, InstallStatus::Failed),
+        TokenUse::Spent
+    );
     assert_eq!(world.install().phase, InstallPhase::Installed);
     assert!(world.told.is_empty(), "{:?}", world.told);
 }
@@ -72,11 +78,17 @@ fn a_machine_that_says_that_it_failed_boots_its_disk() {
     let mut world = World::new();
     let order = world.order(3);
     world.boot(A);
-    assert_eq!(world.report(order, 1, Status::Failed), TokenUse::Used);
+    assert_eq!(
+        world.report(order, 1, InstallStatus::Failed),
+        TokenUse::Used
+    );
     assert_eq!(world.install().phase, InstallPhase::Failed);
     assert_eq!(world.target(), BootTarget::Local);
-    assert_eq!(world.report(order, 1, Status::Failed), TokenUse::Repeated);
-    assert_eq!(world.report(order, 1, Status::Done), TokenUse::Spent);
+    assert_eq!(
+        world.report(order, 1, InstallStatus::Failed),
+        TokenUse::Repeated
+    );
+    assert_eq!(world.report(order, 1, InstallStatus::Done), TokenUse::Spent);
     assert_eq!(world.told, ["install_failed"]);
 }
 
@@ -101,27 +113,27 @@ fn tokens_of_other_attempts_and_orders_do_nothing() {
     let mut world = World::new();
     let first = world.order(3);
     // None is open yet.
-    assert_eq!(world.report(first, 0, Status::Done), TokenUse::Spent);
-    assert_eq!(world.report(first, 1, Status::Done), TokenUse::Spent);
+    assert_eq!(world.report(first, 0, InstallStatus::Done), TokenUse::Spent);
+    assert_eq!(world.report(first, 1, InstallStatus::Done), TokenUse::Spent);
     assert_eq!((world.boot(A), world.boot(B)), (1, 2));
     let admits = |world: &World, order, number| world.state.admits(M1, Attempt { order, number });
     for (number, good) in [(1, false), (2, true), (3, false)] {
         assert_eq!(admits(&world, first, number), good, "{number}");
     }
-    assert_eq!(world.report(first, 1, Status::Done), TokenUse::Spent);
-    assert_eq!(world.report(first, 3, Status::Done), TokenUse::Spent);
+    assert_eq!(world.report(first, 1, InstallStatus::Done), TokenUse::Spent);
+    assert_eq!(world.report(first, 3, InstallStatus::Done), TokenUse::Spent);
     assert_eq!(world.install().phase, InstallPhase::Open);
 
     world.propose(CANCEL).unwrap();
     assert!(!admits(&world, first, 2));
-    assert_eq!(world.report(first, 2, Status::Done), TokenUse::Spent);
+    assert_eq!(world.report(first, 2, InstallStatus::Done), TokenUse::Spent);
     assert_eq!(world.install().phase, InstallPhase::Cancelled);
 
     let second = world.order(3);
     assert_eq!((world.boot(A), world.boot(A)), (1, 2));
-    assert_eq!(world.report(first, 2, Status::Done), TokenUse::Spent);
+    assert_eq!(world.report(first, 2, InstallStatus::Done), TokenUse::Spent);
     assert_eq!(world.install().phase, InstallPhase::Open);
-    assert_eq!(world.report(second, 2, Status::Done), TokenUse::Used);
+    assert_eq!(world.report(second, 2, InstallStatus::Done), TokenUse::Used);
 }
 
 #[test]
@@ -133,7 +145,7 @@ fn an_attempt_is_used_up_by_its_kernel_and_by_nothing_else() {
         world.pass(secs);
         assert_eq!(world.open(node).attempt, 1, "after {secs} s");
     }
-    let initrd = Step::Initrd { path: "k".into() };
+    let initrd = TimelineStep::Initrd { path: "k".into() };
     world.saw(B, initrd);
     assert_eq!(world.open(A).attempt, 1);
     world.saw(B, kernel());
@@ -165,7 +177,7 @@ fn one_boot_more_than_the_attempts_breaks_the_loop() {
     assert_eq!(world.told, ["install_failed"]);
     assert_eq!(world.boot(B), 0);
     assert_eq!(world.told.len(), 1);
-    assert_eq!(world.report(order, 2, Status::Done), TokenUse::Spent);
+    assert_eq!(world.report(order, 2, InstallStatus::Done), TokenUse::Spent);
     let stale = open_as(world.install(), B);
     assert_eq!(code(world.propose(stale)), "conflict");
 }
@@ -228,7 +240,7 @@ fn a_bundle_that_is_applied_again_does_not_install_again() {
     let mut world = World::new();
     let order = world.order(3);
     world.boot(A);
-    world.report(order, 1, Status::Done);
+    world.report(order, 1, InstallStatus::Done);
     world.put(machine("deb"));
     assert_eq!(world.bootenv(), "deb");
     assert_eq!(world.target(), BootTarget::Local);

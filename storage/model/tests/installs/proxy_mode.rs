@@ -54,8 +54,8 @@ fn last_wait(world: &World) -> Option<String> {
     ask(world, |state| Some(state.last_wait(M1)?.0.to_owned()))
 }
 
-fn wait(why: &str) -> Step {
-    Step::Script {
+fn wait(why: &str) -> TimelineStep {
+    TimelineStep::Script {
         boots: "hold".into(),
         revision: Revision(0),
         attempt: None,
@@ -133,7 +133,7 @@ fn the_last_reason_counts_until_the_machine_comes_further() {
         assert_eq!(last_wait(&world).as_deref(), Some(why));
         assert_eq!(world.timeline().facts.len(), facts);
     }
-    for (step, why) in [(Step::ProxyOffered, Some("two")), (kernel(), None)] {
+    for (step, why) in [(TimelineStep::ProxyOffered, Some("two")), (kernel(), None)] {
         world.pass(10);
         world.saw(A, step);
         assert_eq!(last_wait(&world).as_deref(), why);

@@ -7,15 +7,15 @@ fn facts_are_kept_apart_and_joined_by_machine() {
     let mut world = World::new();
     world.order(3);
     let address = [10, 77, 0, 50].into();
-    world.saw(A, Step::Offered { address });
-    world.saw(B, Step::Bound { address });
+    world.saw(A, TimelineStep::Offered { address });
+    world.saw(B, TimelineStep::Bound { address });
     let loader = "snponly.efi".to_owned();
-    world.saw(A, Step::Loader { name: loader });
+    world.saw(A, TimelineStep::Loader { name: loader });
     world.open(B);
     world.open(B);
     world.saw(A, kernel());
     let order = world.install().order;
-    world.report(order, 1, Status::Done);
+    world.report(order, 1, InstallStatus::Done);
     let told: Vec<_> = world
         .timeline()
         .facts
@@ -25,15 +25,15 @@ fn facts_are_kept_apart_and_joined_by_machine() {
     assert_eq!(told.len(), 7, "{told:#?}");
     assert!(matches!(
         &told[3],
-        (Some(B), 2, Step::Script { boots, attempt: Some(1), .. }) if boots == "deb"
+        (Some(B), 2, TimelineStep::Script { boots, attempt: Some(1), .. }) if boots == "deb"
     ));
-    assert!(matches!(&told[5], (Some(A), 1, Step::Reported)));
+    assert!(matches!(&told[5], (Some(A), 1, TimelineStep::Reported)));
     assert!(matches!(
         &told[6],
         (
             Some(A),
             1,
-            Step::Install {
+            TimelineStep::Install {
                 phase: InstallPhase::Installed,
                 ..
             }
@@ -46,11 +46,11 @@ fn the_last_facts_are_kept() {
     let mut world = World::new();
     for last in 0..=255 {
         let address = [10, 77, 0, last].into();
-        world.saw(A, Step::Bound { address });
+        world.saw(A, TimelineStep::Bound { address });
     }
     let facts = &world.timeline().facts;
     assert_eq!(facts.len(), FACTS_MAX);
-    let last = Step::Bound {
+    let last = TimelineStep::Bound {
         address: [10, 77, 0, 255].into(),
     };
     assert_eq!(facts.last().unwrap().step, last);
@@ -66,8 +66,8 @@ fn the_last_facts_are_kept() {
     );
 }
 
-fn script(boots: &str) -> Step {
-    Step::Script {
+fn script(boots: &str) -> TimelineStep {
+    TimelineStep::Script {
         boots: boots.into(),
         revision: Revision(0),
         attempt: None,
@@ -95,7 +95,7 @@ fn a_boot_that_comes_to_nothing_is_told_of_once() {
     world.saw(B, script("live"));
     world.pass(1);
     assert_eq!(world.stalled(), 1);
-    world.saw(B, Step::Initrd { path: "k".into() });
+    world.saw(B, TimelineStep::Initrd { path: "k".into() });
     assert_eq!(world.stalled(), 0);
     world.pass(STALL);
     assert_eq!(world.stalled(), 1);
@@ -115,14 +115,14 @@ fn a_boot_that_comes_to_nothing_is_told_of_once() {
     assert_eq!(world.told.len(), 1);
 }
 
-fn loader() -> Step {
-    Step::Loader {
+fn loader() -> TimelineStep {
+    TimelineStep::Loader {
         name: "snponly.efi".into(),
     }
 }
 
-fn bound() -> Step {
-    Step::Bound {
+fn bound() -> TimelineStep {
+    TimelineStep::Bound {
         address: [10, 77, 0, 50].into(),
     }
 }
@@ -267,7 +267,7 @@ fn an_install_is_under_way_until_it_has_ended() {
     world.tell_stalled(B);
     assert_eq!(world.told, ["boot_stalled"]);
     // It was only slow.
-    assert_eq!(world.report(order, 1, Status::Done), TokenUse::Used);
+    assert_eq!(world.report(order, 1, InstallStatus::Done), TokenUse::Used);
     world.pass(10_000);
     assert_eq!(world.stalled(), 0);
     let off = Settings {

@@ -17,7 +17,7 @@ const ADDRESS: &str = "10.0.1.1";
 /// The password on the label. A password is one byte here.
 const LABEL: u8 = 1;
 
-struct Site {
+struct BmcPasswordSite {
     world: World,
     machine: Uuid,
     /// The password that the BMC has.
@@ -36,7 +36,7 @@ fn text_of(kept: &KeptPassword) -> u8 {
     kept.sealed().unwrap().octets.0[0]
 }
 
-impl Site {
+impl BmcPasswordSite {
     fn new() -> Self {
         let (world, machine) = world();
         let mut site = Self {
@@ -140,7 +140,7 @@ impl Site {
 #[test]
 fn no_history_loses_the_password_of_a_bmc() {
     for seed in 0..200 {
-        let (mut site, mut chance) = (Site::new(), Chance(seed));
+        let (mut site, mut chance) = (BmcPasswordSite::new(), Chance(seed));
         for step in 0..30 {
             match chance.below(6) {
                 0 | 1 => site.rotate(chance.of(&[0, 1, 2, 3, 4])),
@@ -166,7 +166,7 @@ fn no_history_loses_the_password_of_a_bmc() {
 
 #[test]
 fn the_label_does_not_replace_a_password_that_works() {
-    let mut site = Site::new();
+    let mut site = BmcPasswordSite::new();
     site.real = site.make_up();
     site.give(site.real);
     site.log_in();
@@ -177,7 +177,7 @@ fn the_label_does_not_replace_a_password_that_works() {
 
 #[test]
 fn a_deleted_machine_keeps_its_generated_password() {
-    let mut site = Site::new();
+    let mut site = BmcPasswordSite::new();
     site.rotate(4);
     site.world.delete_machine("m1");
     let deleted = site.world.state.deleted_machines().next().unwrap();
@@ -192,7 +192,7 @@ fn a_deleted_machine_keeps_its_generated_password() {
 #[test]
 fn a_machine_that_comes_back_gets_its_password_only_with_its_labels() {
     for (labels, gets_it) in [(json!({}), true), (json!({"team": "other"}), false)] {
-        let mut site = Site::new();
+        let mut site = BmcPasswordSite::new();
         site.rotate(4);
         site.world.delete_machine("m1");
         let machine = json!({"name": "m1", "uuid": site.machine, "macs": [mac(1)], "labels": labels, "bmc": bmc_with(LABEL)});
@@ -203,9 +203,9 @@ fn a_machine_that_comes_back_gets_its_password_only_with_its_labels() {
 
 #[test]
 fn an_account_that_two_machines_share_keeps_its_password() {
-    let Site {
+    let BmcPasswordSite {
         mut world, machine, ..
-    } = Site::new();
+    } = BmcPasswordSite::new();
     let mut sibling = json!({"name": "m2", "macs": [mac(2)], "bmc": bmc("https://10.0.1.1/redfish/v1/Systems/2")});
     world.put("machine", sibling.clone());
     world.refuses(change(machine, json!("new_password")), "a user of its own");
@@ -217,7 +217,7 @@ fn an_account_that_two_machines_share_keeps_its_password() {
 
 #[test]
 fn after_a_refusal_one_node_tries_again_and_after_two_none_for_a_minute() {
-    let mut site = Site::new();
+    let mut site = BmcPasswordSite::new();
     let (machine, at) = (site.machine, site.world.now);
     let refusal = |refused_before| LoginOutcome {
         at,
@@ -226,7 +226,7 @@ fn after_a_refusal_one_node_tries_again_and_after_two_none_for_a_minute() {
         refused: 1,
         refused_before,
     };
-    let reserve = |site: &Site| PowerCommand::ReserveLogins {
+    let reserve = |site: &BmcPasswordSite| PowerCommand::ReserveLogins {
         machine,
         known: site
             .world

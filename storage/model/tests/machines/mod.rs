@@ -28,7 +28,7 @@ use muster_model::{
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::site::{Site, entry, member};
+use crate::site::{ModelSite, entry, member};
 
 const DAY: u64 = 24 * 3600;
 
@@ -48,7 +48,7 @@ impl World {
     }
 
     fn with_schema(schema: u16) -> Self {
-        let Site { state, index, .. } = Site::founded(member(1, schema), 1);
+        let ModelSite { state, index, .. } = ModelSite::founded(member(1, schema), 1);
         let mut world = Self {
             now: state.time(),
             state,

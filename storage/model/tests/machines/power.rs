@@ -6,7 +6,8 @@ use muster_model::command::{Claimant, PowerCommand};
 use muster_model::event::Subject;
 use muster_model::journal::Body;
 use muster_model::{
-    Batch, BmcIdentity, Command, NodeId, PowerAction, PowerOrder, PowerPhase, PowerStep, Seen, Step,
+    Batch, BmcIdentity, Command, NodeId, PowerAction, PowerOrder, PowerPhase, PowerStep, Seen,
+    TimelineStep,
 };
 use serde_json::json;
 use uuid::Uuid;
@@ -363,7 +364,7 @@ fn a_stall_cycles_nothing_after_the_kernel() {
             node,
         });
         if has_kernel {
-            let (at, step) = (world.now, Step::Kernel { path: "k".into() });
+            let (at, step) = (world.now, TimelineStep::Kernel { path: "k".into() });
             world.run(Command::Saw {
                 node,
                 seen: vec![Seen { machine, at, step }],

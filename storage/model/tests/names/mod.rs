@@ -8,12 +8,12 @@ mod walk;
 use std::fmt::Write as _;
 
 use muster_model::journal::JournalEntry;
-use muster_model::state::Row;
-use muster_model::{Command, Entry, Timestamp, schema};
+use muster_model::state::StateRow;
+use muster_model::{Command, CommandEntry, Timestamp, schema};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use used::{Used, used_in};
-use walk::{Names, names_in};
+use walk::{TypeNames, names_in};
 
 /// As in `src/schema/names`: a type or a variant, and what is in it.
 const RELEASED: [&str; 9] = [
@@ -29,15 +29,15 @@ const RELEASED: [&str; 9] = [
 ];
 
 /// Everything that an entry or a row can hold.
-fn stored() -> Names {
-    let mut names = names_in::<Entry>();
-    names.extend(names_in::<Row>());
+fn stored() -> TypeNames {
+    let mut names = names_in::<CommandEntry>();
+    names.extend(names_in::<StateRow>());
     names.extend(names_in::<JournalEntry>());
     names
 }
 
 /// Names that no released version knows, by what they are in.
-fn new() -> Names {
+fn new() -> TypeNames {
     let mut new = stored();
     for line in RELEASED.iter().flat_map(|list| list.lines()) {
         // A type without members is never read by its name. Only the samples show that it is listed.
@@ -75,8 +75,8 @@ fn kept<T: DeserializeOwned + Serialize + PartialEq>(sample: &str, schema: u16) 
 fn what_is_new_has_a_sample() {
     let samples = include_str!("new.jsonl").lines().flat_map(|sample| {
         let used = kept::<Command>(sample, schema::CURRENT)
-            .or_else(|| kept::<Row>(sample, schema::CURRENT))
-            .or_else(|| kept::<Entry>(sample, schema::CURRENT))
+            .or_else(|| kept::<StateRow>(sample, schema::CURRENT))
+            .or_else(|| kept::<CommandEntry>(sample, schema::CURRENT))
             .or_else(|| kept::<JournalEntry>(sample, schema::CURRENT));
         used.unwrap_or_else(|| panic!("no command or row that is new: {sample}"))
     });
@@ -109,8 +109,9 @@ fn stored_form(sample: &str, bytes: &[u8]) -> (bool, Vec<u8>) {
     if let Ok(entry) = command.or_else(|_| serde_json::from_str(sample)) {
         let is_read = schema::decode_entry(bytes).is_ok_and(|read| read == entry);
         (is_read, schema::encode_entry(&entry).unwrap())
-    } else if let Ok(row) = serde_json::from_str::<Row>(sample) {
-        let is_read = Row::decode(&row.key(0).encode(), bytes).is_ok_and(|(_, read)| read == row);
+    } else if let Ok(row) = serde_json::from_str::<StateRow>(sample) {
+        let is_read =
+            StateRow::decode(&row.key(0).encode(), bytes).is_ok_and(|(_, read)| read == row);
         (is_read, row.encode().unwrap())
     } else {
         let entry: JournalEntry = serde_json::from_str(sample).expect(sample);

@@ -13,11 +13,11 @@ use serde::de::{
 use serde::forward_to_deserialize_any;
 
 /// What is in each type, and as `TYPE.VARIANT` in each variant that has fields.
-pub type Names = BTreeMap<String, Vec<&'static str>>;
+pub type TypeNames = BTreeMap<String, Vec<&'static str>>;
 
 /// The names of everything that `T` can hold.
-pub fn names_in<'de, T: Deserialize<'de>>() -> Names {
-    let known = RefCell::new(Known::default());
+pub fn names_in<'de, T: Deserialize<'de>>() -> TypeNames {
+    let known = RefCell::new(KnownNames::default());
     loop {
         known.borrow_mut().path.clear();
         let _ = T::deserialize(Walk { known: &known });
@@ -31,14 +31,14 @@ pub fn names_in<'de, T: Deserialize<'de>>() -> Names {
 }
 
 #[derive(Default)]
-struct Known {
-    names: Names,
+struct KnownNames {
+    names: TypeNames,
     done: BTreeSet<(String, &'static str)>,
     /// What is new on the way to where the walk is.
     path: Vec<(String, &'static str)>,
 }
 
-impl Known {
+impl KnownNames {
     /// Which member to look into.
     fn choose(&mut self, of: &str, members: &'static [&'static str]) -> Option<&'static str> {
         self.names.insert(of.to_owned(), members.to_vec());
@@ -53,7 +53,7 @@ impl Known {
 
 #[derive(Clone, Copy)]
 struct Walk<'a> {
-    known: &'a RefCell<Known>,
+    known: &'a RefCell<KnownNames>,
 }
 
 impl Walk<'_> {

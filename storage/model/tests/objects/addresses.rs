@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn subnets_do_not_overlap_and_hold_their_pools() {
-    let mut log = Log::default();
+    let mut log = ObjectLog::default();
     log.apply(subnet("a", "10.0.0.0/24", &["10.0.0.10-10.0.0.20"]));
     for (cidr, pools, expected) in [
         ("10.0.0.0/16", &[][..], "conflict"),
@@ -50,7 +50,7 @@ fn subnets_do_not_overlap_and_hold_their_pools() {
 
 #[test]
 fn classes_have_names_and_pools_of_their_own() {
-    let mut log = Log::default();
+    let mut log = ObjectLog::default();
     let rows = [
         (
             json!([{"name": "a", "pools": ["10.0.0.20-10.0.0.29"]}, {"name": "b"}]),
@@ -80,7 +80,7 @@ fn classes_have_names_and_pools_of_their_own() {
 
 #[test]
 fn a_reservation_has_one_owner() {
-    let mut log = Log::default();
+    let mut log = ObjectLog::default();
     let reservation = |mac, client_id, machine| {
         Object::Reservation(Reservation {
             address: [10, 0, 0, 9].into(),

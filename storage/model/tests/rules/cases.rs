@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 /// A write, so many seconds after the one before.
-pub struct Case {
+pub struct RuleCase {
     pub after: u64,
     pub if_match: Option<u64>,
     /// The user who sends it, and how they logged in. Without one it is `admin`.
@@ -14,8 +14,8 @@ pub struct Case {
     pub command: Value,
 }
 
-pub fn case(after: u64, command: Value) -> Case {
-    Case {
+pub fn case(after: u64, command: Value) -> RuleCase {
+    RuleCase {
         after,
         if_match: None,
         by: None,
@@ -89,10 +89,10 @@ fn machine(number: u8, more: Value) -> Value {
 }
 
 /// In an order in which they tell most.
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RuleCase> {
     let now = [founding()].into_iter().chain(addresses()).chain(leases());
     let now = now.chain(machines()).chain(installs()).chain(texts());
-    let mut cases: Vec<Case> = now.map(|command| case(1, command)).collect();
+    let mut cases: Vec<RuleCase> = now.map(|command| case(1, command)).collect();
     cases.extend(conditions());
     cases.extend(time_passes());
     cases
@@ -396,7 +396,7 @@ fn texts() -> Vec<Value> {
 }
 
 /// What only holds at a revision.
-fn conditions() -> Vec<Case> {
+fn conditions() -> Vec<RuleCase> {
     let machine = || machine(0x50, json!({"labels": {"a": "b"}}));
     let label = json!({"label_machine": {"machine": uuid(0x50), "set": {"a": "c"}, "remove": []}});
     let lock = json!({"lock_machine": {"machine": uuid(0x50), "reason": "x"}});
@@ -419,7 +419,7 @@ fn conditions() -> Vec<Case> {
         .into_iter()
         .chain([(3, end.clone()), (0, end), (5, delete("machine", "m80"))]);
     let cases = cases.into_iter().chain(more);
-    let case = |(revision, command)| Case {
+    let case = |(revision, command)| RuleCase {
         if_match: Some(revision),
         ..case(1, command)
     };
@@ -427,7 +427,7 @@ fn conditions() -> Vec<Case> {
 }
 
 /// Leases end, and what was held for somebody is free.
-fn time_passes() -> Vec<Case> {
+fn time_passes() -> Vec<RuleCase> {
     let expire = || json!("expire");
     let hour = 3600;
     let cases = [

@@ -3,7 +3,9 @@
 
 use serde_json::{Value, json};
 
-use super::cases::{Case, artifact, bind, case, client, delete, founding, mac, put, release, uuid};
+use super::cases::{
+    RuleCase, artifact, bind, case, client, delete, founding, mac, put, release, uuid,
+};
 
 /// Numbers that look random, the same everywhere (Steele and others, SplitMix64).
 pub struct Chance(pub u64);
@@ -27,7 +29,7 @@ impl Chance {
 }
 
 /// So many writes.
-pub fn log(seed: u64, length: usize) -> Vec<Case> {
+pub fn log(seed: u64, length: usize) -> Vec<RuleCase> {
     let mut chance = Chance(seed);
     let mut cases = vec![
         case(1, founding()),

@@ -10,15 +10,15 @@ use std::collections::BTreeSet;
 use std::fs::File;
 
 use flate2::read::GzDecoder;
-use muster_model::state::Row;
+use muster_model::state::StateRow;
 use muster_model::{Sha256, State};
 
 fn checksum(state: &State) -> String {
     let mut bytes = Vec::new();
     for row in state.rows().unwrap() {
         let value = row.value.unwrap();
-        let (_, decoded) = Row::decode(&row.key, &value).unwrap();
-        if !matches!(decoded, Row::Event(_) | Row::Member(_)) {
+        let (_, decoded) = StateRow::decode(&row.key, &value).unwrap();
+        if !matches!(decoded, StateRow::Event(_) | StateRow::Member(_)) {
             bytes.extend(row.key.into_iter().chain(value));
         }
     }

@@ -17,9 +17,9 @@ mod schema_9;
 
 use std::fmt::Write as _;
 
-use cases::Case;
+use cases::RuleCase;
 use muster_model::state::Budget;
-use muster_model::{Actor, Entry, Proposal, RequestId, Revision, Sha256, State, Timestamp};
+use muster_model::{Actor, CommandEntry, Proposal, RequestId, Revision, Sha256, State, Timestamp};
 use serde_json::{Value, from_value, json};
 use uuid::Uuid;
 
@@ -51,7 +51,7 @@ fn completed(state: &State, mut command: Value) -> Value {
 }
 
 /// Applies an entry. Returns what came of it, and the digest of all rows.
-fn apply(state: &mut State, entry: &Entry) -> String {
+fn apply(state: &mut State, entry: &CommandEntry) -> String {
     let revision = Revision::new(state.revision().log_index() + 1, 0);
     let outcomes = state.apply(revision, entry);
     state.take_rows().expect("rows");
@@ -65,7 +65,7 @@ fn apply(state: &mut State, entry: &Entry) -> String {
 
 /// Applies a log to an empty state. Returns the result of every so many entries and of the last one, and what the log has
 /// spent of each budget. No row says that, but it decides when a write is refused.
-fn results(cases: Vec<Case>, stride: usize) -> String {
+fn results(cases: Vec<RuleCase>, stride: usize) -> String {
     let (mut state, mut at) = (State::default(), BEGIN);
     let (mut told, last) = (String::new(), cases.len());
     for (case, number) in cases.into_iter().zip(1..) {
@@ -82,7 +82,7 @@ fn results(cases: Vec<Case>, stride: usize) -> String {
                 command.unwrap_or_else(|why| panic!("entry {number}: {why}")),
             )
         }];
-        let result = apply(&mut state, &Entry { at, proposals });
+        let result = apply(&mut state, &CommandEntry { at, proposals });
         if number % stride == 0 || number == last {
             writeln!(told, "{number} {result}").unwrap();
         }
@@ -101,8 +101,8 @@ fn for_each_budget(title: &str, number: impl Fn(Budget) -> u64) -> String {
 }
 
 /// The same log without the templates that fill the history. They take minutes in a build that is not optimised.
-fn with_small_templates(mut cases: Vec<Case>) -> Vec<Case> {
-    for Case { command, .. } in &mut cases {
+fn with_small_templates(mut cases: Vec<RuleCase>) -> Vec<RuleCase> {
+    for RuleCase { command, .. } in &mut cases {
         if let Some(contents) = command.pointer_mut("/put/object/template/contents") {
             *contents = "small".into();
         }

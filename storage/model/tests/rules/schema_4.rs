@@ -2,7 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::cases::{Case, artifact, bind, case, client, delete, founding, mac, put, release, uuid};
+use super::cases::{
+    RuleCase, artifact, bind, case, client, delete, founding, mac, put, release, uuid,
+};
 use super::chance::Chance;
 
 const ISSUER: &str = "https://id.example.org";
@@ -12,7 +14,7 @@ fn hash(number: u8) -> String {
 }
 
 /// Each of these commands once.
-pub fn tour() -> Vec<Case> {
+pub fn tour() -> Vec<RuleCase> {
     let lab = "10.77.0.50";
     let commands = [
         founding(),
@@ -32,7 +34,7 @@ pub fn tour() -> Vec<Case> {
         json!({"add_token": {"hash": hash(1), "user": "bob", "expires_at": u64::MAX}}),
         bind(&client(1), lab),
     ];
-    let mut cases: Vec<Case> = commands.map(|command| case(1, command)).into();
+    let mut cases: Vec<RuleCase> = commands.map(|command| case(1, command)).into();
     cases.extend((0..KINDS).map(|kind| case(1, command(kind, |_| 0))));
     cases.push(case(1, release(&client(1), lab)));
     cases.extend((0..KINDS).map(|kind| case(1, command(kind, |_| 0))));
@@ -43,7 +45,7 @@ pub fn tour() -> Vec<Case> {
 }
 
 /// A log of everyday writes, followed by as many new ones in which some of the first ones come again.
-pub fn mixed(mut log: Vec<Case>) -> Vec<Case> {
+pub fn mixed(mut log: Vec<RuleCase>) -> Vec<RuleCase> {
     let mut chance = Chance(log.len() as u64);
     for _ in 0..log.len() {
         let command = match chance.below(KINDS + 10) {
@@ -69,7 +71,7 @@ pub fn mixed(mut log: Vec<Case>) -> Vec<Case> {
             )),
         ]);
         let after = chance.of(&[0, 1, 1, 60, 5000]);
-        log.push(Case {
+        log.push(RuleCase {
             by,
             ..case(after, command)
         });

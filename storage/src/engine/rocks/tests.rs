@@ -2,7 +2,7 @@
 
 use super::*;
 
-pub fn log_contract(log: &dyn Log) {
+pub fn log_contract(log: &dyn LogEngine) {
     assert_eq!(log.bounds().unwrap(), None);
     let entry = |index: u64| (index, vec![u8::try_from(index % 251).unwrap(); 100]);
     log.append(&(5..15).map(entry).collect::<Vec<_>>(), None)

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use backon::{BackoffBuilder as _, ExponentialBuilder};
 use metrics::{counter, describe_counter, describe_gauge, gauge};
-use muster_bmc::order::Controller as _;
-use muster_bmc::{Session, Sol, Target};
+use muster_bmc::order::BmcControl as _;
+use muster_bmc::{BmcSession, BmcTarget, Sol};
 use muster_raft::Cluster;
 use muster_storage::model::{Bmc, BmcCause, BmcIdentity, BmcProblem};
 use muster_types::values::Time;
@@ -53,7 +53,7 @@ pub fn describe_metrics() {
 }
 
 /// The connection to one console, through all attempts.
-pub struct Connection {
+pub struct ConsoleConnection {
     pub cluster: Cluster,
     pub recordings: Arc<Mutex<Recordings>>,
     pub id: ConsoleId,
@@ -73,7 +73,7 @@ pub struct ConnectionStatus {
     pub is_in_login_pause: bool,
 }
 
-impl Connection {
+impl ConsoleConnection {
     /// Runs until it is stopped.
     pub async fn run(self: Arc<Self>) {
         let mut evict = self.recordings.lock().is_held(self.id);
@@ -139,7 +139,7 @@ impl Connection {
     }
 
     /// Checks, as a power action does, that the BMC at this address belongs to this machine.
-    async fn checked_target(&self) -> Result<(Target, BmcIdentity), BmcProblem> {
+    async fn checked_target(&self) -> Result<(BmcTarget, BmcIdentity), BmcProblem> {
         let found = self.cluster.read(|state| {
             let machine = state.machine_with_uuid(self.id.machine);
             let machine = machine.filter(|machine| machine.bmc.as_deref() == Some(&self.bmc))?;
@@ -160,7 +160,7 @@ impl Connection {
             let why = "the BMC has not answered yet; see `muster machines power status`";
             return Err(failed(why.to_owned()));
         }
-        let mut session = Session::new(login::for_reading(&self.cluster, &machine).await?);
+        let mut session = BmcSession::new(login::for_reading(&self.cluster, &machine).await?);
         let status = session.status().await;
         let (target, logins) = (
             session.target().clone(),

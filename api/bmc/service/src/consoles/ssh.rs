@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Stdio;
 use std::time::Duration;
 
-use muster_bmc::Target;
+use muster_bmc::BmcTarget;
 use muster_storage::model::{BmcCause, BmcProblem, BmcSsh};
 use nix::errno::Errno;
 use nix::libc;
@@ -66,7 +66,7 @@ impl SshConsole {
     /// Logs in, starts the console, and also returns its first output. With `evict`, a session that has the console
     /// loses it.
     pub async fn open(
-        target: &Target,
+        target: &BmcTarget,
         ssh: &BmcSsh,
         evict: bool,
     ) -> Result<(Self, Vec<u8>), BmcProblem> {
@@ -171,7 +171,7 @@ impl SshConsole {
     }
 
     fn spawn(
-        target: &Target,
+        target: &BmcTarget,
         port: u16,
         host_key: &str,
         vendor: &'static Vendor,
@@ -241,7 +241,7 @@ impl SshConsole {
     }
 
     /// ssh has one exit code for all failures, so the host keys tell them apart.
-    async fn login_problem(mut self, target: &Target, port: u16, accepted: &str) -> BmcProblem {
+    async fn login_problem(mut self, target: &BmcTarget, port: u16, accepted: &str) -> BmcProblem {
         let _ = self.child.kill().await;
         let mut message = Vec::new();
         if let Some(stderr) = self.child.stderr.take() {
@@ -270,7 +270,7 @@ impl SshConsole {
 }
 
 /// The host keys of a BMC. RSA comes last.
-pub async fn host_keys(target: &Target, port: u16) -> Result<Vec<String>, BmcProblem> {
+pub async fn host_keys(target: &BmcTarget, port: u16) -> Result<Vec<String>, BmcProblem> {
     let scan = async {
         let _permit = SCANS.acquire().await;
         let mut command = program("ssh-keyscan", port);

@@ -34,14 +34,14 @@ pub struct Http {
     permit: Arc<Mutex<Option<Permit>>>,
 }
 
-pub struct Answer {
+pub struct DriverAnswer {
     pub status: StatusCode,
     pub body: Vec<u8>,
     /// The text after the status, if it is not the usual one.
     phrase: Option<String>,
 }
 
-impl Answer {
+impl DriverAnswer {
     /// Why Proxmox VE has refused a request. Older versions say it only in the status line.
     fn proxmox_message(&self) -> Option<String> {
         let body: serde_json::Value = serde_json::from_slice(&self.body).unwrap_or_default();
@@ -114,7 +114,11 @@ impl Http {
     }
 
     /// Sends a step, once, and only while its permit holds.
-    pub async fn send(&self, request: RequestBuilder, permit: Permit) -> Result<Answer, Unsent> {
+    pub async fn send(
+        &self,
+        request: RequestBuilder,
+        permit: Permit,
+    ) -> Result<DriverAnswer, Unsent> {
         if !permit.holds() {
             return Err(Unsent::Late);
         }
@@ -128,7 +132,7 @@ impl Http {
     }
 
     /// The body of the answer to a step, if the step was accepted.
-    pub fn accepted(&self, answer: Answer) -> Result<Vec<u8>, Unsent> {
+    pub fn accepted(&self, answer: DriverAnswer) -> Result<Vec<u8>, Unsent> {
         match answer.status.as_u16() {
             200..300 => Ok(answer.body),
             429 | 503 => Err(Unsent::Busy(self.refused(&answer))),
@@ -142,7 +146,7 @@ impl Http {
     }
 
     /// The answer of a hook is never quoted: it could be a page that only the node may see.
-    fn reason_in(&self, answer: &Answer) -> Option<String> {
+    fn reason_in(&self, answer: &DriverAnswer) -> Option<String> {
         let is_quoted =
             self.driver.protocol == DriverProtocol::Proxmox && answer.status.is_server_error();
         let message = answer.proxmox_message().filter(|_| is_quoted)?;
@@ -159,7 +163,7 @@ impl Http {
         )
     }
 
-    pub fn refused(&self, answer: &Answer) -> String {
+    pub fn refused(&self, answer: &DriverAnswer) -> String {
         let status = answer.status;
         if let Some(reason) = self.reason_in(answer) {
             return format!(
@@ -198,7 +202,7 @@ fn in_time<T>(connected: Result<T, BoxError>, permit: Option<Permit>) -> Result<
 }
 
 /// Stops reading when the body is longer than [`ANSWER_MAX`].
-async fn exchange(request: RequestBuilder) -> reqwest::Result<Answer> {
+async fn exchange(request: RequestBuilder) -> reqwest::Result<DriverAnswer> {
     let mut response = request.send().await?;
     let phrase = response.extensions().get::<ReasonPhrase>();
     let phrase = phrase.map(|phrase| String::from_utf8_lossy(phrase.as_bytes()).into_owned());
@@ -208,7 +212,7 @@ async fn exchange(request: RequestBuilder) -> reqwest::Result<Answer> {
     {
         body.extend_from_slice(&chunk);
     }
-    Ok(Answer {
+    Ok(DriverAnswer {
         status: response.status(),
         body,
         phrase,

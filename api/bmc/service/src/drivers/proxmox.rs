@@ -79,7 +79,7 @@ impl VmStatus {
 
 /// The status of a task.
 #[derive(Deserialize)]
-struct Progress {
+struct ProxmoxTaskStatus {
     status: RunState,
     exitstatus: Option<String>,
 }
@@ -209,7 +209,7 @@ impl Proxmox {
     async fn follow(&self, vm: &Vm, task: &str) -> Result<(), Unsent> {
         let url = self.url(&["nodes", &vm.node, "tasks", task, "status"]);
         let exit = loop {
-            let read = self.get::<Progress>(url.clone(), None).await;
+            let read = self.get::<ProxmoxTaskStatus>(url.clone(), None).await;
             let progress = read.map_err(|problem| Unsent::Error(problem.detail))?;
             if progress.status == RunState::Stopped {
                 break progress.exitstatus.unwrap_or_default();

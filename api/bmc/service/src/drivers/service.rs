@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use muster_bmc::order::{Controller, Fence, Firmware, NotSet, Permit, Status, Unsent};
+use muster_bmc::order::{BmcControl, BmcStatus, Fence, Firmware, NotSet, Permit, Unsent};
 use muster_storage::model::{BmcIdentity, BmcProblem, PowerStep};
 
 use super::hook::{self, Hook};
@@ -12,18 +12,18 @@ pub const NO_BOOT_DEVICE: &str =
     "a power driver cannot choose the boot device, so the network must come first";
 
 #[allow(clippy::large_enum_variant)] // It is boxed as a whole.
-pub enum Service {
+pub enum DriverService {
     Hook(Hook),
     Proxmox(Proxmox),
 }
 
-impl Controller for Service {
-    async fn status(&mut self) -> Result<Status, BmcProblem> {
+impl BmcControl for DriverService {
+    async fn status(&mut self) -> Result<BmcStatus, BmcProblem> {
         let state = match self {
             Self::Hook(hook) => hook.state().await?,
             Self::Proxmox(proxmox) => proxmox.state().await?,
         };
-        Ok(Status {
+        Ok(BmcStatus {
             state,
             is_changing: false,
             identity: BmcIdentity::default(),

@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, UdpSocket};
 use std::time::Duration;
 
 use futures::future::join_all;
-use muster_bmc::order::{Ending, Fence, NoTurn};
+use muster_bmc::order::{Fence, NoTurn, OrderEnding};
 use muster_raft::Cluster;
 use muster_site::node::{HostNetwork, Question, Wake};
 use muster_storage::NodeId;
@@ -36,7 +36,7 @@ impl Waker {
     }
 
     /// None if this node did not get the turn.
-    pub async fn wake(&self, cluster: &Cluster, fence: &mut impl Fence) -> Option<Ending> {
+    pub async fn wake(&self, cluster: &Cluster, fence: &mut impl Fence) -> Option<OrderEnding> {
         let wake = Wake {
             mac: self.mac,
             broadcast: self.broadcast,
@@ -47,7 +47,7 @@ impl Waker {
             Err(NoTurn::NotNow) => return None,
             Err(NoTurn::Never(why)) => (PowerPhase::Failed, why),
         };
-        Some(Ending {
+        Some(OrderEnding {
             phase,
             why,
             status: None,

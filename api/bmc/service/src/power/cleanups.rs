@@ -1,7 +1,7 @@
 //! Undoes what a failed or cancelled power action has left behind.
 
-use muster_bmc::Session;
-use muster_bmc::order::Ending;
+use muster_bmc::BmcSession;
+use muster_bmc::order::OrderEnding;
 use muster_raft::Cluster;
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{Cleanup, Machine, Power, PowerPhase};
@@ -62,7 +62,11 @@ impl DueCleanup {
             .await;
     }
 
-    async fn carry_out(&self, cluster: &Cluster, fence: &mut CleanupQuorum<'_>) -> Option<Ending> {
+    async fn carry_out(
+        &self,
+        cluster: &Cluster,
+        fence: &mut CleanupQuorum<'_>,
+    ) -> Option<OrderEnding> {
         let obstacle = cluster.read(|state| readings::hardware::obstacle(state, &self.machine));
         if obstacle.is_none() && self.machine.driver().is_some() {
             return tokio::select! {
@@ -78,11 +82,11 @@ impl DueCleanup {
             Ok(target) => target,
             Err(NoLogin::NotYet(_)) => return None,
             Err(NoLogin::Problem(problem)) => {
-                return Some(Ending::unstarted(&self.power, problem.detail));
+                return Some(OrderEnding::unstarted(&self.power, problem.detail));
             }
         };
         let source = super::source::find(cluster, target.host(), self.machine.uuid, None).await?;
-        let mut session = Session::new(target);
+        let mut session = BmcSession::new(target);
         let ending = tokio::select! {
             ending = Box::pin(session.clean_up(fence, &self.power, &self.cleanup, &source)) => ending,
             () = self.superseded(cluster) => None,

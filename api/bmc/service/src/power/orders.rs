@@ -4,12 +4,12 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use metrics::counter;
-use muster_bmc::order::{Ending, Firmware};
-use muster_bmc::{Session, Source};
+use muster_bmc::order::{Firmware, OrderEnding};
+use muster_bmc::{BmcSession, ImageSource};
 use muster_raft::Cluster;
 use muster_storage::command::{Claimant, PowerCommand};
 use muster_storage::model::{
-    LoginOutcome, Machine, Power, PowerAction, PowerOrder, PowerPhase, PowerState, Step,
+    LoginOutcome, Machine, Power, PowerAction, PowerOrder, PowerPhase, PowerState, TimelineStep,
 };
 use muster_storage::{State, Timestamp};
 use tokio::task::JoinSet;
@@ -65,7 +65,7 @@ pub async fn run(cluster: &Cluster, limit: &WorkerLimit) {
     }
 }
 
-struct Job {
+struct PowerJob {
     machine: Machine,
     power: Power,
     order: PowerOrder,
@@ -78,7 +78,7 @@ fn due(
     now: Timestamp,
     age: impl Fn(Uuid) -> Option<Duration>,
     most: usize,
-) -> Vec<Job> {
+) -> Vec<PowerJob> {
     let (mut jobs, mut starting) = (Vec::new(), HashMap::<&str, u32>::new());
     let (begun, others): (Vec<_>, Vec<_>) = state
         .open_power_orders()
@@ -103,7 +103,7 @@ fn due(
             .filter(|_| age.is_none() && jobs.len() < most)
         {
             let firmware = firmware(state, machine);
-            jobs.push(Job {
+            jobs.push(PowerJob {
                 machine: machine.clone(),
                 power: power.clone(),
                 order: order.clone(),
@@ -121,8 +121,10 @@ fn firmware(state: &State, machine: &Machine) -> Firmware {
         .into_iter()
         .flat_map(|it| it.facts.iter().rev());
     let by_loader = facts.find_map(|fact| match &fact.step {
-        Step::Loader { name } if name.to_lowercase().ends_with(".efi") => Some(Firmware::Uefi),
-        Step::Loader { name } if name.ends_with("pxe") || name.ends_with(".0") => {
+        TimelineStep::Loader { name } if name.to_lowercase().ends_with(".efi") => {
+            Some(Firmware::Uefi)
+        }
+        TimelineStep::Loader { name } if name.ends_with("pxe") || name.ends_with(".0") => {
             Some(Firmware::Bios)
         }
         _ => None,
@@ -152,8 +154,8 @@ async fn superseded(cluster: &Cluster, by: Claimant) {
     }
 }
 
-async fn work(cluster: Cluster, job: Job) {
-    let Job { machine, order, .. } = &job;
+async fn work(cluster: Cluster, job: PowerJob) {
+    let PowerJob { machine, order, .. } = &job;
     let mut fence = Quorum::new(&cluster, machine.uuid, order.order);
     let Some((ending, login)) = carry_out(&cluster, &job, &mut fence).await else {
         // The order is begun again when this task has ended.
@@ -162,7 +164,7 @@ async fn work(cluster: Cluster, job: Job) {
     let has_news = ending.status.is_some() || ending.problem.is_some() || login.is_some();
     let reading =
         has_news.then(|| Findings::of_ending(&cluster, &ending, login).reading(&cluster, machine));
-    let Ending {
+    let OrderEnding {
         phase, why, status, ..
     } = ending;
     if order.batch.is_some()
@@ -186,10 +188,10 @@ async fn work(cluster: Cluster, job: Job) {
 /// None if the order is still open.
 async fn carry_out(
     cluster: &Cluster,
-    job: &Job,
+    job: &PowerJob,
     fence: &mut Quorum<'_>,
-) -> Option<(Ending, Option<Box<LoginOutcome>>)> {
-    let Job {
+) -> Option<(OrderEnding, Option<Box<LoginOutcome>>)> {
+    let PowerJob {
         machine,
         power,
         order,
@@ -206,17 +208,17 @@ async fn carry_out(
         Ok(target) => target,
         Err(NoLogin::NotYet(_)) => return None,
         Err(NoLogin::Problem(problem)) => {
-            let ending = Ending {
+            let ending = OrderEnding {
                 // A stored refusal stays as it is, without the time that is left.
                 problem: (!power.has_login_problem()).then(|| problem.clone()),
-                ..Ending::unstarted(power, problem.detail)
+                ..OrderEnding::unstarted(power, problem.detail)
             };
             return Some((ending, None));
         }
     };
     let change = order.change.as_deref();
     let source = super::source::find(cluster, target.host(), machine.uuid, change).await?;
-    let mut session = Session::new(target);
+    let mut session = BmcSession::new(target);
     let ending = tokio::select! {
         ending = Box::pin(use_bmc(cluster, job, &mut session, fence, &source)) => ending,
         () = superseded(cluster, by) => None,
@@ -234,12 +236,12 @@ async fn carry_out(
 
 async fn use_bmc(
     cluster: &Cluster,
-    job: &Job,
-    session: &mut Session,
+    job: &PowerJob,
+    session: &mut BmcSession,
     fence: &mut Quorum<'_>,
-    source: &Source,
-) -> Option<Ending> {
-    let Job {
+    source: &ImageSource,
+) -> Option<OrderEnding> {
+    let PowerJob {
         machine,
         power,
         order,
@@ -248,7 +250,7 @@ async fn use_bmc(
     if order.action == PowerAction::Password {
         return match login::new_password(cluster, machine) {
             Ok(new) => session.change_password(fence, (power, order), &new).await,
-            Err(problem) => Some(Ending::unstarted(power, problem.detail)),
+            Err(problem) => Some(OrderEnding::unstarted(power, problem.detail)),
         };
     }
     let ending = session

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
-use muster_bmc::Source;
+use muster_bmc::ImageSource;
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::model::{BmcChange, Member, iso_path};
@@ -17,7 +17,7 @@ pub async fn find(
     host: &str,
     machine: Uuid,
     change: Option<&BmcChange>,
-) -> Option<Source> {
+) -> Option<ImageSource> {
     let member = cluster.read(|state| state.member(cluster.node_id()).cloned())?;
     let own = match change {
         Some(BmcChange::Firmware(_) | BmcChange::VirtualMedia) => {
@@ -27,20 +27,20 @@ pub async fn find(
     };
     let base = cluster.read(|state| base_url(state, &member, own.unwrap_or(member.address)));
     let Some(BmcChange::Firmware(update)) = change else {
-        return Some(Source {
+        return Some(ImageSource {
             url: base + &iso_path(machine),
             file: None,
         });
     };
     // Without its image an update gets no turn to be sent, but one that was sent must still be followed.
     let Some(sha256) = cluster.read(|state| Some(state.artifact(&update.artifact)?.sha256)) else {
-        return Some(Source {
+        return Some(ImageSource {
             url: base,
             file: None,
         });
     };
     let blobs = cluster.blobs();
-    Some(Source {
+    Some(ImageSource {
         // No query follows, because BMCs tell the type of a file by the end of its URL.
         url: format!("{base}/sha256/{sha256}/{}", update.artifact),
         file: blobs.size(&sha256).map(|_| blobs.path(&sha256)),

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use muster_bmc::Session;
-use muster_bmc::check::Report;
+use muster_bmc::BmcSession;
+use muster_bmc::check::BmcCheckReport;
 use muster_bmc::hardware::LogEntry;
-use muster_bmc::order::Controller as _;
+use muster_bmc::order::BmcControl as _;
 use muster_bmc::raid::RaidController;
 use muster_raft::Cluster;
 use muster_storage::State;
@@ -28,7 +28,7 @@ const WRITE_ITEMS: usize = 2000;
 
 /// A session whose login and identity are checked. Each of its questions closes it.
 pub struct CheckedSession {
-    session: Session,
+    session: BmcSession,
     end: Instant,
     _turn: OwnedMutexGuard<Option<(Bmc, BmcProblem)>>,
 }
@@ -81,7 +81,7 @@ impl BmcReader {
         }
         let mut target = login::for_reading(cluster, machine).await?;
         target.take_shortcuts(shortcuts.unwrap_or_default());
-        let mut session = Session::new(target);
+        let mut session = BmcSession::new(target);
         let status = within(end, session.status()).await;
         match status.and_then(|status| check_identity(cluster, machine.uuid, &status.identity)) {
             Ok(()) => Ok(CheckedSession {
@@ -124,7 +124,7 @@ impl BmcReader {
 }
 
 impl CheckedSession {
-    /// See [`Session::events`].
+    /// See [`BmcSession::events`].
     pub async fn events(mut self) -> Result<Vec<LogEntry>, BmcProblem> {
         let events = within(self.end, self.session.events()).await;
         self.session.close().await;
@@ -144,28 +144,28 @@ impl CheckedSession {
         Ok((present?, pending))
     }
 
-    /// See [`Session::storage`].
+    /// See [`BmcSession::storage`].
     pub async fn storage(mut self) -> Result<Vec<RaidController>, BmcProblem> {
         let storage = within(self.end, self.session.storage()).await;
         self.session.close().await;
         storage
     }
 
-    /// See [`Session::macs`].
+    /// See [`BmcSession::macs`].
     pub async fn macs(mut self, serial: Option<&str>) -> Result<Vec<Mac>, BmcProblem> {
         let macs = within(self.end, self.session.macs(serial)).await;
         self.session.close().await;
         macs
     }
 
-    /// See [`Session::check`].
-    pub async fn check(mut self) -> Result<Report, BmcProblem> {
+    /// See [`BmcSession::check`].
+    pub async fn check(mut self) -> Result<BmcCheckReport, BmcProblem> {
         let report = within(self.end, async { Ok(Box::pin(self.session.check()).await) }).await;
         self.session.close().await;
         report
     }
 
-    /// See [`Session::set_locator`].
+    /// See [`BmcSession::set_locator`].
     pub async fn set_locator(mut self, on: bool) -> Result<Option<u8>, BmcProblem> {
         let set = within(self.end, self.session.set_locator(on)).await;
         self.session.close().await;

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use muster_bmc::Session;
+use muster_bmc::BmcSession;
 use muster_raft::Cluster;
 use muster_storage::model::{Bmc, BmcCause, BmcProblem, Mac, RefusedLogins, Sha256};
 use parking_lot::Mutex;
@@ -58,7 +58,7 @@ impl BmcReader {
             known.obstacle(now).map_or(Ok(()), |why| Err(failed(why)))?;
             target.follow_refusals(known, now);
         }
-        let mut session = Session::new(target);
+        let mut session = BmcSession::new(target);
         let macs = session.macs(serial).await;
         let outcome = session.target().logins().outcome(cluster.now());
         session.close().await;

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::builder::{BOOT_TARGETS, Builder};
-use crate::server::flash::{Kind, Part};
+use crate::server::flash::{FirmwarePart, FirmwarePartKind};
 
 const DGX_SYSTEM: &str = "/redfish/v1/Systems/DGX";
 const DGX_MANAGER: &str = "/redfish/v1/Managers/BMC";
@@ -22,8 +22,18 @@ pub fn gigabyte() -> Builder {
     ami.registry([""; 3], "/redfish/v1/Registries/BiosAttributeRegistry.json");
     let drive = ami.drive(manager, "CD1", &[]);
     ami.bmc.remove_property(&drive, "MediaTypes");
-    ami.part(Part::new(Kind::Bmc, "BMC", "BMC", ["12.84.13", "12.84.17"]));
-    ami.part(Part::new(Kind::Bios, "BIOS", "BIOS", ["C27", "C38"]));
+    ami.part(FirmwarePart::new(
+        FirmwarePartKind::Bmc,
+        "BMC",
+        "BMC",
+        ["12.84.13", "12.84.17"],
+    ));
+    ami.part(FirmwarePart::new(
+        FirmwarePartKind::Bios,
+        "BIOS",
+        "BIOS",
+        ["C27", "C38"],
+    ));
     ami.fetches_with_info(vec![
         json!({"Name": "TransferProtocol", "Required": true, "AllowableValues": ["HTTP", "FTP"]}),
         json!({"Name": "UpdateComponent", "Required": false, "AllowableValues": ["BMC", "BIOS", "MB_CPLD"]}),
@@ -56,15 +66,15 @@ pub fn dgx() -> Builder {
         json!({"Members": []}),
     );
     ami.manager(json!({"VirtualMedia": drives, "Oem": {"Ami": {"VirtualMedia": {"RMediaStatus": "Disabled"}}}}));
-    ami.part(Part::new(
-        Kind::Bmc,
+    ami.part(FirmwarePart::new(
+        FirmwarePartKind::Bmc,
         "HostBMC_0",
         "HostBMC_0",
         ["23.11.21", "24.01.05"],
     ));
     ami.part(
-        Part::new(
-            Kind::Bios,
+        FirmwarePart::new(
+            FirmwarePartKind::Bios,
             "HostBIOS_0",
             "HostBIOS_0",
             ["01.01.03", "01.05.03"],

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{ASSET_TAG, EVENT, HOST_NAME, IPV4, IPV6, MAC, SECRET, SERIAL, UUID};
-use crate::server::Server;
-use crate::server::flash::{INVENTORY, Part};
+use crate::server::SimulatedServer;
+use crate::server::flash::{FirmwarePart, INVENTORY};
 use crate::server::media::{EJECT, INSERT};
 use crate::server::tasks::{JOBS, TASKS};
 use crate::server::update_requests::{SIMPLE_UPDATE, UPDATES};
@@ -16,17 +16,17 @@ pub const PROTOCOLS: &str = "TransferProtocol@Redfish.AllowableValues";
 
 pub struct Builder {
     pub bmc: Simulated,
-    pub server: Server,
+    pub server: SimulatedServer,
 }
 
 impl Builder {
     /// Takes the paths of the system and the manager, and the id of the chassis.
     pub fn new(system: &str, manager: &str, chassis: &str) -> Self {
-        let mut server = Server {
+        let mut server = SimulatedServer {
             system: system.to_owned(),
             manager: manager.to_owned(),
             override_at: Some(system.to_owned()),
-            ..Server::default()
+            ..SimulatedServer::default()
         };
         server.media.boot_target = Some("Cd");
         let mut new = Self {
@@ -244,7 +244,7 @@ impl Builder {
         path
     }
 
-    pub fn part(&mut self, part: Part) {
+    pub fn part(&mut self, part: FirmwarePart) {
         self.server.show_part(&mut self.bmc, &part, false);
         self.server.updates.parts.push(part);
     }

@@ -8,7 +8,7 @@ use serde_json::json;
 use super::builder::{Builder, PROTOCOLS, RESET_TYPES};
 use super::{IPV4, MAC, SECRET, SERVICE_TAG};
 use crate::RESET;
-use crate::server::flash::{Kind, Part};
+use crate::server::flash::{FirmwarePart, FirmwarePartKind};
 use crate::server::media::{BOOT_ONCE, FIRST_BOOT_DEVICE};
 use crate::server::tasks::Reporting;
 
@@ -125,20 +125,20 @@ fn firmware(dell: &mut Builder, versions: [&'static str; 2]) {
         "Previous-108255-0.9__NIC.Embedded.1-1-1",
         "Broadcom BCM5720",
     );
-    dell.part(Part::new(
-        Kind::Bios,
+    dell.part(FirmwarePart::new(
+        FirmwarePartKind::Bios,
         "Installed-159-VERSION__BIOS.Setup.1-1",
         "BIOS",
         ["1.8.2", "1.9.2"],
     ));
-    dell.part(Part::new(
-        Kind::Bmc,
+    dell.part(FirmwarePart::new(
+        FirmwarePartKind::Bmc,
         "Installed-25227-VERSION__iDRAC.Embedded.1-1",
         "Integrated Dell Remote Access Controller",
         versions,
     ));
-    dell.part(Part::new(
-        Kind::Nic,
+    dell.part(FirmwarePart::new(
+        FirmwarePartKind::Nic,
         "Installed-108255-VERSION__NIC.Embedded.1-1-1",
         &format!("Broadcom BCM5720 - {MAC}"),
         ["21.80.9", "22.31.6"],

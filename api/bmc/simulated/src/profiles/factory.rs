@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::{MAC, Profile, SERIAL, SERVICE_TAG, UUID};
 use crate::Simulated;
 use crate::account::ForcedChange;
-use crate::server::raid::{Controller, ControllerKind};
+use crate::server::raid::{ControllerKind, SimulatedRaid};
 
 /// What the labels of a delivered machine say.
 #[derive(Clone, Debug)]
@@ -148,27 +148,27 @@ impl Profile {
         bmc.list_account();
     }
 
-    fn controllers(self) -> Vec<Controller> {
+    fn controllers(self) -> Vec<SimulatedRaid> {
         let (boot, data) = (vec![(480, "SSD"); 2], vec![(2400, "HDD"); 4]);
         let both = [boot.clone(), data.clone()].concat();
         match self.vendor() {
             Vendor::Dell => vec![
-                Controller::new(ControllerKind::Perc, "RAID.SL.3-1", "PERC H755 Front", data),
-                Controller::new(ControllerKind::Boss, "AHCI.SL.6-1", "BOSS-S2", boot),
+                SimulatedRaid::new(ControllerKind::Perc, "RAID.SL.3-1", "PERC H755 Front", data),
+                SimulatedRaid::new(ControllerKind::Boss, "AHCI.SL.6-1", "BOSS-S2", boot),
             ],
-            Vendor::Hpe => vec![Controller::new(
+            Vendor::Hpe => vec![SimulatedRaid::new(
                 ControllerKind::Hpe,
                 "DE00B000",
                 "HPE MR416i-o Gen11",
                 both,
             )],
-            Vendor::Lenovo => vec![Controller::new(
+            Vendor::Lenovo => vec![SimulatedRaid::new(
                 ControllerKind::Standard,
                 "M.2",
                 "M.2 NVMe 2-Bay RAID Kit",
                 boot,
             )],
-            Vendor::Supermicro => vec![Controller::new(
+            Vendor::Supermicro => vec![SimulatedRaid::new(
                 ControllerKind::Standard,
                 "HA-RAID",
                 "SAS 3908",

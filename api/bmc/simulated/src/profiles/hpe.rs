@@ -5,7 +5,7 @@ use serde_json::json;
 use super::builder::{Builder, PROTOCOLS};
 use super::{HOST_NAME, SERIAL};
 use crate::SYSTEM;
-use crate::server::flash::{Kind, Part};
+use crate::server::flash::{FirmwarePart, FirmwarePartKind};
 use crate::server::tasks::Reporting;
 use crate::server::update_requests::UPDATES;
 
@@ -71,9 +71,9 @@ fn ilo(model: &str, listed: [&'static str; 2], shown: [&'static str; 2]) -> Buil
     hpe.drive(MANAGER, "1", &["Floppy", "USBStick"]);
     hpe.drive(MANAGER, "2", &["CD", "DVD"]);
     hpe.server.media.unbootable = &["1"];
-    hpe.part(Part::new(Kind::Bmc, "1", model, listed).shown_as(Some(shown)));
-    hpe.part(Part::new(
-        Kind::Bios,
+    hpe.part(FirmwarePart::new(FirmwarePartKind::Bmc, "1", model, listed).shown_as(Some(shown)));
+    hpe.part(FirmwarePart::new(
+        FirmwarePartKind::Bios,
         "2",
         "System ROM",
         ["A42 v2.60 (08/11/2022)", "A42 v2.84 (08/17/2023)"],

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::builder::{Builder, PROTOCOLS};
 use crate::SYSTEM;
-use crate::server::flash::{INVENTORY, Kind, Part};
+use crate::server::flash::{FirmwarePart, FirmwarePartKind, INVENTORY};
 use crate::server::tasks::Reporting;
 use crate::server::update_requests::Targets;
 
@@ -37,8 +37,8 @@ pub fn xcc() -> Builder {
 
 fn firmware(lenovo: &mut Builder) {
     lenovo.job_service();
-    let bmc = Part::new(
-        Kind::Bmc,
+    let bmc = FirmwarePart::new(
+        FirmwarePartKind::Bmc,
         "BMC-Primary",
         "Firmware:BMC",
         ["42S-2.83", "50C-4.11"],
@@ -47,8 +47,8 @@ fn firmware(lenovo: &mut Builder) {
         bmc.shown_as(Some(["TGBT42S 2.83 2023-07-05", "TGBT50C 4.11 2024-03-01"]))
             .related_to(MANAGER),
     );
-    let bios = Part::new(
-        Kind::Bios,
+    let bios = FirmwarePart::new(
+        FirmwarePartKind::Bios,
         "UEFI",
         "Firmware:UEFI",
         ["22J-1.51", "26F-2.20"],

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::builder::Builder;
-use crate::server::flash::{Kind, Part};
+use crate::server::flash::{FirmwarePart, FirmwarePartKind};
 use crate::server::update_requests::{Targets, UPDATES};
 
 /// As `OpenBMC-stock` in Cray-HPE/csm-redfish-interface-emulator, it names no vendor.
@@ -15,8 +15,8 @@ pub fn stock() -> Builder {
     let link = open.bmc.add(&bios, json!({}));
     open.system(json!({"Bios": link}));
     open.part(
-        Part::new(
-            Kind::Bmc,
+        FirmwarePart::new(
+            FirmwarePartKind::Bmc,
             "4be1f07a",
             "Software Inventory",
             ["2.14.0", "2.16.0"],
@@ -24,8 +24,8 @@ pub fn stock() -> Builder {
         .related_to(manager),
     );
     open.part(
-        Part::new(
-            Kind::Bios,
+        FirmwarePart::new(
+            FirmwarePartKind::Bios,
             "bios_active",
             "Software Inventory",
             ["1.3", "1.5"],
@@ -58,16 +58,16 @@ pub fn gb200() -> Builder {
         UPDATES,
         json!({"MultipartHttpPushUri@Redfish.OperationApplyTimeSupport": times}),
     );
-    let bmc = Part::new(
-        Kind::Bmc,
+    let bmc = FirmwarePart::new(
+        FirmwarePartKind::Bmc,
         "FW_BMC_0",
         "Software Inventory",
         ["GB200Nvl-24.12-8", "GB200Nvl-25.01-3"],
     );
     open.part(bmc.related_to("/redfish/v1/Chassis/BMC_0"));
     open.part(
-        Part::new(
-            Kind::Bios,
+        FirmwarePart::new(
+            FirmwarePartKind::Bios,
             "UEFI",
             "UEFI",
             ["gcid-38635631", "gcid-39281046"],

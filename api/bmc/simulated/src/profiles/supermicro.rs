@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::builder::{BOOT_TARGETS, Builder};
 use crate::SYSTEM;
-use crate::server::flash::{INVENTORY, Kind, Part};
+use crate::server::flash::{FirmwarePart, FirmwarePartKind, INVENTORY};
 use crate::server::media::EJECT;
 use crate::server::update_requests::Targets;
 
@@ -49,9 +49,17 @@ pub fn x13() -> Builder {
 }
 
 fn firmware(board: &mut Builder) {
-    board.part(Part::new(Kind::Bmc, "BMC", "BMC", ["11.01.01", "11.02.05"]).related_to(MANAGER));
-    let bios = Part::new(
-        Kind::Bios,
+    board.part(
+        FirmwarePart::new(
+            FirmwarePartKind::Bmc,
+            "BMC",
+            "BMC",
+            ["11.01.01", "11.02.05"],
+        )
+        .related_to(MANAGER),
+    );
+    let bios = FirmwarePart::new(
+        FirmwarePartKind::Bios,
         "BIOS",
         "BIOS",
         [

@@ -8,10 +8,10 @@ use tokio::time::Instant;
 use super::Harm;
 use super::flash::Phase;
 use super::tasks::{JOBS, TASKS, show_dell_job};
-use crate::{Call, Reply, Simulated, merge};
+use crate::{Simulated, SimulatedBmcCall, SimulatedBmcReply, merge};
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub enum Job {
+pub enum BiosJob {
     #[default]
     None,
     Scheduled,
@@ -34,7 +34,7 @@ pub struct Bios {
     pub next_change_takes: Option<Duration>,
 
     pub pending: Map<String, Value>,
-    pub job: Job,
+    pub job: BiosJob,
     jobs_made: usize,
     /// A change that is being worked on, and when it ends.
     slow_change: Option<(Instant, Value)>,
@@ -44,9 +44,9 @@ impl Bios {
     pub fn write(
         &mut self,
         bmc: &mut Simulated,
-        call: &Call,
+        call: &SimulatedBmcCall,
         harm: &mut Vec<Harm>,
-    ) -> Option<Reply> {
+    ) -> Option<SimulatedBmcReply> {
         if self.needs_job && call.is_action("DellJobService.DeleteJobQueue") {
             return Some(self.delete_job(bmc, call.body["JobID"].as_str()?, harm));
         }
@@ -55,14 +55,14 @@ impl Bios {
         if !clears && !sets {
             return None;
         }
-        if self.job != Job::None || self.slow_change.is_some() {
-            return Some(Reply::error(400, "IDRAC.2.7.SYS011"));
+        if self.job != BiosJob::None || self.slow_change.is_some() {
+            return Some(SimulatedBmcReply::error(400, "IDRAC.2.7.SYS011"));
         }
         if let Some(delay) = self.next_change_takes.take() {
             self.slow_change = Some((Instant::now() + delay, call.body.clone()));
             let location = format!("{TASKS}/JID_10000000000{}", self.jobs_made + 1);
-            let reply = Reply::new(202, Value::Null).with("location", location);
-            return Some(Reply { delay, ..reply });
+            let reply = SimulatedBmcReply::new(202, Value::Null).with("location", location);
+            return Some(SimulatedBmcReply { delay, ..reply });
         }
         Some(if clears {
             self.clear(bmc)
@@ -77,11 +77,11 @@ impl Bios {
         }
     }
 
-    fn set(&mut self, bmc: &mut Simulated, body: &Value) -> Reply {
+    fn set(&mut self, bmc: &mut Simulated, body: &Value) -> SimulatedBmcReply {
         let bios = bmc.at(&self.path).clone();
         let has_time = body["@Redfish.SettingsApplyTime"]["ApplyTime"] == "OnReset";
         if has_time && bios["@Redfish.Settings"]["SupportedApplyTimes"].is_null() {
-            return Reply::error(400, "PropertyUnknown");
+            return SimulatedBmcReply::error(400, "PropertyUnknown");
         }
         self.pending
             .extend(body["Attributes"].as_object().unwrap().clone());
@@ -90,28 +90,34 @@ impl Bios {
         self.show_pending(bmc);
         bmc.done.push("Bios".to_owned());
         if !(self.needs_job && has_time) {
-            return Reply::empty();
+            return SimulatedBmcReply::empty();
         }
         self.jobs_made += 1;
-        self.job = Job::Scheduled;
+        self.job = BiosJob::Scheduled;
         self.show_job(bmc, Phase::Staged);
-        Reply::new(202, Value::Null).with("location", format!("{TASKS}/{}", self.job_id()))
+        SimulatedBmcReply::new(202, Value::Null)
+            .with("location", format!("{TASKS}/{}", self.job_id()))
     }
 
-    fn clear(&mut self, bmc: &mut Simulated) -> Reply {
+    fn clear(&mut self, bmc: &mut Simulated) -> SimulatedBmcReply {
         self.pending.clear();
         self.show_pending(bmc);
-        Reply::empty()
+        SimulatedBmcReply::empty()
     }
 
     /// As in Dell's DeleteJobQueueREDFISH.py. NVIDIA/libredfish, dell.rs, clears pending values in this way.
-    fn delete_job(&mut self, bmc: &mut Simulated, id: &str, harm: &mut Vec<Harm>) -> Reply {
+    fn delete_job(
+        &mut self,
+        bmc: &mut Simulated,
+        id: &str,
+        harm: &mut Vec<Harm>,
+    ) -> SimulatedBmcReply {
         if id.starts_with("JID_CLEARALL") {
             harm.push(Harm::AllJobsDeleted);
-        } else if id != self.job_id() || self.job != Job::Scheduled {
-            return Reply::error(400, "GeneralError");
+        } else if id != self.job_id() || self.job != BiosJob::Scheduled {
+            return SimulatedBmcReply::error(400, "GeneralError");
         }
-        self.job = Job::None;
+        self.job = BiosJob::None;
         for list in [TASKS, JOBS] {
             bmc.remove_member(&format!("{list}/{id}"));
         }
@@ -138,16 +144,16 @@ impl Bios {
 
     /// New values show before their job has ended (dsx-ai-factory/libredfish, pull request 25).
     pub fn begin_post(&mut self, bmc: &mut Simulated) {
-        if self.job == Job::Scheduled {
-            self.job = Job::Running;
+        if self.job == BiosJob::Scheduled {
+            self.job = BiosJob::Running;
             self.show_job(bmc, Phase::Writing);
             self.apply(bmc);
         }
     }
 
     pub fn end_post(&mut self, bmc: &mut Simulated) {
-        if self.job == Job::Running {
-            self.job = Job::None;
+        if self.job == BiosJob::Running {
+            self.job = BiosJob::None;
             self.show_job(bmc, Phase::Active);
         } else if !self.needs_job && !self.pending.is_empty() {
             self.apply(bmc);

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::tasks::Reporting;
 use super::update_requests::Targets;
-use super::{Harm, Server, is_due};
+use super::{Harm, SimulatedServer, is_due};
 use crate::Simulated;
 
 pub const INVENTORY: &str = "/redfish/v1/UpdateService/FirmwareInventory";
@@ -18,13 +18,13 @@ const WRITE: Duration = Duration::from_secs(8 * 60);
 const BMC_RESTART: Duration = Duration::from_secs(3 * 60);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum FirmwarePartKind {
     Bios,
     Bmc,
     Nic,
 }
 
-impl Kind {
+impl FirmwarePartKind {
     /// The name of an image tells the simulated BMC what it is for.
     pub fn file_name(self) -> String {
         format!("{self:?}.bin")
@@ -33,8 +33,8 @@ impl Kind {
 
 /// A part with firmware. Each pair has the version before an update, and after it.
 #[derive(Clone)]
-pub struct Part {
-    pub kind: Kind,
+pub struct FirmwarePart {
+    pub kind: FirmwarePartKind,
     /// `VERSION` in it stands for the version.
     pub id: &'static str,
     pub name: String,
@@ -45,8 +45,13 @@ pub struct Part {
     pub related: Option<String>,
 }
 
-impl Part {
-    pub fn new(kind: Kind, id: &'static str, name: &str, listed: [&'static str; 2]) -> Self {
+impl FirmwarePart {
+    pub fn new(
+        kind: FirmwarePartKind,
+        id: &'static str,
+        name: &str,
+        listed: [&'static str; 2],
+    ) -> Self {
         Self {
             kind,
             id,
@@ -89,7 +94,7 @@ pub enum Phase {
 }
 
 struct Flash {
-    part: Part,
+    part: FirmwarePart,
     phase: Phase,
     apply_time: Value,
     phase_ends_at: Option<Instant>,
@@ -104,7 +109,7 @@ impl Flash {
 
 #[derive(Default)]
 pub struct Updates {
-    pub parts: Vec<Part>,
+    pub parts: Vec<FirmwarePart>,
     pub reporting: Reporting,
     pub targets: Targets,
     pub default_apply_time: Option<&'static str>,
@@ -154,8 +159,8 @@ impl Updates {
     }
 }
 
-impl Server {
-    pub fn show_part(&self, bmc: &mut Simulated, part: &Part, is_new: bool) {
+impl SimulatedServer {
+    pub fn show_part(&self, bmc: &mut Simulated, part: &FirmwarePart, is_new: bool) {
         let index = usize::from(is_new);
         let mut member =
             json!({"Name": part.name, "Version": part.listed[index], "Updateable": true});
@@ -165,8 +170,10 @@ impl Server {
         bmc.remove_member(&part.path(false));
         bmc.add_member(&part.path(is_new), member);
         match (part.kind, part.shown) {
-            (Kind::Bios, Some(shown)) => bmc.at(&self.system)["BiosVersion"] = shown[index].into(),
-            (Kind::Bmc, Some(shown)) => {
+            (FirmwarePartKind::Bios, Some(shown)) => {
+                bmc.at(&self.system)["BiosVersion"] = shown[index].into()
+            }
+            (FirmwarePartKind::Bmc, Some(shown)) => {
                 bmc.at(&self.manager)["FirmwareVersion"] = shown[index].into()
             }
             _ => {}
@@ -174,13 +181,13 @@ impl Server {
         if let Some(image) = bmc
             .at(&self.manager)
             .pointer_mut("/Links/ActiveSoftwareImage")
-            && part.kind == Kind::Bmc
+            && part.kind == FirmwarePartKind::Bmc
         {
             image["@odata.id"] = part.path(is_new).into();
         }
     }
 
-    pub(super) fn begin_flash(&mut self, part: Part, parameters: &Value) {
+    pub(super) fn begin_flash(&mut self, part: FirmwarePart, parameters: &Value) {
         if self.updates.flash.is_some() {
             self.harm.push(Harm::SecondFlash);
         }
@@ -207,8 +214,9 @@ impl Server {
 
     /// Returns the next phase.
     fn end_phase(&mut self, bmc: &mut Simulated, flash: &Flash) -> Phase {
-        let is_staged = self.updates.stages_bios && flash.part.kind == Kind::Bios;
-        let restarts_bmc = flash.part.kind == Kind::Bmc && flash.apply_time != "OnReset";
+        let is_staged = self.updates.stages_bios && flash.part.kind == FirmwarePartKind::Bios;
+        let restarts_bmc =
+            flash.part.kind == FirmwarePartKind::Bmc && flash.apply_time != "OnReset";
         match flash.phase {
             // dell/iDRAC-Redfish-Scripting, issue 166.
             Phase::Downloading if is_staged && flash.apply_time == "Immediate" => {
@@ -230,7 +238,7 @@ impl Server {
     pub(super) fn activate_firmware(&mut self, bmc: &mut Simulated) {
         if let Some(flash) = &mut self.updates.flash
             && flash.phase == Phase::Written
-            && flash.part.kind != Kind::Bmc
+            && flash.part.kind != FirmwarePartKind::Bmc
         {
             flash.enter(Phase::Active);
             let part = flash.part.clone();

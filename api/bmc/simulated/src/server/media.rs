@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::Harm;
-use crate::{Call, Reply, Simulated};
+use crate::{Simulated, SimulatedBmcCall, SimulatedBmcReply};
 
 pub const EJECT: &str = "#VirtualMedia.EjectMedia";
 pub const INSERT: &str = "#VirtualMedia.InsertMedia";
@@ -53,7 +53,11 @@ impl Media {
             .find_map(iso_in)
     }
 
-    pub fn write(&mut self, bmc: &mut Simulated, call: &Call) -> Option<Reply> {
+    pub fn write(
+        &mut self,
+        bmc: &mut Simulated,
+        call: &SimulatedBmcCall,
+    ) -> Option<SimulatedBmcReply> {
         if call.method == "PATCH" && self.attributes_at.iter().any(|path| path == call.path) {
             return Some(self.set_attributes(bmc, &call.body["Attributes"]));
         }
@@ -71,25 +75,25 @@ impl Media {
         (is_patch || call.is_post_to(&actions[EJECT]["target"])).then(|| self.eject(bmc, &path))
     }
 
-    fn insert(&self, bmc: &mut Simulated, path: &str, body: &Value) -> Reply {
+    fn insert(&self, bmc: &mut Simulated, path: &str, body: &Value) -> SimulatedBmcReply {
         if let Some(name) = self
             .required
             .iter()
             .find(|name| body[**name].as_str().is_none_or(str::is_empty))
         {
-            return Reply::missing(name);
+            return SimulatedBmcReply::missing(name);
         }
         if self.refused.iter().any(|name| body.get(name).is_some()) {
-            return Reply::error(400, "ActionParameterUnknown");
+            return SimulatedBmcReply::error(400, "ActionParameterUnknown");
         }
         if self
             .ejected_at
             .is_some_and(|at| at.elapsed() < self.eject_takes)
         {
-            return Reply::error(500, "InternalError");
+            return SimulatedBmcReply::error(500, "InternalError");
         }
         if iso_in(bmc.at(path)).is_some() {
-            return Reply::error(400, "ResourceInUse");
+            return SimulatedBmcReply::error(400, "ResourceInUse");
         }
         bmc.add(
             path,
@@ -100,12 +104,12 @@ impl Media {
             actions[EJECT] = json!({"target": format!("{path}/Actions/VirtualMedia.EjectMedia")});
         }
         bmc.done.push("Insert".to_owned());
-        Reply::empty()
+        SimulatedBmcReply::empty()
     }
 
-    fn eject(&mut self, bmc: &mut Simulated, path: &str) -> Reply {
+    fn eject(&mut self, bmc: &mut Simulated, path: &str) -> SimulatedBmcReply {
         if iso_in(bmc.at(path)).is_none() {
-            return Reply::error(400, "GeneralError");
+            return SimulatedBmcReply::error(400, "GeneralError");
         }
         bmc.at(path)["ConnectedVia"] = "NotConnected".into();
         if !self.keeps_image {
@@ -113,14 +117,14 @@ impl Media {
         }
         self.ejected_at = Some(Instant::now());
         bmc.done.push("Eject".to_owned());
-        Reply::empty()
+        SimulatedBmcReply::empty()
     }
 
-    fn set_attributes(&self, bmc: &mut Simulated, attributes: &Value) -> Reply {
+    fn set_attributes(&self, bmc: &mut Simulated, attributes: &Value) -> SimulatedBmcReply {
         for path in &self.attributes_at {
             bmc.add(path, json!({"Attributes": attributes}));
         }
-        Reply::empty()
+        SimulatedBmcReply::empty()
     }
 
     /// Whether Dell's attributes send this boot to the virtual CD.

@@ -8,8 +8,8 @@ use tokio::time::Instant;
 
 use super::flash::Phase;
 use super::tasks::{JOBS, TASKS, show_dell_job};
-use super::{Harm, Server};
-use crate::{Call, Reply, Simulated, link};
+use super::{Harm, SimulatedServer};
+use crate::{Simulated, SimulatedBmcCall, SimulatedBmcReply, link};
 
 /// How long a job runs that needs no restart.
 const REAL_TIME: Duration = Duration::from_secs(8);
@@ -38,19 +38,19 @@ pub struct Volume {
     pub has_data: bool,
 }
 
-enum Change {
+enum SimulatedRaidChange {
     Create(Volume),
     Delete(String),
 }
 
-struct Job {
+struct RaidJob {
     id: String,
-    change: Change,
+    change: SimulatedRaidChange,
     /// None while it waits for a restart.
     ends_at: Option<Instant>,
 }
 
-pub struct Controller {
+pub struct SimulatedRaid {
     pub kind: ControllerKind,
     pub id: &'static str,
     pub model: &'static str,
@@ -58,10 +58,10 @@ pub struct Controller {
     /// The size of each drive in GB, and its `MediaType`.
     pub drives: Vec<(u64, &'static str)>,
     pub volumes: Vec<Volume>,
-    job: Option<Job>,
+    job: Option<RaidJob>,
 }
 
-impl Controller {
+impl SimulatedRaid {
     pub fn new(
         kind: ControllerKind,
         id: &'static str,
@@ -133,7 +133,12 @@ impl Controller {
         }
     }
 
-    fn judge_creation(&self, system: &str, body: &Value, wwn: String) -> Result<Volume, Reply> {
+    fn judge_creation(
+        &self,
+        system: &str,
+        body: &Value,
+        wwn: String,
+    ) -> Result<Volume, SimulatedBmcReply> {
         let drives = match self.kind {
             ControllerKind::Boss | ControllerKind::Perc => &body["Drives"],
             _ => &body["Links"]["Drives"],
@@ -146,14 +151,14 @@ impl Controller {
         let name = body[name]
             .as_str()
             .filter(|text| text.len() <= 15)
-            .ok_or_else(|| Reply::missing(name))?;
+            .ok_or_else(|| SimulatedBmcReply::missing(name))?;
         let number_of = |drive: &Value| {
             (0..self.drives.len()).find(|number| *drive == link(&self.drive_path(system, *number)))
         };
         let drives = drives
             .as_array()
             .and_then(|drives| Option::<Vec<_>>::from_iter(drives.iter().map(number_of)));
-        let drives = drives.ok_or_else(|| Reply::missing("Drives"))?;
+        let drives = drives.ok_or_else(|| SimulatedBmcReply::missing("Drives"))?;
         let mut arrays = self.volumes.iter().filter(|volume| !volume.level.is_null());
         let is_used = arrays.any(|volume| volume.drives.iter().any(|drive| drives.contains(drive)));
         let has_level = self.levels.iter().any(|level| body["RAIDType"] == *level);
@@ -161,7 +166,7 @@ impl Controller {
             || !has_level
             || self.kind == ControllerKind::Boss && !body["CapacityBytes"].is_null()
         {
-            return Err(Reply::explained(
+            return Err(SimulatedBmcReply::explained(
                 400,
                 "PropertyValueConflict",
                 "The volume cannot be created with these values.",
@@ -176,16 +181,18 @@ impl Controller {
         })
     }
 
-    fn apply(&mut self, change: Change, harm: &mut Vec<Harm>) {
+    fn apply(&mut self, change: SimulatedRaidChange, harm: &mut Vec<Harm>) {
         let lost = self.volumes.extract_if(.., |volume| match &change {
-            Change::Create(new) => volume.drives.iter().any(|drive| new.drives.contains(drive)),
-            Change::Delete(wwn) => volume.wwn == *wwn,
+            SimulatedRaidChange::Create(new) => {
+                volume.drives.iter().any(|drive| new.drives.contains(drive))
+            }
+            SimulatedRaidChange::Delete(wwn) => volume.wwn == *wwn,
         });
         harm.extend(
             lost.filter(|volume| volume.has_data)
                 .map(|_| Harm::VolumeLost),
         );
-        if let Change::Create(new) = change {
+        if let SimulatedRaidChange::Create(new) = change {
             self.volumes.push(new);
         }
     }
@@ -195,7 +202,7 @@ impl Controller {
     }
 }
 
-impl Server {
+impl SimulatedServer {
     pub(super) fn advance_raid(&mut self, bmc: &mut Simulated) {
         let is_found = self.has_finished_post(bmc);
         for controller in &mut self.controllers {
@@ -229,7 +236,11 @@ impl Server {
         jobs.any(|job| job.ends_at.is_some())
     }
 
-    pub(super) fn write_raid(&mut self, bmc: &mut Simulated, call: &Call) -> Option<Reply> {
+    pub(super) fn write_raid(
+        &mut self,
+        bmc: &mut Simulated,
+        call: &SimulatedBmcCall,
+    ) -> Option<SimulatedBmcReply> {
         if call.is_action("DellJobService.DeleteJobQueue") {
             return self.delete_raid_job(bmc, call.body["JobID"].as_str()?);
         }
@@ -241,7 +252,7 @@ impl Server {
             Some((controller, rest))
         })?;
         if !is_found || controller.job.is_some() {
-            return Some(Reply::explained(
+            return Some(SimulatedBmcReply::explained(
                 400,
                 "IDRAC.2.8.STOR023",
                 "The controller is not ready, or has a job already.",
@@ -249,13 +260,13 @@ impl Server {
         }
         let number = bmc.done.len();
         let (change, word) = match (call.method, rest.strip_prefix('/')) {
-            ("DELETE", Some(wwn)) => (Change::Delete(wwn.to_owned()), "DeleteVolume"),
+            ("DELETE", Some(wwn)) => (SimulatedRaidChange::Delete(wwn.to_owned()), "DeleteVolume"),
             ("POST", None) => match controller.judge_creation(
                 system,
                 &call.body,
                 format!("6d0946606b2c7a00{number:016x}"),
             ) {
-                Ok(volume) => (Change::Create(volume), "Volume"),
+                Ok(volume) => (SimulatedRaidChange::Create(volume), "Volume"),
                 Err(refusal) => return Some(refusal),
             },
             _ => return None,
@@ -266,21 +277,21 @@ impl Server {
             ControllerKind::Boss => (None, Phase::Staged),
             _ => {
                 controller.apply(change, &mut self.harm);
-                return Some(Reply::new(201, Value::Null));
+                return Some(SimulatedBmcReply::new(201, Value::Null));
             }
         };
         let id = format!("JID_3000000000{number:02}");
         controller.show_job(bmc, &id, phase);
         let location = format!("{TASKS}/{id}");
-        controller.job = Some(Job {
+        controller.job = Some(RaidJob {
             id,
             change,
             ends_at,
         });
-        Some(Reply::new(202, Value::Null).with("location", location))
+        Some(SimulatedBmcReply::new(202, Value::Null).with("location", location))
     }
 
-    fn delete_raid_job(&mut self, bmc: &mut Simulated, id: &str) -> Option<Reply> {
+    fn delete_raid_job(&mut self, bmc: &mut Simulated, id: &str) -> Option<SimulatedBmcReply> {
         let mut jobs = self
             .controllers
             .iter_mut()
@@ -289,6 +300,6 @@ impl Server {
         for list in [TASKS, JOBS] {
             bmc.remove_member(&format!("{list}/{id}"));
         }
-        Some(Reply::empty())
+        Some(SimulatedBmcReply::empty())
     }
 }

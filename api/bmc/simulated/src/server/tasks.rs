@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::flash::{Phase, Updates};
 use super::update_requests::UPDATES;
-use crate::{Reply, Simulated};
+use crate::{Simulated, SimulatedBmcReply};
 
 pub const TASKS: &str = "/redfish/v1/TaskService/Tasks";
 pub const JOBS: &str = "/redfish/v1/JobService/Jobs";
@@ -72,8 +72,8 @@ pub fn show_dell_job(bmc: &mut Simulated, id: &str, name: &str, phase: Phase) {
 }
 
 /// An iLO also wraps a success in `error`.
-fn ilo_success() -> Reply {
-    Reply::error(200, "Base.1.4.Success")
+fn ilo_success() -> SimulatedBmcReply {
+    SimulatedBmcReply::error(200, "Base.1.4.Success")
 }
 
 impl Updates {
@@ -141,10 +141,12 @@ impl Updates {
     }
 
     /// The answer to the request that has started an update.
-    pub(super) fn accepted(&self, bmc: &mut Simulated) -> Reply {
+    pub(super) fn accepted(&self, bmc: &mut Simulated) -> SimulatedBmcReply {
         self.report(bmc, Phase::Downloading);
         let (body, location) = match self.reporting {
-            _ if self.loses_answer => return Reply::error(503, "ServiceTemporarilyUnavailable"),
+            _ if self.loses_answer => {
+                return SimulatedBmcReply::error(503, "ServiceTemporarilyUnavailable");
+            }
             Reporting::UpdateService => return ilo_success(),
             Reporting::Task | Reporting::TaskThenJob => (bmc.at(TASK).clone(), MONITOR.to_owned()),
             Reporting::TaskAndJob | Reporting::VanishingTask => {
@@ -152,18 +154,20 @@ impl Updates {
             }
             Reporting::Monitor => (Value::Null, MONITOR.to_owned()),
         };
-        Reply::new(202, body).with("location", location)
+        SimulatedBmcReply::new(202, body).with("location", location)
     }
 
-    pub fn read_monitor(&self) -> Option<Reply> {
+    pub fn read_monitor(&self) -> Option<SimulatedBmcReply> {
         Some(
             match self
                 .phase()
                 .filter(|_| self.reporting == Reporting::Monitor)?
             {
                 Phase::Written | Phase::Active => ilo_success(),
-                Phase::Failed => Reply::explained(400, "Update.1.0.VerificationFailed", BAD_IMAGE),
-                phase => Reply::new(202, self.standard("Task", phase)),
+                Phase::Failed => {
+                    SimulatedBmcReply::explained(400, "Update.1.0.VerificationFailed", BAD_IMAGE)
+                }
+                phase => SimulatedBmcReply::new(202, self.standard("Task", phase)),
             },
         )
     }

@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use super::Server;
-use super::flash::{Kind, Part};
-use crate::{Call, Reply, Simulated, lists};
+use super::SimulatedServer;
+use super::flash::{FirmwarePart, FirmwarePartKind};
+use crate::{Simulated, SimulatedBmcCall, SimulatedBmcReply, lists};
 
 pub const UPDATES: &str = "/redfish/v1/UpdateService";
 pub const SIMPLE_UPDATE: &str = "#UpdateService.SimpleUpdate";
@@ -28,7 +28,7 @@ pub enum Targets {
 }
 
 /// The headers and the content of a field of a form (RFC 7578).
-fn field<'a>(call: &'a Call, name: &str) -> Option<(&'a str, &'a str)> {
+fn field<'a>(call: &'a SimulatedBmcCall, name: &str) -> Option<(&'a str, &'a str)> {
     let (_, boundary) = call
         .header("content-type")?
         .strip_prefix("multipart/form-data")?
@@ -45,8 +45,12 @@ fn field<'a>(call: &'a Call, name: &str) -> Option<(&'a str, &'a str)> {
         .find(|(headers, _)| headers.contains(&format!(" name=\"{name}\"")))
 }
 
-impl Server {
-    pub(super) fn take_update(&mut self, bmc: &mut Simulated, call: &Call) -> Option<Reply> {
+impl SimulatedServer {
+    pub(super) fn take_update(
+        &mut self,
+        bmc: &mut Simulated,
+        call: &SimulatedBmcCall,
+    ) -> Option<SimulatedBmcReply> {
         let service = &bmc.resources[UPDATES];
         let action = &service["Actions"][SIMPLE_UPDATE];
         let (way, judged) = if call.is_post_to(&action["target"]) {
@@ -66,14 +70,14 @@ impl Server {
         })
     }
 
-    fn part_named_in(&self, text: &str) -> Result<Part, Reply> {
+    fn part_named_in(&self, text: &str) -> Result<FirmwarePart, SimulatedBmcReply> {
         let part = self
             .updates
             .parts
             .iter()
             .find(|part| text.contains(&part.kind.file_name()));
         part.cloned()
-            .ok_or_else(|| Reply::error(400, "ResourceAtUriInUnknownFormat"))
+            .ok_or_else(|| SimulatedBmcReply::error(400, "ResourceAtUriInUnknownFormat"))
     }
 
     fn judge_fetch(
@@ -81,11 +85,11 @@ impl Server {
         bmc: &Simulated,
         action: &Value,
         body: &Value,
-    ) -> Result<(Part, Value), Reply> {
+    ) -> Result<(FirmwarePart, Value), SimulatedBmcReply> {
         for parameter in bmc.parameters(action) {
             let name = parameter["Name"].as_str().unwrap();
             if parameter["Required"] == true && body[name].is_null() {
-                return Err(Reply::missing(name));
+                return Err(SimulatedBmcReply::missing(name));
             }
         }
         for (name, value) in body.as_object().unwrap() {
@@ -95,7 +99,11 @@ impl Server {
                 .cloned()
                 .unwrap_or_else(|| vec![value.clone()]);
             if allowed.is_array() && !values.iter().all(|value| lists(&allowed, value)) {
-                return Err(Reply::explained(400, "ActionParameterValueNotInList", name));
+                return Err(SimulatedBmcReply::explained(
+                    400,
+                    "ActionParameterValueNotInList",
+                    name,
+                ));
             }
         }
         Ok((
@@ -104,31 +112,39 @@ impl Server {
         ))
     }
 
-    fn judge_upload(&self, call: &Call) -> Result<(Part, Value), Reply> {
+    fn judge_upload(
+        &self,
+        call: &SimulatedBmcCall,
+    ) -> Result<(FirmwarePart, Value), SimulatedBmcReply> {
         // An iDRAC refuses chunks (bmc-toolbox/bmclib).
         call.header("content-length")
-            .ok_or_else(|| Reply::error(411, "HeaderMissing"))?;
+            .ok_or_else(|| SimulatedBmcReply::error(411, "HeaderMissing"))?;
         let (headers, content) =
-            field(call, "UpdateFile").ok_or_else(|| Reply::missing("UpdateFile"))?;
+            field(call, "UpdateFile").ok_or_else(|| SimulatedBmcReply::missing("UpdateFile"))?;
         let parameters: Value = field(call, "UpdateParameters")
             .and_then(|(_, text)| serde_json::from_str(text).ok())
-            .ok_or_else(|| Reply::missing("UpdateParameters"))?;
+            .ok_or_else(|| SimulatedBmcReply::missing("UpdateParameters"))?;
         if content != image() {
-            return Err(Reply::error(400, "VerificationFailed"));
+            return Err(SimulatedBmcReply::error(400, "VerificationFailed"));
         }
         let part = self.part_named_in(headers)?;
         let fits = match (self.updates.targets, parameters["Targets"][0].as_str()) {
-            (Targets::Member, None) => return Err(Reply::error(500, "InternalError")),
+            (Targets::Member, None) => return Err(SimulatedBmcReply::error(500, "InternalError")),
             (Targets::Empty, target) => target.is_none(),
             (Targets::RelatedItem, target) => target == part.related.as_deref(),
             (Targets::Optional, None) => true,
             (Targets::Optional | Targets::Member, Some(target)) => {
-                target == part.path(false) || part.kind == Kind::Bmc && target == self.manager
+                target == part.path(false)
+                    || part.kind == FirmwarePartKind::Bmc && target == self.manager
             }
         };
         match fits {
             true => Ok((part, parameters)),
-            false => Err(Reply::explained(400, "PropertyValueFormatError", "Targets")),
+            false => Err(SimulatedBmcReply::explained(
+                400,
+                "PropertyValueFormatError",
+                "Targets",
+            )),
         }
     }
 }

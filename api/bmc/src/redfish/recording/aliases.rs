@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use regex::{Captures, Regex};
 use serde_json::{Map, Value};
 
-use crate::Target;
+use crate::BmcTarget;
 
 /// Ends of the lower-case names of properties that identify a machine or a part.
 const IDENTIFYING: &str =
@@ -83,7 +83,7 @@ fn collect<'a>(key: &str, value: &'a Value, found: &mut BTreeSet<&'a str>) {
 
 impl Aliases {
     /// None if the BMC reports more identifiers than can be searched for.
-    pub fn new(bodies: &Map<String, Value>, target: &Target) -> Option<Self> {
+    pub fn new(bodies: &Map<String, Value>, target: &BmcTarget) -> Option<Self> {
         let mut known =
             BTreeSet::from([target.host.as_str(), &target.user, target.credentials().1]);
         known.retain(|text| is_distinctive(text));

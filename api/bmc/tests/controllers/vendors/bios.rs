@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use muster_bmc::Source;
-use muster_bmc::order::Ending;
+use muster_bmc::ImageSource;
+use muster_bmc::order::OrderEnding;
 use muster_model::Cleanup;
 use serde_json::{Value, json};
 use tokio::time::Instant;
@@ -11,14 +11,14 @@ use tokio::time::Instant;
 use super::{has_failed, is_done, on_each};
 use crate::simulated::profiles::Profile::{self, Gb200, Ilo5, Lenovo, OpenBmc};
 use crate::simulated::server::Boot;
-use crate::simulated::server::bios::Job;
+use crate::simulated::server::bios::BiosJob;
 use crate::{Bench, order};
 
-async fn apply(bench: &Bench, settings: Value) -> Ending {
+async fn apply(bench: &Bench, settings: Value) -> OrderEnding {
     bench
         .run(
             &order("bios", json!({"bios": settings})),
-            &Source::default(),
+            &ImageSource::default(),
         )
         .await
 }
@@ -33,7 +33,7 @@ async fn cancel_legacy(bench: &Bench) -> Cleanup {
     bench.controller().server().ignores_button = true;
     let change = order("bios", json!({"bios": settings}));
     let stored = bench
-        .interrupt(&change, &Source::default(), Duration::from_secs(90))
+        .interrupt(&change, &ImageSource::default(), Duration::from_secs(90))
         .await;
     bench.controller().server().ignores_button = false;
     assert_eq!(pending(bench).await, settings);
@@ -113,11 +113,11 @@ async fn a_clean_up_withdraws_pending_values_before_the_machine_runs_again() {
             ..cancel_legacy(&bench).await
         };
         bench.switch_off();
-        is_done(&bench.clean_up(&cleanup, &Source::default()).await);
+        is_done(&bench.clean_up(&cleanup, &ImageSource::default()).await);
         assert_eq!(pending(&bench).await, json!({}));
         assert_eq!(bench.boots(), [Boot::Disk]);
         assert_eq!(bench.controller().done.last().unwrap(), "On");
-        assert!(bench.controller().server().bios.job == Job::None);
+        assert!(bench.controller().server().bios.job == BiosJob::None);
     })
     .await;
 }
@@ -130,7 +130,7 @@ async fn a_clean_up_keeps_the_pending_values_of_others() {
         server.bios.pending.insert("Cores".to_owned(), json!(2));
         server.bios.show_pending(bmc);
     });
-    is_done(&bench.clean_up(&cleanup, &Source::default()).await);
+    is_done(&bench.clean_up(&cleanup, &ImageSource::default()).await);
     assert_eq!(pending(&bench).await, json!({"Cores": 2}));
 }
 
@@ -143,7 +143,10 @@ async fn a_clean_up_waits_for_a_shutdown_that_is_under_way() {
             awaits_off: true,
             ..Cleanup::default()
         };
-        bench.has_done(&bench.clean_up(&cleanup, &Source::default()).await, &["On"]);
+        bench.has_done(
+            &bench.clean_up(&cleanup, &ImageSource::default()).await,
+            &["On"],
+        );
     })
     .await;
 }
@@ -158,7 +161,7 @@ async fn a_machine_whose_values_cannot_be_withdrawn_stays_off() {
     bench.switch_off();
     bench.controller().system()["Bios"] = Value::Null;
     has_failed(
-        &bench.clean_up(&cleanup, &Source::default()).await,
+        &bench.clean_up(&cleanup, &ImageSource::default()).await,
         "was not powered on",
     );
     assert_eq!(bench.boots(), []);

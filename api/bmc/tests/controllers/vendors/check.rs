@@ -1,6 +1,6 @@
 //! `bmc check`, and the recordings that it saves.
 
-use muster_bmc::check::{Report, Support};
+use muster_bmc::check::{BmcCheckReport, Support};
 
 use super::media::boot_iso;
 use super::on_each;
@@ -9,16 +9,16 @@ use crate::simulated::profiles::Profile::{self, Dgx, OpenBmc};
 use crate::simulated::profiles::{PRIVATE, SERIAL};
 use crate::{Bench, source};
 
-async fn check(bench: &Bench) -> Report {
+async fn check(bench: &Bench) -> BmcCheckReport {
     Box::pin(bench.session().check()).await
 }
 
-async fn check_recording(text: &str) -> Report {
+async fn check_recording(text: &str) -> BmcCheckReport {
     check(&Bench::start(Simulated::from_recording(text)).await).await
 }
 
 /// The features that are not simply supported.
-fn lacks(report: &Report) -> Vec<(&'static str, Support)> {
+fn lacks(report: &BmcCheckReport) -> Vec<(&'static str, Support)> {
     let all = report
         .features
         .iter()

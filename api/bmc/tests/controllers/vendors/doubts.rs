@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use muster_bmc::Source;
+use muster_bmc::ImageSource;
 use muster_bmc::check::Support;
-use muster_bmc::order::Controller as _;
+use muster_bmc::order::BmcControl as _;
 use muster_model::{Cleanup, PowerAction, PowerPhase, PowerStep};
 use serde_json::{Value, json};
 use tokio::time::sleep;
@@ -13,7 +13,7 @@ use super::{has_failed, is_done, on_each_delivered};
 use crate::simulated::profiles::Profile::{self, Idrac9, Idrac10, Ilo5, Lenovo, Supermicro};
 use crate::simulated::profiles::SERVICE_TAG;
 use crate::simulated::server::Boot;
-use crate::simulated::server::bios::Job;
+use crate::simulated::server::bios::BiosJob;
 use crate::{Bench, order, source};
 
 const ISO: &str = "http://192.0.2.1/boot.iso";
@@ -33,7 +33,7 @@ async fn a_slow_bios_change_is_sent_once() {
     for secs in [70, 200] {
         let bench = slow_idrac(secs).await;
         bench.has_done(
-            &bench.run(&sriov(), &Source::default()).await,
+            &bench.run(&sriov(), &ImageSource::default()).await,
             &["Bios", "GracefulShutdown", "On"],
         );
         assert_eq!(bench.controller().writes, 3);
@@ -44,10 +44,10 @@ async fn a_slow_bios_change_is_sent_once() {
 async fn a_new_leader_waits_for_the_slow_change_of_the_last() {
     let bench = slow_idrac(70).await;
     let stored = bench
-        .interrupt(&sriov(), &Source::default(), Duration::from_secs(20))
+        .interrupt(&sriov(), &ImageSource::default(), Duration::from_secs(20))
         .await;
     bench.has_done(
-        &bench.run(&stored, &Source::default()).await,
+        &bench.run(&stored, &ImageSource::default()).await,
         &["Bios", "GracefulShutdown", "On"],
     );
 }
@@ -56,7 +56,7 @@ async fn a_new_leader_waits_for_the_slow_change_of_the_last() {
 async fn a_cancelled_slow_change_does_not_stay_pending() {
     let mut bench = slow_idrac(70).await;
     let mut stored = bench
-        .interrupt(&sriov(), &Source::default(), Duration::from_secs(10))
+        .interrupt(&sriov(), &ImageSource::default(), Duration::from_secs(10))
         .await;
     assert_eq!(stored.step, Some(PowerStep::Configure));
     stored.phase = PowerPhase::Cancelled;
@@ -66,10 +66,10 @@ async fn a_cancelled_slow_change_does_not_stay_pending() {
         ..Cleanup::default()
     };
     bench.power.order = Some(stored);
-    is_done(&bench.clean_up(&cleanup, &Source::default()).await);
+    is_done(&bench.clean_up(&cleanup, &ImageSource::default()).await);
     sleep(Duration::from_secs(100)).await;
     assert!(bench.open().await.pending_bios().await.unwrap().is_empty());
-    assert!(bench.controller().server().bios.job == Job::None);
+    assert!(bench.controller().server().bios.job == BiosJob::None);
 }
 
 #[tokio::test(start_paused = true)]
@@ -86,7 +86,7 @@ async fn a_setting_that_never_shows_its_value_costs_no_restart() {
         json!({"bios": {"SetBootOrderFqdd1": "NIC.PxeDevice.1-1"}}),
     );
     has_failed(
-        &bench.run(&change, &Source::default()).await,
+        &bench.run(&change, &ImageSource::default()).await,
         "SetBootOrderEn",
     );
     bench.is_untouched();
@@ -113,7 +113,7 @@ async fn the_check_names_the_setting_that_keeps_pxe_off() {
                 &bench
                     .run(
                         &order("bios", json!({"bios": {name: enabled}})),
-                        &Source::default(),
+                        &ImageSource::default(),
                     )
                     .await,
             );

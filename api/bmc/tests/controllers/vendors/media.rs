@@ -1,6 +1,6 @@
 //! Boots from virtual media. What counts is the ISO that the machine has booted.
 
-use muster_bmc::Source;
+use muster_bmc::ImageSource;
 use muster_model::{Cleanup, PowerAction, PowerOrder, PowerStep};
 use serde_json::{Value, json};
 
@@ -28,7 +28,7 @@ fn isos(bench: &Bench) -> Vec<String> {
 }
 
 /// The leader loses its office when the ISO is in, and the machine is off.
-async fn stop_half_way(bench: &Bench, source: &Source) -> PowerOrder {
+async fn stop_half_way(bench: &Bench, source: &ImageSource) -> PowerOrder {
     let mut turns = bench.turns(boot_iso());
     turns.lost_at = Some(PowerStep::On);
     assert_eq!(bench.work(&mut turns, source).await, None);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use muster_bmc::order::{Controller as _, Ending, NewPassword};
+use muster_bmc::order::{BmcControl as _, NewPassword, OrderEnding};
 use muster_bmc::{Logins, NodeRefusals, Password};
 use muster_model::{Bmc, KeptPassword, LoginOutcome, PowerPhase, Sha256, Timestamp};
 use serde_json::json;
@@ -36,7 +36,7 @@ fn logins(bench: &Bench, turns: &Turns) -> Logins {
     }
 }
 
-async fn rotate(bench: &Bench, turns: &mut Turns) -> (Ending, LoginOutcome) {
+async fn rotate(bench: &Bench, turns: &mut Turns) -> (OrderEnding, LoginOutcome) {
     let kept = KeptPassword {
         machine: "m1".to_owned(),
         bmc: Bmc::default(),
@@ -60,7 +60,7 @@ async fn rotate(bench: &Bench, turns: &mut Turns) -> (Ending, LoginOutcome) {
 }
 
 #[track_caller]
-fn has_new_password(bench: &Bench, (ending, outcome): &(Ending, LoginOutcome)) {
+fn has_new_password(bench: &Bench, (ending, outcome): &(OrderEnding, LoginOutcome)) {
     is_done(ending);
     assert_eq!(bench.controller().account.password, NEW);
     assert_eq!(outcome.worked, Some(password(NEW, true).id));

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use muster_bmc::Source;
-use muster_bmc::order::Ending;
+use muster_bmc::ImageSource;
+use muster_bmc::order::OrderEnding;
 use muster_model::{BmcChange, Cleanup, PowerOrder, RaidChange, RaidVolume};
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -26,9 +26,9 @@ fn raid(volumes: &Value, may_erase: bool) -> PowerOrder {
     order("raid", json!(BmcChange::Raid(change)))
 }
 
-async fn apply(bench: &Bench, volumes: &Value, may_erase: bool) -> Ending {
+async fn apply(bench: &Bench, volumes: &Value, may_erase: bool) -> OrderEnding {
     bench
-        .run(&raid(volumes, may_erase), &Source::default())
+        .run(&raid(volumes, may_erase), &ImageSource::default())
         .await
 }
 
@@ -112,7 +112,7 @@ async fn each_leader_goes_on_where_the_last_one_has_died() {
     on_each_delivered(&[Idrac9, Ilo5, Supermicro], async |bench, profile| {
         let (mut turns, source) = (
             bench.turns(raid(&os_and_data(profile), false)),
-            Source::default(),
+            ImageSource::default(),
         );
         let mut lifetimes = (1..30).map(|number| Duration::from_secs(7 * number));
         let ending = loop {
@@ -141,7 +141,12 @@ async fn another_volume_or_a_passed_drive_goes_only_with_consent() {
 
         bench.controller().server().controllers[0].volumes[0].has_data = false;
         let mut turns = bench.turns(raid(&os_and_data(Supermicro), true));
-        is_done(&bench.work(&mut turns, &Source::default()).await.unwrap());
+        is_done(
+            &bench
+                .work(&mut turns, &ImageSource::default())
+                .await
+                .unwrap(),
+        );
         assert_eq!(volumes(&bench), ["data RAID10 4", "os RAID1 2"]);
         assert!(
             turns.erased[0][0].starts_with("600062B2"),
@@ -197,11 +202,11 @@ async fn a_cancel_leaves_no_job_for_the_next_restart() {
         false,
     );
     let stored = bench
-        .interrupt(&boss, &Source::default(), Duration::from_secs(200))
+        .interrupt(&boss, &ImageSource::default(), Duration::from_secs(200))
         .await;
     assert!(bench.controller().server().controllers[1].has_job());
     has_failed(
-        &bench.run(&boss, &Source::default()).await,
+        &bench.run(&boss, &ImageSource::default()).await,
         "unfinished job",
     );
 
@@ -210,7 +215,7 @@ async fn a_cancel_leaves_no_job_for_the_next_restart() {
         task: stored.task,
         ..Cleanup::default()
     };
-    is_done(&bench.clean_up(&cleanup, &Source::default()).await);
+    is_done(&bench.clean_up(&cleanup, &ImageSource::default()).await);
     assert!(!bench.controller().server().controllers[1].has_job());
 }
 
@@ -223,6 +228,6 @@ async fn any_drive_may_have_the_os_of_a_machine_without_an_inventory() {
         ..RaidChange::default()
     };
     let order = order("raid", json!(BmcChange::Raid(change)));
-    has_failed(&bench.run(&order, &Source::default()).await, "--erase");
+    has_failed(&bench.run(&order, &ImageSource::default()).await, "--erase");
     bench.is_untouched();
 }

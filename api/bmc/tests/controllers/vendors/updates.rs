@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use muster_bmc::Source;
-use muster_bmc::order::Ending;
+use muster_bmc::ImageSource;
+use muster_bmc::order::OrderEnding;
 use muster_model::{PowerOrder, PowerPhase};
 use serde_json::json;
 use tempfile::NamedTempFile;
@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use super::{has_failed, is_done, on_each};
 use crate::simulated::profiles::Profile::{self, *};
 use crate::simulated::server::Boot;
-use crate::simulated::server::flash::{Kind, Phase};
+use crate::simulated::server::flash::{FirmwarePartKind, Phase};
 use crate::simulated::server::tasks::{BAD_IMAGE, JOB};
 use crate::simulated::server::update_requests::{UPDATES, image};
 use crate::{Bench, order};
@@ -25,12 +25,12 @@ const MID_FLASH: Duration = Duration::from_secs(90);
 
 struct Update {
     order: PowerOrder,
-    source: Source,
+    source: ImageSource,
     _file: NamedTempFile,
 }
 
 impl Update {
-    fn new(kind: Kind, component: &str, version: &str) -> Self {
+    fn new(kind: FirmwarePartKind, component: &str, version: &str) -> Self {
         let file = NamedTempFile::new().unwrap();
         std::fs::write(&file, image()).unwrap();
         Self {
@@ -38,7 +38,7 @@ impl Update {
                 "firmware",
                 json!({"firmware": {"artifact": "a", "component": component, "version": version}}),
             ),
-            source: Source {
+            source: ImageSource {
                 url: format!("http://192.0.2.1:8091/firmware/{}", kind.file_name()),
                 file: Some(file.path().to_owned()),
             },
@@ -47,7 +47,7 @@ impl Update {
     }
 
     /// Of `bios` or `bmc`, with the version as the BMC will write it.
-    fn of(bench: &Bench, kind: Kind) -> Self {
+    fn of(bench: &Bench, kind: FirmwarePartKind) -> Self {
         let parts = bench.controller().server().updates.parts.clone();
         let part = parts.iter().find(|part| part.kind == kind).unwrap();
         match part.shown {
@@ -56,7 +56,7 @@ impl Update {
         }
     }
 
-    async fn run(&self, bench: &Bench) -> Ending {
+    async fn run(&self, bench: &Bench) -> OrderEnding {
         bench.run(&self.order, &self.source).await
     }
 
@@ -77,7 +77,7 @@ fn phase(bench: &Bench) -> Option<Phase> {
 #[tokio::test(start_paused = true)]
 async fn every_bmc_updates_itself_once_while_its_machine_runs() {
     on_each(&Profile::ALL, async |bench, profile| {
-        let update = Update::of(&bench, Kind::Bmc);
+        let update = Update::of(&bench, FirmwarePartKind::Bmc);
         update.succeeds(&bench).await;
         let way = match profile {
             Supermicro | OpenBmc | Gb200 => "Upload",
@@ -92,7 +92,9 @@ async fn every_bmc_updates_itself_once_while_its_machine_runs() {
 async fn a_machine_that_is_off_is_started_only_when_its_bios_image_is_ready() {
     on_each(&Profile::ALL, async |bench, _| {
         bench.switch_off();
-        Update::of(&bench, Kind::Bios).succeeds(&bench).await;
+        Update::of(&bench, FirmwarePartKind::Bios)
+            .succeeds(&bench)
+            .await;
         assert_eq!(bench.controller().done[1..], ["On"]);
     })
     .await;
@@ -101,7 +103,9 @@ async fn a_machine_that_is_off_is_started_only_when_its_bios_image_is_ready() {
 #[tokio::test(start_paused = true)]
 async fn a_running_machine_is_restarted_once_for_its_bios() {
     on_each(&Profile::all_but(&WITHOUT_PROGRESS), async |bench, _| {
-        Update::of(&bench, Kind::Bios).succeeds(&bench).await;
+        Update::of(&bench, FirmwarePartKind::Bios)
+            .succeeds(&bench)
+            .await;
         assert_eq!(bench.controller().done[1..], ["GracefulShutdown", "On"]);
     })
     .await;
@@ -110,7 +114,7 @@ async fn a_running_machine_is_restarted_once_for_its_bios() {
 #[tokio::test(start_paused = true)]
 async fn a_running_machine_without_boot_progress_is_flashed_and_its_owner_restarts_it() {
     on_each(&[Lenovo, Supermicro], async |bench, _| {
-        let update = Update::of(&bench, Kind::Bios);
+        let update = Update::of(&bench, FirmwarePartKind::Bios);
         let restart_from_os = async {
             sleep(Duration::from_secs(20 * 60)).await;
             assert_eq!(phase(&bench), Some(Phase::Written));
@@ -128,7 +132,10 @@ async fn with_the_quirk_a_running_machine_that_could_not_be_restarted_is_not_fla
         if matches!(profile, Lenovo | Supermicro) {
             bench.site_quirks = vec![json!({"vendor": "", "bios_update_needs_power_off": true})];
         }
-        has_failed(&Update::of(&bench, Kind::Bios).run(&bench).await, "shut");
+        has_failed(
+            &Update::of(&bench, FirmwarePartKind::Bios).run(&bench).await,
+            "shut",
+        );
         bench.is_untouched();
     })
     .await;
@@ -138,7 +145,7 @@ async fn with_the_quirk_a_running_machine_that_could_not_be_restarted_is_not_fla
 async fn a_bmc_that_cannot_fetch_gets_an_upload_or_is_refused() {
     on_each(&Profile::ALL, async |bench, profile| {
         bench.controller().remove_property(UPDATES, "Actions");
-        let ending = Update::of(&bench, Kind::Bmc).run(&bench).await;
+        let ending = Update::of(&bench, FirmwarePartKind::Bmc).run(&bench).await;
         match profile {
             Ilo5 | OldIlo5 | Ilo6 | Gigabyte => has_failed(&ending, "SimpleUpdate"),
             _ => bench.has_done(&ending, &["Upload"]),
@@ -151,13 +158,15 @@ async fn a_bmc_that_cannot_fetch_gets_an_upload_or_is_refused() {
 async fn an_upload_whose_answer_is_lost_is_not_repeated() {
     let bench = Bench::start(OpenBmc.build()).await;
     bench.controller().server().updates.loses_answer = true;
-    Update::of(&bench, Kind::Bmc).succeeds(&bench).await;
+    Update::of(&bench, FirmwarePartKind::Bmc)
+        .succeeds(&bench)
+        .await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn an_upload_without_its_file_does_not_begin() {
     let bench = Bench::start(OpenBmc.build()).await;
-    let mut update = Update::of(&bench, Kind::Bmc);
+    let mut update = Update::of(&bench, FirmwarePartKind::Bmc);
     for file in [
         update
             .source
@@ -181,7 +190,10 @@ async fn a_failure_is_found_with_its_reason_in_a_task_a_job_or_a_monitor() {
         } else {
             BAD_IMAGE
         };
-        has_failed(&Update::of(&bench, Kind::Bmc).run(&bench).await, reason);
+        has_failed(
+            &Update::of(&bench, FirmwarePartKind::Bmc).run(&bench).await,
+            reason,
+        );
         assert_eq!(bench.boots(), []);
     })
     .await;
@@ -191,13 +203,15 @@ async fn a_failure_is_found_with_its_reason_in_a_task_a_job_or_a_monitor() {
 async fn a_running_machine_is_not_shut_down_while_a_job_flashes() {
     let bench = Bench::start(Lenovo.build()).await;
     bench.controller().system()["BootProgress"] = json!({"LastState": "OSRunning"});
-    Update::of(&bench, Kind::Bios).succeeds(&bench).await;
+    Update::of(&bench, FirmwarePartKind::Bios)
+        .succeeds(&bench)
+        .await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_nic_is_named_by_its_slot_and_gets_the_reset_that_its_task_asks_for() {
     on_each(&[Idrac9, OldIdrac9, Idrac10], async |bench, _| {
-        Update::new(Kind::Nic, "NIC.Embedded.1-1-1", "22.31.6")
+        Update::new(FirmwarePartKind::Nic, "NIC.Embedded.1-1-1", "22.31.6")
             .succeeds(&bench)
             .await;
         assert_eq!(bench.controller().done, ["Fetch", "GracefulShutdown", "On"]);
@@ -213,7 +227,7 @@ async fn a_short_version_costs_neither_a_restart_nor_a_second_flash() {
         (Lenovo, "bmc", "4.11"),
     ] {
         let bench = Bench::start(profile.build()).await;
-        let update = Update::new(Kind::Bmc, component, version);
+        let update = Update::new(FirmwarePartKind::Bmc, component, version);
         for _ in 0..2 {
             bench.has_done(&update.run(&bench).await, &["Fetch"]);
         }
@@ -223,7 +237,7 @@ async fn a_short_version_costs_neither_a_restart_nor_a_second_flash() {
 #[tokio::test(start_paused = true)]
 async fn a_version_that_nobody_foretold_ends_the_action_also_under_a_new_leader() {
     let bench = Bench::start(Ilo5.build()).await;
-    let mut update = Update::new(Kind::Bmc, "iLO 5", "3.1");
+    let mut update = Update::new(FirmwarePartKind::Bmc, "iLO 5", "3.1");
     update.lose_leader(&bench).await;
     let ending = update.run(&bench).await;
     assert_ne!(ending.phase, PowerPhase::Unknown, "{ending:?}");
@@ -235,7 +249,7 @@ async fn a_version_that_nobody_foretold_ends_the_action_also_under_a_new_leader(
 async fn a_new_leader_follows_the_update_of_the_old_one() {
     on_each(&Profile::ALL, async |bench, profile| {
         bench.switch_off();
-        let mut update = Update::of(&bench, Kind::Bios);
+        let mut update = Update::of(&bench, FirmwarePartKind::Bios);
         update.lose_leader(&bench).await;
         assert_eq!(update.order.task.as_deref() == Some(JOB), profile == Lenovo);
         update.succeeds(&bench).await;
@@ -250,7 +264,9 @@ async fn a_state_that_is_not_understood_counts_as_running() {
         on_each(&[Lenovo, Ilo5, OpenBmc], async move |bench, _| {
             bench.switch_off();
             bench.controller().server().updates.running_state = Some(state);
-            Update::of(&bench, Kind::Bios).succeeds(&bench).await;
+            Update::of(&bench, FirmwarePartKind::Bios)
+                .succeeds(&bench)
+                .await;
         })
         .await;
     }
@@ -260,7 +276,7 @@ async fn a_state_that_is_not_understood_counts_as_running() {
 async fn a_task_that_the_bmc_gives_up_does_not_end_its_flash() {
     on_each(&[OpenBmc, Gb200, Supermicro], async |bench, _| {
         bench.controller().server().updates.running_state = Some("Cancelled");
-        let ending = Update::of(&bench, Kind::Bios).run(&bench).await;
+        let ending = Update::of(&bench, FirmwarePartKind::Bios).run(&bench).await;
         assert_ne!(ending.phase, PowerPhase::Failed, "{ending:?}");
         assert_ne!(phase(&bench), Some(Phase::Writing));
     })
@@ -271,7 +287,9 @@ async fn a_task_that_the_bmc_gives_up_does_not_end_its_flash() {
 async fn an_image_that_openbmc_has_staged_gets_its_restart() {
     let bench = Bench::start(OpenBmc.build()).await;
     bench.controller().server().updates.stages_bios = true;
-    Update::of(&bench, Kind::Bios).succeeds(&bench).await;
+    Update::of(&bench, FirmwarePartKind::Bios)
+        .succeeds(&bench)
+        .await;
     assert_eq!(
         bench.controller().done,
         ["Upload", "GracefulShutdown", "On"]
@@ -296,7 +314,7 @@ async fn a_bios_with_an_odd_id_is_found_by_its_link_or_gets_no_image() {
             }
             server.updates.parts.push(part);
         });
-        let update = Update::of(&bench, Kind::Bios);
+        let update = Update::of(&bench, FirmwarePartKind::Bios);
         if is_linked {
             update.succeeds(&bench).await;
         } else {
@@ -310,7 +328,9 @@ async fn a_bios_with_an_odd_id_is_found_by_its_link_or_gets_no_image() {
 #[should_panic(expected = "PowerChangeDuringFlash")]
 async fn the_simulated_machine_notices_a_power_cut_during_its_flash() {
     let bench = Bench::start(Lenovo.build()).await;
-    Update::of(&bench, Kind::Bmc).lose_leader(&bench).await;
+    Update::of(&bench, FirmwarePartKind::Bmc)
+        .lose_leader(&bench)
+        .await;
     bench.order(muster_model::PowerAction::Off).await;
 }
 
@@ -318,5 +338,7 @@ async fn the_simulated_machine_notices_a_power_cut_during_its_flash() {
 async fn an_error_while_reading_a_job_does_not_end_its_flash() {
     let bench = Bench::start(Lenovo.build()).await;
     bench.controller().overloaded = Some(JOB);
-    Update::of(&bench, Kind::Bmc).succeeds(&bench).await;
+    Update::of(&bench, FirmwarePartKind::Bmc)
+        .succeeds(&bench)
+        .await;
 }

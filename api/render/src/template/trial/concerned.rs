@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_storage::model::{
-    Bootenv, Kind as _, Listed as _, Machine, Object, ObjectKind, Reference, Subnet, Template,
+    Bootenv, KindOfObject as _, Listed as _, Machine, Object, ObjectKind, Reference, Subnet,
+    Template,
 };
 use muster_storage::state::GLOBAL;
 use serde_json::Value;

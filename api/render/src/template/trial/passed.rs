@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::{Case, Failure, Tried, run_case};
+use super::{TrialCase, TrialFailure, Tried, run_case};
 use crate::template::context::Seen;
-use crate::template::{Job, Problem, run_all};
+use crate::template::{Problem, RenderJob, run_all};
 
 /// The most trials that are remembered. Then all are forgotten.
 const REMEMBERED_MAX: usize = 32_768;
@@ -30,9 +30,9 @@ impl PassedTrials {
     /// The first failure of the trial.
     pub fn run_with(
         &self,
-        case: Option<Case>,
-        others: Vec<Job>,
-    ) -> Result<Vec<Result<String, Problem>>, Box<Failure>> {
+        case: Option<TrialCase>,
+        others: Vec<RenderJob>,
+    ) -> Result<Vec<Result<String, Problem>>, Box<TrialFailure>> {
         let untried = case
             .map(|case| (self.hash_of(&case), case))
             .filter(|(hash, _)| !self.hashes.lock().contains(hash));
@@ -54,7 +54,7 @@ impl PassedTrials {
         Ok(texts)
     }
 
-    fn hash_of(&self, case: &Case) -> u64 {
+    fn hash_of(&self, case: &TrialCase) -> u64 {
         let mut hasher = self.keys.build_hasher();
         (case.inspects, case.needs_report).hash(&mut hasher);
         for text in &case.texts {

@@ -3,10 +3,10 @@
 use std::net::Ipv6Addr;
 
 use muster_storage::State;
-use muster_storage::access::{Scope, Target};
+use muster_storage::access::{AccessTarget, Scope};
 use muster_storage::model::{Listed as _, Machine, ObjectKind, Subnet6, Subnet6Mode};
 
-use super::{Site, some_of};
+use super::{SiteImpact, some_of};
 use crate::visible;
 
 /// Whether an IPv6 subnet names a node or a virtual IP as a DNS server.
@@ -18,7 +18,7 @@ pub fn subnet6_asks_nodes(state: &State, subnet: &Subnet6) -> bool {
     })
 }
 
-pub(super) fn of_subnet(site: &Site<'_>, key: &str) -> Vec<String> {
+pub(super) fn of_subnet(site: &SiteImpact<'_>, key: &str) -> Vec<String> {
     let Some(old) = site.state.get::<Subnet6>(key) else {
         return Vec::new();
     };
@@ -48,7 +48,7 @@ pub(super) fn of_subnet(site: &Site<'_>, key: &str) -> Vec<String> {
 }
 
 /// The machines that have taken an address in a subnet, if its prefix gets a mode in which they are not served.
-fn lost_by_machines(site: &Site<'_>, old: &Subnet6, mode: Subnet6Mode) -> Option<String> {
+fn lost_by_machines(site: &SiteImpact<'_>, old: &Subnet6, mode: Subnet6Mode) -> Option<String> {
     if mode != Subnet6Mode::Off {
         return None;
     }
@@ -64,7 +64,9 @@ fn lost_by_machines(site: &Site<'_>, old: &Subnet6, mode: Subnet6Mode) -> Option
         .collect();
     let names = losers
         .iter()
-        .filter(|(machine, _)| visible::field(site.rights, &Target::machine(machine), "address"))
+        .filter(|(machine, _)| {
+            visible::field(site.rights, &AccessTarget::machine(machine), "address")
+        })
         .map(|(machine, address)| format!("{} ({address})", machine.name));
     let names = some_of(names, losers.len());
     let records = match state.zone_of_subnet6(old) {
@@ -75,7 +77,7 @@ fn lost_by_machines(site: &Site<'_>, old: &Subnet6, mode: Subnet6Mode) -> Option
 }
 
 /// The machines that wait to be accepted in a subnet. They are the only unregistered clients of which there is a record.
-fn lost_by_discovered(site: &Site<'_>, old: &Subnet6, mode: Subnet6Mode) -> Option<String> {
+fn lost_by_discovered(site: &SiteImpact<'_>, old: &Subnet6, mode: Subnet6Mode) -> Option<String> {
     if old.mode != Subnet6Mode::Full || mode == Subnet6Mode::Full {
         return None;
     }

@@ -10,7 +10,7 @@ use muster_storage::model::{
     Subnet, SubnetMode,
 };
 
-use super::{NAMED_MAX, Proposed, Site, some_of};
+use super::{NAMED_MAX, Proposed, SiteImpact, some_of};
 use crate::visible;
 
 /// How many leases are read at a time. A subnet may have a million, and Raft waits while the state is locked.
@@ -167,7 +167,7 @@ pub(super) async fn of_subnet(
 }
 
 /// The client that has the address now, if the address is no longer kept for it, or is kept for another one.
-pub(super) fn of_reservation(site: &Site<'_>, key: &str) -> Option<String> {
+pub(super) fn of_reservation(site: &SiteImpact<'_>, key: &str) -> Option<String> {
     let lease = &site.state.lease(key.parse().ok()?)?.object;
     if lease.state != LeaseState::Bound || !visible::leases_of(site.rights, site.state, lease.mac) {
         return None;
@@ -198,7 +198,7 @@ pub(super) fn of_reservation(site: &Site<'_>, key: &str) -> Option<String> {
 }
 
 /// That other clients have to wait for the address, because a node without a quorum may serve the old reservation.
-pub(super) fn of_blocked_address(site: &Site<'_>, key: &str) -> Option<String> {
+pub(super) fn of_blocked_address(site: &SiteImpact<'_>, key: &str) -> Option<String> {
     let former = site.state.get::<Reservation>(key)?.mac?;
     let is_kept = site
         .after::<Reservation>(key)
@@ -226,7 +226,7 @@ fn is_for_another(reservation: &Reservation, machine: Option<&Machine>, lease: &
     !cards.is_empty() && lease.mac.is_some_and(|mac| !cards.contains(&mac))
 }
 
-fn stays_in_pool(site: &Site<'_>, lease: &Lease) -> bool {
+fn stays_in_pool(site: &SiteImpact<'_>, lease: &Lease) -> bool {
     let address = lease.address;
     if let Some(new) = written_subnet(site.proposed, address) {
         return new.renews(lease, false);

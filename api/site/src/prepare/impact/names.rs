@@ -7,7 +7,7 @@ use muster_input::options;
 use muster_storage::model::{Class, NextServer, Object, ObjectKind, PublishMode, Settings, Zone};
 
 use super::super::dhcp;
-use super::{Site, some_of, subnet6_asks_nodes};
+use super::{SiteImpact, some_of, subnet6_asks_nodes};
 
 /// The kinds that can name a service address. The most important ones come first, because a text names only a few.
 const NAMING: [ObjectKind; 5] = [
@@ -19,7 +19,7 @@ const NAMING: [ObjectKind; 5] = [
 ];
 
 /// The names that go with a zone, or with some of its subnets.
-pub(super) fn of_zone(site: &Site<'_>, key: &str) -> Option<String> {
+pub(super) fn of_zone(site: &SiteImpact<'_>, key: &str) -> Option<String> {
     let old = site.state.get::<Zone>(key)?;
     let new = site.after::<Zone>(key);
     if new.is_some_and(|new| new.subnets == old.subnets) {
@@ -51,7 +51,7 @@ pub(super) fn of_zone(site: &Site<'_>, key: &str) -> Option<String> {
     ))
 }
 
-pub(super) fn of_settings(site: &Site<'_>, key: &str) -> Vec<String> {
+pub(super) fn of_settings(site: &SiteImpact<'_>, key: &str) -> Vec<String> {
     let new = site.after::<Settings>(key);
     let mut texts = of_service_addresses(site, new);
     texts.extend(of_forwarders(site, new));
@@ -60,7 +60,7 @@ pub(super) fn of_settings(site: &Site<'_>, key: &str) -> Vec<String> {
 }
 
 /// The subnets whose classes name a class of the site that is removed.
-fn of_classes(site: &Site<'_>, new: Option<&Settings>) -> Option<String> {
+fn of_classes(site: &SiteImpact<'_>, new: Option<&Settings>) -> Option<String> {
     let old = &site.state.site_dhcp().classes;
     let kept = new
         .map(|settings| settings.dhcp.classes.as_slice())
@@ -83,7 +83,7 @@ fn of_classes(site: &Site<'_>, new: Option<&Settings>) -> Option<String> {
     ))
 }
 
-fn of_forwarders(site: &Site<'_>, new: Option<&Settings>) -> Option<String> {
+fn of_forwarders(site: &SiteImpact<'_>, new: Option<&Settings>) -> Option<String> {
     let has_some = new.is_some_and(|it| !it.dns_forwarders.is_empty());
     if has_some || site.state.dns_forwarders().is_empty() {
         return None;
@@ -99,7 +99,7 @@ fn of_forwarders(site: &Site<'_>, new: Option<&Settings>) -> Option<String> {
     ))
 }
 
-fn of_service_addresses(site: &Site<'_>, new: Option<&Settings>) -> Vec<String> {
+fn of_service_addresses(site: &SiteImpact<'_>, new: Option<&Settings>) -> Vec<String> {
     let old = site.state.service_addresses();
     // Settings without the field leave the list as it is.
     let kept = new.map(|it| it.service_addresses.as_deref().unwrap_or(old));
@@ -172,7 +172,7 @@ fn servers(object: &Object) -> Vec<(String, Ipv4Addr)> {
 }
 
 /// The names of the subnets of both families that meet a condition after the change, if there are any.
-fn subnets_where(site: &Site<'_>, is_meant: impl Fn(&Object) -> bool) -> Option<String> {
+fn subnets_where(site: &SiteImpact<'_>, is_meant: impl Fn(&Object) -> bool) -> Option<String> {
     let mut subnets = site.all_after(ObjectKind::Subnet);
     subnets.extend(site.all_after(ObjectKind::Subnet6));
     subnets.retain(|subnet| is_meant(subnet));

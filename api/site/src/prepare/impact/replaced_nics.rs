@@ -2,22 +2,22 @@
 
 use std::net::Ipv4Addr;
 
-use muster_storage::access::{Target, Verb};
+use muster_storage::access::{AccessTarget, Verb};
 use muster_storage::model::{Mac, Machine, Reservation};
 
-use super::Site;
+use super::SiteImpact;
 use crate::machine_references::{self, MachineReference};
 use crate::visible;
 
 const NETWORK: &str = "network";
 
 /// What still refers to the MACs that a change takes from a machine.
-pub(super) fn of_machine(site: &Site<'_>, key: &str) -> Vec<String> {
+pub(super) fn of_machine(site: &SiteImpact<'_>, key: &str) -> Vec<String> {
     let before = site.state.get::<Machine>(key);
     let Some((old, new)) = before.zip(site.after::<Machine>(key)) else {
         return Vec::new();
     };
-    if !site.rights.may(Verb::Read, &Target::machine(old)) {
+    if !site.rights.may(Verb::Read, &AccessTarget::machine(old)) {
         return Vec::new();
     }
     let only_in = |one: &Machine, other: &Machine| {
@@ -52,7 +52,7 @@ pub(super) fn of_machine(site: &Site<'_>, key: &str) -> Vec<String> {
 }
 
 fn stale_reservation(
-    site: &Site<'_>,
+    site: &SiteImpact<'_>,
     machine: &Machine,
     (address, removed): (Ipv4Addr, Mac),
     successor: Option<Mac>,
@@ -72,7 +72,12 @@ fn stale_reservation(
 }
 
 /// A new NIC takes over only a lease that is known to be its machine's, and whose NIC no machine has any more.
-fn stale_lease(site: &Site<'_>, old: &Machine, address: Ipv4Addr, removed: Mac) -> Option<String> {
+fn stale_lease(
+    site: &SiteImpact<'_>,
+    old: &Machine,
+    address: Ipv4Addr,
+    removed: Mac,
+) -> Option<String> {
     let lease = &site.state.lease(address)?.object;
     let mut written = site.proposed.machines.values();
     let is_taken_over =

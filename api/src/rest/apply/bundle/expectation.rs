@@ -1,6 +1,6 @@
 //! Conditions inside a bundle: the field `if` of an object. If one does not hold, nothing is written.
 
-use muster_site::query::{self, Condition, Item, Reader};
+use muster_site::query::{self, Condition, Item, ItemReader};
 use muster_storage::access::Rights;
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, Revision};
@@ -74,7 +74,7 @@ fn check(
         unmet("the object exists")
     } else if expected.revision.is_some_and(|wanted| wanted != revision.0) {
         unmet(&format!("the object is at revision {revision}"))
-    } else if !Reader::new(rights, &app.cluster, resource, condition.fields()).matches(
+    } else if !ItemReader::new(rights, &app.cluster, resource, condition.fields()).matches(
         &app.cluster,
         &Item::Object(record),
         &condition,

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_input::{Draft, SOURCE_ID_LABEL};
-use muster_storage::access::{Rights, Target};
-use muster_storage::model::{Kind as _, Mac, Machine, ObjectKind, SetName};
+use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::model::{KindOfObject as _, Mac, Machine, ObjectKind, SetName};
 use muster_storage::{Rejection, State};
 use serde_json::Value;
 
@@ -70,7 +70,7 @@ impl<'a> MachineMatcher<'a> {
         }
         for machine in state.all::<Machine>() {
             if let Some((_, stored)) = source_id(machine).and_then(|id| by_id.get_mut(id))
-                && rights.sees(&Target::machine(machine))
+                && rights.sees(&AccessTarget::machine(machine))
             {
                 stored.push(machine);
             }
@@ -164,7 +164,7 @@ impl<'a> MachineMatcher<'a> {
     fn owners(&self, machine: &FileMachine<'_>) -> impl Iterator<Item = &'a Machine> {
         let macs = machine.macs.iter();
         let owners = macs.filter_map(|mac| self.state.machine_with_mac(*mac));
-        owners.filter(|owner| self.rights.sees(&Target::machine(owner)))
+        owners.filter(|owner| self.rights.sees(&AccessTarget::machine(owner)))
     }
 
     fn is_in_set(&self, machine: &Machine) -> bool {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use muster_site::prepare::Warning;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::model::{Machine, ObjectKind};
 use muster_storage::{State, Timestamp};
 use muster_types::apply::AppliedObject;
@@ -57,7 +57,7 @@ pub fn of_created(rights: &Rights, state: &State, items: &[AppliedObject]) -> Ve
     for deleted in state.deleted_machines() {
         if let Some(name) = deleted.macs.iter().find_map(|mac| by_mac.get(mac))
             && deleted.secrets().next().is_some()
-            && rights.may_by_rule(Verb::Read, &Target::machine(&deleted.machine()))
+            && rights.may_by_rule(Verb::Read, &AccessTarget::machine(&deleted.machine()))
         {
             former_names.insert(*name, &deleted.name);
         }

@@ -28,7 +28,7 @@ use super::{Prepared, steps};
 use crate::App;
 use crate::rest::write::{Caller, permit, rejected};
 
-type Key = (ObjectKind, String);
+type PruneKey = (ObjectKind, String);
 
 /// An object that the apply leaves as it is.
 pub fn kept(kind: ObjectKind, key: String, reason: String) -> AppliedObject {
@@ -39,7 +39,7 @@ pub fn kept(kind: ObjectKind, key: String, reason: String) -> AppliedObject {
 }
 
 /// Refuses more deletions than the request allows.
-pub fn check_count(deleted: &[Key], allowed: usize) -> Result<(), Problem> {
+pub fn check_count(deleted: &[PruneKey], allowed: usize) -> Result<(), Problem> {
     let count = deleted.len();
     if count <= allowed {
         return Ok(());
@@ -72,7 +72,7 @@ impl<'a> Pruning<'a> {
         set: &'a SetName,
         prepared: &'a mut Prepared,
     ) -> Result<(), Problem> {
-        let present: BTreeSet<Key> = prepared
+        let present: BTreeSet<PruneKey> = prepared
             .objects
             .iter()
             .map(|it| (it.kind(), it.key()))
@@ -251,8 +251,8 @@ pub fn dropped(
     rights: &Rights,
     state: &State,
     set: &SetName,
-    present: &BTreeSet<Key>,
-) -> (Vec<(Key, String)>, BTreeSet<Key>) {
+    present: &BTreeSet<PruneKey>,
+) -> (Vec<(PruneKey, String)>, BTreeSet<PruneKey>) {
     let (mut shared, mut own) = (Vec::new(), BTreeSet::new());
     for applied in members(rights, state, set) {
         let key = (applied.kind, applied.key.clone());
@@ -286,9 +286,9 @@ fn why_shared(state: &State, applied: &Applied) -> Option<String> {
 /// a new subnet takes over, and [`others_in_use`]. A skipped machine keeps its reservations and subnets too.
 async fn in_use(
     app: &App,
-    objects: &BTreeSet<Key>,
+    objects: &BTreeSet<PruneKey>,
     prepared: &Prepared,
-) -> Result<BTreeMap<Key, String>, Problem> {
+) -> Result<BTreeMap<PruneKey, String>, Problem> {
     let written = &prepared.objects;
     let new_subnets: Vec<&Subnet> = written.iter().filter_map(Subnet::of).collect();
     let mut by_id = BTreeMap::new();
@@ -388,9 +388,9 @@ fn why_addressed6(state: &State, name: &str) -> Option<String> {
 /// prefix. An old export may lack these subnets, and its prune must not cut their machines off.
 fn needed_subnets6(
     state: &State,
-    objects: &BTreeSet<Key>,
+    objects: &BTreeSet<PruneKey>,
     written: &[Object],
-) -> BTreeMap<Key, String> {
+) -> BTreeMap<PruneKey, String> {
     let mut needed = BTreeMap::new();
     if objects.iter().all(|(kind, _)| *kind != ObjectKind::Subnet6) {
         return needed;
@@ -415,7 +415,7 @@ fn needed_subnets6(
 
 /// The declarations of purposes that machines have, the profiles with values that only jobs have stored, and the tasks
 /// that store them. Without these tasks, the next prune could not tell such values from others.
-fn others_in_use(state: &State, objects: &BTreeSet<Key>) -> BTreeMap<Key, String> {
+fn others_in_use(state: &State, objects: &BTreeSet<PruneKey>) -> BTreeMap<PruneKey, String> {
     let mut found = BTreeMap::new();
     for (kind, name) in objects
         .iter()

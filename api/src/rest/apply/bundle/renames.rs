@@ -84,7 +84,7 @@ pub fn postpone(
 }
 
 /// One write that renames a machine.
-enum Step<'a> {
+enum RenameStep<'a> {
     /// It gets its spare name, so that the others of a cycle can get theirs.
     MoveAside(&'a Rename),
     /// It gets the name that the file has.
@@ -92,12 +92,15 @@ enum Step<'a> {
 }
 
 /// Puts each rename after the one that frees its name.
-fn in_order(renames: &[Rename]) -> Vec<Step<'_>> {
+fn in_order(renames: &[Rename]) -> Vec<RenameStep<'_>> {
     /// The rename that wants a name, then the one that wants the name that this frees, and so on.
-    fn chain<'a>(waiting: &mut BTreeMap<&str, &'a Rename>, mut free: &'a str) -> Vec<Step<'a>> {
+    fn chain<'a>(
+        waiting: &mut BTreeMap<&str, &'a Rename>,
+        mut free: &'a str,
+    ) -> Vec<RenameStep<'a>> {
         let mut steps = Vec::new();
         while let Some(rename) = waiting.remove(free) {
-            steps.push(Step::Finish(rename));
+            steps.push(RenameStep::Finish(rename));
             free = &rename.current;
         }
         steps
@@ -114,9 +117,9 @@ fn in_order(renames: &[Rename]) -> Vec<Step<'_>> {
         steps.extend(chain(&mut waiting, &rename.wanted));
     }
     while let Some((_, rename)) = waiting.pop_first() {
-        steps.push(Step::MoveAside(rename));
+        steps.push(RenameStep::MoveAside(rename));
         steps.extend(chain(&mut waiting, &rename.current));
-        steps.push(Step::Finish(rename));
+        steps.push(RenameStep::Finish(rename));
     }
     steps
 }
@@ -139,10 +142,10 @@ impl<'a> Renaming<'a> {
         changed.unwrap_or(&rename.current)
     }
 
-    async fn run(&mut self, step: Step<'a>) {
+    async fn run(&mut self, step: RenameStep<'a>) {
         let (rename, name) = match step {
-            Step::MoveAside(rename) => (rename, &rename.spare),
-            Step::Finish(rename) => (rename, &rename.wanted),
+            RenameStep::MoveAside(rename) => (rename, &rename.spare),
+            RenameStep::Finish(rename) => (rename, &rename.wanted),
         };
         if self.refusals.contains_key(&*rename.current) {
             return;

@@ -5,7 +5,7 @@ use std::fmt;
 
 use muster_render::template::trial::varied;
 use muster_storage::State;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::model::{Bootenv, Machine, ObjectKind, Token};
 
@@ -123,7 +123,7 @@ fn tokens(state: &State) -> Vec<ContentUse> {
     });
     let mut uses = Vec::new();
     for (token, rights) in limited.take(TOKENS_MAX) {
-        let may_run = |machine: &&Machine| rights.may(Verb::Run, &Target::machine(machine));
+        let may_run = |machine: &&Machine| rights.may(Verb::Run, &AccessTarget::machine(machine));
         let Some(machine) = state.all().find(may_run) else {
             continue;
         };

@@ -4,18 +4,18 @@ use std::net::IpAddr;
 
 use axum::Json;
 use axum::extract::State;
-use muster_render::kernel::{Line, PXELINUX_LACKS_NAMED_INITRDS, loaded};
-use muster_render::template::{self, Job, NodeView, RenderContext};
+use muster_render::kernel::{KernelLine, PXELINUX_LACKS_NAMED_INITRDS, loaded};
+use muster_render::template::{self, NodeView, RenderContext, RenderJob};
 use muster_render::{machine_token, virtual_media};
 use muster_site::node::About;
 use muster_site::{view, visible};
-use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
 use muster_storage::model::{
     Arch, Bootenv, ClientKey, Mac, Machine, Medium, ObjectKind, Platform, Sha256, iso_path,
 };
 use muster_storage::state::{BootClient, BootSubnet, BootTarget, UsualLoader};
 use muster_types::machines::{self as api, BootFile, BootPlan, BootQuery};
-use muster_types::values::{Fields, to_json};
+use muster_types::values::{OpenFields, to_json};
 use muster_types::{Code, Problem, fields};
 use serde_json::{Map, Value, json};
 
@@ -27,7 +27,7 @@ use crate::rest::lookup;
 use crate::rest::machines::boot_iso;
 use crate::rest::request::extract::Params;
 use crate::rest::write::trial;
-use crate::{App, Shared, auth};
+use crate::{App, SharedApp, auth};
 
 /// The parts of the answer that tell nothing about other objects than the machine.
 const OF_MACHINE: [&str; 11] = [
@@ -45,7 +45,7 @@ const OF_MACHINE: [&str; 11] = [
 ];
 
 pub async fn get(
-    State(app): State<Shared>,
+    State(app): State<SharedApp>,
     access: Access,
     Params(who): Params<BootQuery>,
 ) -> Result<Encoded<BootPlan>, Problem> {
@@ -109,10 +109,10 @@ async fn add_virtual_media(app: &App, mac: Mac, node: &NodeView, answer: &mut Bo
 }
 
 /// The machine that has a MAC. Only who has a right on all machines has it on an unknown one.
-fn target(state: &muster_storage::State, mac: Mac) -> Target<'_> {
+fn target(state: &muster_storage::State, mac: Mac) -> AccessTarget<'_> {
     state
         .machine_with_mac(mac)
-        .map_or_else(|| Target::all(Scope::MACHINES), Target::machine)
+        .map_or_else(|| AccessTarget::all(Scope::MACHINES), AccessTarget::machine)
 }
 
 /// Checks that the boot of this card may be read. A hidden machine gets the same answer as an unknown MAC.
@@ -129,7 +129,7 @@ fn require(
     if state.machine_with_mac(mac).is_none() {
         rights.require(
             Verb::Read,
-            &Target::any(ObjectKind::Settings).field("unknown_bootenv"),
+            &AccessTarget::any(ObjectKind::Settings).field("unknown_bootenv"),
         )?;
     }
     Ok(rights.require(Verb::Read, &target)?)
@@ -146,7 +146,7 @@ async fn may_render(app: &App, access: &Access, mac: Mac) -> Result<(), Problem>
 /// The arguments of a kernel.
 struct Arguments {
     /// The nodes that may serve it, each with the arguments for it. The node that answers comes first.
-    nodes: Vec<(IpAddr, Job)>,
+    nodes: Vec<(IpAddr, RenderJob)>,
     /// The kernel and its initrds, by path.
     files: Vec<(String, Sha256)>,
     has_named_initrds: bool,
@@ -175,7 +175,7 @@ impl Arguments {
             held.insert("pxelinux".to_owned(), PXELINUX_LACKS_NAMED_INITRDS.into());
         }
         for (address, text) in addresses.into_iter().zip(&texts) {
-            let line = Line::read(&machine_token::as_long(text))?;
+            let line = KernelLine::read(&machine_token::as_long(text))?;
             for (language, problem) in line.held_by(address, &self.files) {
                 let language = language.to_string().to_lowercase();
                 held.entry(language).or_insert(problem.into());
@@ -215,7 +215,7 @@ fn explain_in(
         .map(|(platform, (by, loader))| {
             (
                 platform.to_string(),
-                Fields(json!({"loader": loader, "by": by})),
+                OpenFields(json!({"loader": loader, "by": by})),
             )
         });
     let medium = match plan.target {
@@ -268,7 +268,7 @@ fn explain_in(
                     token: Some(machine_token::HIDDEN.to_owned()),
                     client: None,
                 };
-                let job = Job::text(state, &context, &bootenv.kernel_args);
+                let job = RenderJob::text(state, &context, &bootenv.kernel_args);
                 match medium.filter(|_| plan.machine.is_none()) {
                     Some(medium) => (node.address, job.with_medium(state, &context, medium)),
                     None => (node.address, job),
@@ -283,7 +283,7 @@ fn explain_in(
             answer.bootenv = Some(bootenv.name.clone());
             answer.kernel = Some(files.first().map(file));
             answer.initrds = Some(files.iter().skip(1).map(file).collect());
-            answer.files = Some(bootenv.files.iter().map(Fields::of).collect());
+            answer.files = Some(bootenv.files.iter().map(OpenFields::of).collect());
             arguments = Some(Arguments {
                 nodes: std::iter::once(node).chain(others).map(text_of).collect(),
                 files,

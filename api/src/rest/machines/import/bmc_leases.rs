@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_storage::State;
-use muster_storage::access::{Rights, Target};
+use muster_storage::access::{AccessTarget, Rights};
 use muster_storage::model::{Lease, LeaseState, Mac};
 
 /// A shorter serial could end any name.
@@ -27,7 +27,7 @@ impl BmcLeases {
             // A name that is only the serial is that of an OS.
             for end in (1..name.len()).filter_map(|start| name.get(start..)) {
                 if let Some(macs) = found.get_mut(end)
-                    && rights.sees(&Target::lease(state, lease))
+                    && rights.sees(&AccessTarget::lease(state, lease))
                 {
                     macs.insert(mac);
                 }

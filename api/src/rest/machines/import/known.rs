@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use muster_sheet::Entry;
+use muster_sheet::SheetEntry;
 use muster_storage::State;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::model::{Bmc, Expected, Machine, Mark};
 
-pub struct Known<'a> {
+pub struct KnownMachines<'a> {
     rights: &'a Rights,
     state: &'a State,
     /// By the serial in upper case. The nodes of one chassis can have the same.
@@ -16,7 +16,7 @@ pub struct Known<'a> {
     by_controller: BTreeMap<&'a str, &'a Machine>,
 }
 
-impl<'a> Known<'a> {
+impl<'a> KnownMachines<'a> {
     pub fn of(rights: &'a Rights, state: &'a State) -> Self {
         let mut by_serial = BTreeMap::<String, Vec<&Machine>>::new();
         let mut by_controller = BTreeMap::new();
@@ -41,18 +41,18 @@ impl<'a> Known<'a> {
         }
     }
 
-    fn with_serial_of(&self, entry: &Entry) -> &[&'a Machine] {
+    fn with_serial_of(&self, entry: &SheetEntry) -> &[&'a Machine] {
         let serial = entry.serial.as_deref().map(str::to_uppercase);
         let found = serial.and_then(|it| self.by_serial.get(&it));
         found.map(Vec::as_slice).unwrap_or_default()
     }
 
     fn may_read(&self, machine: &Machine) -> bool {
-        self.rights.may(Verb::Read, &Target::machine(machine))
+        self.rights.may(Verb::Read, &AccessTarget::machine(machine))
     }
 
     /// Whether the serial of a row does not say which machine it is.
-    pub fn is_shared(&self, entry: &Entry) -> bool {
+    pub fn is_shared(&self, entry: &SheetEntry) -> bool {
         entry.shares_serial
             || match self.with_serial_of(entry) {
                 [] => false,
@@ -62,14 +62,14 @@ impl<'a> Known<'a> {
     }
 
     /// A known machine that has the serial of a row with a new name.
-    pub fn twin_of(&self, entry: &Entry) -> Option<String> {
+    pub fn twin_of(&self, entry: &SheetEntry) -> Option<String> {
         let is_new = self.state.get::<Machine>(entry.name.as_ref()?).is_none();
         let other = self.with_serial_of(entry).first()?;
         (is_new && self.may_read(other)).then(|| other.name.clone())
     }
 
     /// The stored machine, or else what the stored expected one becomes.
-    pub fn find(&self, entry: &Entry) -> Option<Machine> {
+    pub fn find(&self, entry: &SheetEntry) -> Option<Machine> {
         let machine = match &entry.name {
             Some(name) => self.state.get::<Machine>(name),
             None => self.find_without_name(entry),
@@ -85,7 +85,7 @@ impl<'a> Known<'a> {
         found.filter(|it| self.may_read(it))
     }
 
-    fn find_without_name(&self, entry: &Entry) -> Option<&'a Machine> {
+    fn find_without_name(&self, entry: &SheetEntry) -> Option<&'a Machine> {
         let state = self.state;
         let by_mac = entry.macs.iter().find_map(|it| state.machine_with_mac(*it));
         let by_serial = self.with_serial_of(entry).first().copied();
@@ -100,7 +100,7 @@ impl<'a> Known<'a> {
 }
 
 /// A row with other cards and another controller than the machine with its serial is a further node of its chassis.
-fn is_neighbour(entry: &Entry, machine: &Machine) -> bool {
+fn is_neighbour(entry: &SheetEntry, machine: &Machine) -> bool {
     let (Some(known), Some(address)) = (&machine.bmc, entry.bmc.place()) else {
         return false;
     };

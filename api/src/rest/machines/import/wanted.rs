@@ -9,10 +9,10 @@ use muster_bmc::SET_COMMAND;
 use muster_bmc_service::readings::hardware::REQUEST_WAIT;
 use muster_bmc_service::readings::unstored::NoMacs;
 use muster_bmc_service::{login, readings};
-use muster_sheet::{Entry, Fault, Network, Sheet};
+use muster_sheet::{Sheet, SheetEntry, SheetFault, SheetNetwork};
 use muster_site::prepare::open_secret;
 use muster_storage::State;
-use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
 use muster_storage::model::{
     Bmc, BmcCause, BmcProtocol, DiscoveryRule, Expected, Mac, Machine, Mark, Object, ObjectKind,
     Reservation,
@@ -23,14 +23,14 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::bmc_leases::BmcLeases;
-use super::known::Known;
+use super::known::KnownMachines;
 use crate::App;
 
 /// How many controllers are asked at a time, and for how long each.
 const ASKED: (usize, Duration) = (128, Duration::from_secs(90));
 
 /// What should become of one object.
-pub struct Wanted {
+pub struct WantedObject {
     pub row: usize,
     pub kind: ObjectKind,
     pub key: String,
@@ -50,8 +50,8 @@ pub enum Wish {
 }
 
 /// A row, with what the cluster and its controller add to it.
-struct Row {
-    entry: Entry,
+struct ImportRow {
+    entry: SheetEntry,
     /// The stored machine, or else what the stored expected one becomes.
     known: Option<Machine>,
     bmc: Option<Bmc>,
@@ -76,16 +76,16 @@ pub async fn of(
     request: &Import,
     sheet: &mut Sheet,
     unanswered: &mut Unanswered,
-) -> (Vec<Wanted>, Vec<Fault>) {
+) -> (Vec<WantedObject>, Vec<SheetFault>) {
     let entries = std::mem::take(&mut sheet.machines);
     let rows = app.read_for(entries.len(), |state| {
-        let known = Known::of(rights, state);
+        let known = KnownMachines::of(rights, state);
         let mut rows = Vec::from_iter(entries.into_iter().map(|mut entry| {
             entry.shares_serial = known.is_shared(&entry);
-            Row {
+            ImportRow {
                 twin: known.twin_of(&entry),
                 problem: unanswered.get(&entry.row).cloned(),
-                ..Row::new(known.find(&entry), entry, request)
+                ..ImportRow::new(known.find(&entry), entry, request)
             }
         }));
         let sought = rows.iter().filter_map(|row| row.serial_to_seek(request));
@@ -96,7 +96,7 @@ pub async fn of(
     });
     let asked = futures::stream::iter(rows)
         .map(|row| row.ask_controller(app, rights, request.accept_certificate));
-    let mut rows: Vec<Row> = asked.buffered(ASKED.0).collect().await;
+    let mut rows: Vec<ImportRow> = asked.buffered(ASKED.0).collect().await;
     unanswered.extend(
         rows.iter()
             .filter_map(|row| Some((row.entry.row, row.problem.clone()?))),
@@ -109,7 +109,7 @@ pub async fn of(
         row.expected_password =
             expected.and_then(|it| open_secret(&app.cluster, &Object::Machine(it)).ok());
     }
-    let lacks_login = |row: &&Row| row.bmc.is_none() && row.entry.bmc.place().is_some();
+    let lacks_login = |row: &&ImportRow| row.bmc.is_none() && row.entry.bmc.place().is_some();
     if let Some(first) = rows.iter().find(lacks_login) {
         sheet.notes.push(format!(
             "BMCs with no user or no password were left out: {}, from row {} on; add columns for them, or give \
@@ -129,7 +129,7 @@ pub async fn of(
         for row in rows {
             let number = row.entry.row;
             if let Err(why) = row.add_to(&mut wanted, rights, state, &mut sheet.notes) {
-                faults.push(Fault::at(number, why));
+                faults.push(SheetFault::at(number, why));
             }
         }
     });
@@ -139,8 +139,8 @@ pub async fn of(
 }
 
 /// A new subnet is off, so that an import starts no second DHCP server.
-fn subnet(state: &State, network: &Network, notes: &mut Vec<String>) -> Wanted {
-    let Network {
+fn subnet(state: &State, network: &SheetNetwork, notes: &mut Vec<String>) -> WantedObject {
+    let SheetNetwork {
         row,
         name,
         cidr,
@@ -160,7 +160,7 @@ fn subnet(state: &State, network: &Network, notes: &mut Vec<String>) -> Wanted {
         fields,
         if_new: json!({"mode": "off"}),
     };
-    Wanted {
+    WantedObject {
         row,
         kind: ObjectKind::Subnet,
         key: name,
@@ -177,8 +177,8 @@ fn said(mut fields: Value) -> Value {
     fields
 }
 
-impl Row {
-    fn new(known: Option<Machine>, entry: Entry, request: &Import) -> Self {
+impl ImportRow {
+    fn new(known: Option<Machine>, entry: SheetEntry, request: &Import) -> Self {
         Self {
             bmc: Self::bmc_of(known.as_ref(), &entry, request),
             // An expected machine has no UUID yet.
@@ -192,7 +192,7 @@ impl Row {
         }
     }
 
-    fn bmc_of(known: Option<&Machine>, entry: &Entry, request: &Import) -> Option<Bmc> {
+    fn bmc_of(known: Option<&Machine>, entry: &SheetEntry, request: &Import) -> Option<Bmc> {
         let stored = known
             .and_then(|machine| machine.bmc.as_deref())
             .filter(|bmc| bmc.driver.is_none());
@@ -281,7 +281,7 @@ impl Row {
             .map_or(&self.entry.labels, |it| &it.labels);
         let may = rights.may(
             Verb::Power,
-            &Target::named(Scope::MACHINES, name).labelled(Some(labels)),
+            &AccessTarget::named(Scope::MACHINES, name).labelled(Some(labels)),
         );
         let Some(bmc) = self.bmc.as_ref().filter(|bmc| bmc.password.is_some()) else {
             return self;
@@ -385,7 +385,7 @@ impl Row {
     /// Adds what the row stands for: a machine with its reservation, or an expected machine if it has neither MACs nor a usable BMC.
     fn add_to(
         mut self,
-        wanted: &mut Vec<Wanted>,
+        wanted: &mut Vec<WantedObject>,
         rights: &Rights,
         state: &State,
         notes: &mut Vec<String>,
@@ -442,7 +442,7 @@ impl Row {
             .iter()
             .find_map(|mac| state.machine_with_mac(*mac));
         self.known = owner
-            .filter(|it| rights.may(Verb::Read, &Target::machine(it)))
+            .filter(|it| rights.may(Verb::Read, &AccessTarget::machine(it)))
             .cloned();
     }
 
@@ -524,8 +524,8 @@ impl Row {
         Vec::from_iter(macs.chain(self.entry.serial.clone()).chain(controller)).join(", ")
     }
 
-    fn wants(&self, kind: ObjectKind, key: &str, wish: Wish, detail: String) -> Wanted {
-        Wanted {
+    fn wants(&self, kind: ObjectKind, key: &str, wish: Wish, detail: String) -> WantedObject {
+        WantedObject {
             row: self.entry.row,
             kind,
             key: key.to_owned(),
@@ -534,7 +534,7 @@ impl Row {
         }
     }
 
-    fn expected(&self, name: &str) -> Wanted {
+    fn expected(&self, name: &str) -> WantedObject {
         let mut fields = self.common_fields();
         let own = said(json!({"serial": self.entry.serial, "address": self.entry.address}));
         json_patch::merge(&mut fields, &own);
@@ -548,7 +548,7 @@ impl Row {
     /// Adds the machine and its reservation. It takes the place of the expected machine with its name.
     fn add_machine(
         &self,
-        wanted: &mut Vec<Wanted>,
+        wanted: &mut Vec<WantedObject>,
         name: &str,
         rights: &Rights,
         state: &State,
@@ -625,7 +625,8 @@ fn reservations(
     if state.kept_for(machine).any(|it| it == address) {
         // Nothing changes, so it does not matter whose reservation it is.
         let kept = state.object(ObjectKind::Reservation, &address.to_string());
-        if kept.is_some_and(|it| !rights.may(Verb::Write, &Target::object(state, &it.object))) {
+        if kept.is_some_and(|it| !rights.may(Verb::Write, &AccessTarget::object(state, &it.object)))
+        {
             return Ok(Vec::new());
         }
         return Ok(vec![(

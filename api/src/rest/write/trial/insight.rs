@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use muster_input::options;
 use muster_render::template::trial::Tried;
 use muster_storage::State;
-use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::access::{AccessTarget, Rights, Verb};
 use muster_storage::model::{Machine, Object, ObjectKind};
 use muster_storage::state::GLOBAL;
 
@@ -32,23 +32,23 @@ pub fn reads_values(rights: &Rights, state: &State, machine: &Machine) -> bool {
     let mut profiles = machine.profiles.iter().map(String::as_str).chain(global);
     let reads = |target| rights.may(Verb::Read, &target);
     let mut defaults = state.declared().filter(|it| it.default.is_some());
-    reads(Target::machine(machine))
-        && profiles.all(|name| reads(Target::named(ObjectKind::Profile, name)))
-        && (reads(Target::all(ObjectKind::Param))
-            || defaults.all(|it| reads(Target::named(ObjectKind::Param, &it.name))))
+    reads(AccessTarget::machine(machine))
+        && profiles.all(|name| reads(AccessTarget::named(ObjectKind::Profile, name)))
+        && (reads(AccessTarget::all(ObjectKind::Param))
+            || defaults.all(|it| reads(AccessTarget::named(ObjectKind::Param, &it.name))))
 }
 
 /// Whether the user may read every secret that a template can get.
 pub fn reads_secrets(rights: &Rights) -> bool {
     [ObjectKind::Machine, ObjectKind::Profile, ObjectKind::Param]
         .into_iter()
-        .all(|kind| rights.may(Verb::Secrets, &Target::all(kind)))
+        .all(|kind| rights.may(Verb::Secrets, &AccessTarget::all(kind)))
 }
 
 /// Whether the user may see what is rendered for a machine.
 pub fn sees_texts(rights: &Rights, state: &State, machine: &Machine) -> bool {
-    rights.may(Verb::Render, &Target::machine(machine))
-        && rights.may(Verb::Read, &Target::all(ObjectKind::Template))
+    rights.may(Verb::Render, &AccessTarget::machine(machine))
+        && rights.may(Verb::Read, &AccessTarget::all(ObjectKind::Template))
         && reads_values(rights, state, machine)
 }
 

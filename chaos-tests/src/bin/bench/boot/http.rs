@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use socket2::{Domain, Socket, Type};
 
-use super::load::Client;
+use super::load::BootLoadClient;
 use super::servers::BOOT_PORT;
 
 /// Longest head of an answer.
@@ -22,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Fetches files of known sizes on one connection until the time is over. The kernel discards their contents.
 pub fn fetch_repeatedly<'a>(
-    client: &Client,
+    client: &BootLoadClient,
     (server, port): (Ipv4Addr, u16),
     files: impl Iterator<Item = &'a (String, usize)>,
 ) -> Result<()> {
@@ -47,7 +47,11 @@ pub fn fetch_repeatedly<'a>(
 }
 
 /// Fetches one path after the other, each on a new connection, as booting machines do.
-pub fn get_repeatedly(client: &mut Client, server: Ipv4Addr, paths: &[String]) -> Result<()> {
+pub fn get_repeatedly(
+    client: &mut BootLoadClient,
+    server: Ipv4Addr,
+    paths: &[String],
+) -> Result<()> {
     // Clients start at different offsets, so that all machines are covered.
     let mut paths = paths.iter().cycle().skip(client.number * 17);
     while !client.is_over() {

@@ -5,10 +5,10 @@ use std::net::Ipv4Addr;
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 
 use super::http;
-use super::load::Client;
+use super::load::BootLoadClient;
 use super::servers::{BOOT_PORT, client_address};
 
 /// Only the script of an install has this. One that tells the machine to wait is much cheaper.
@@ -32,7 +32,7 @@ fn mac(number: usize) -> String {
 }
 
 /// Orders an install for one machine for each client. An install starts only for the machine's own address.
-pub fn order(cluster: &Cluster, clients: usize) -> Result<()> {
+pub fn order(cluster: &LabCluster, clients: usize) -> Result<()> {
     cluster.cli(&["content", "install", "debian-12"])?.ok()?;
     let mut documents = String::from(MEDIUM);
     for number in 0..clients {
@@ -50,7 +50,7 @@ pub fn order(cluster: &Cluster, clients: usize) -> Result<()> {
 }
 
 /// Fetches the script of the client's machine again and again, each time on a new connection.
-pub fn get_script_repeatedly(client: &mut Client, server: Ipv4Addr) -> Result<()> {
+pub fn get_script_repeatedly(client: &mut BootLoadClient, server: Ipv4Addr) -> Result<()> {
     let path = format!("/boot.ipxe?mac={}", mac(client.number));
     while !client.is_over() {
         let since = Instant::now();

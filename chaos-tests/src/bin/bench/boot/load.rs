@@ -6,14 +6,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
-use muster_chaos::lab::Host;
+use muster_chaos::lab::LabHost;
 use muster_chaos::lab::node::processor_time;
 
 use super::servers::client_address;
 
 /// Where clients are, and for how long they fetch.
 pub struct Load<'a> {
-    pub host: &'a Host,
+    pub host: &'a LabHost,
     /// The warm-up.
     pub warm: Duration,
     /// The measurement.
@@ -21,24 +21,24 @@ pub struct Load<'a> {
 }
 
 /// One client.
-pub struct Client<'a> {
+pub struct BootLoadClient<'a> {
     /// From 0.
     pub number: usize,
     /// Its address.
     pub address: Ipv4Addr,
-    shared: &'a Shared,
+    shared: &'a LoadCounters,
     answered: Vec<(Instant, Duration)>,
 }
 
 #[derive(Default)]
-struct Shared {
+struct LoadCounters {
     octets: AtomicU64,
     repeats: AtomicU64,
     over: AtomicBool,
 }
 
 /// The results of the measurement.
-pub struct Outcome {
+pub struct BootLoadOutcome {
     pub octets: u64,
     /// How long each answer took.
     pub answered: Vec<Duration>,
@@ -48,7 +48,7 @@ pub struct Outcome {
     pub busy: f64,
 }
 
-impl Client<'_> {
+impl BootLoadClient<'_> {
     /// Whether it should stop.
     pub fn is_over(&self) -> bool {
         self.shared.over.load(Ordering::Relaxed)
@@ -77,30 +77,30 @@ impl Load<'_> {
     pub fn run(
         &self,
         clients: usize,
-        fetch: impl Fn(&mut Client) -> Result<()> + Sync,
-    ) -> Result<Outcome> {
-        let shared = Shared::default();
+        fetch: impl Fn(&mut BootLoadClient) -> Result<()> + Sync,
+    ) -> Result<BootLoadOutcome> {
+        let shared = LoadCounters::default();
         let (began, busy) = (Instant::now(), own_time()?);
         let outcome = self
             .host
             .inside(|| self.together(clients, &shared, &fetch))?;
         let busy = (own_time()? - busy).as_secs_f64() / began.elapsed().as_secs_f64();
-        Ok(Outcome { busy, ..outcome })
+        Ok(BootLoadOutcome { busy, ..outcome })
     }
 
     /// On the clients' host, whose network the threads inherit.
     fn together(
         &self,
         clients: usize,
-        shared: &Shared,
-        fetch: &(impl Fn(&mut Client) -> Result<()> + Sync),
-    ) -> Result<Outcome> {
+        shared: &LoadCounters,
+        fetch: &(impl Fn(&mut BootLoadClient) -> Result<()> + Sync),
+    ) -> Result<BootLoadOutcome> {
         let count = || shared.octets.load(Ordering::Relaxed);
         std::thread::scope(|scope| {
             let threads: Vec<_> = (0..clients)
                 .map(|number| {
                     scope.spawn(move || {
-                        let mut client = Client {
+                        let mut client = BootLoadClient {
                             number,
                             address: client_address(number),
                             shared,
@@ -126,7 +126,7 @@ impl Load<'_> {
                 let counted = one.into_iter().filter(|(at, _)| inside(*at));
                 answered.extend(counted.map(|(_, took)| took));
             }
-            Ok(Outcome {
+            Ok(BootLoadOutcome {
                 octets,
                 answered,
                 repeats: shared.repeats.load(Ordering::Relaxed),

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{run, wait_until};
 
 use super::http;
@@ -36,7 +36,7 @@ pub fn packages(count: usize) -> Vec<(String, usize)> {
 }
 
 /// Writes the files below nginx's `root`, and waits until all nodes have their ISO.
-pub fn provide(cluster: &Cluster, root: &Path, count: usize, large: &[u8]) -> Result<()> {
+pub fn provide(cluster: &LabCluster, root: &Path, count: usize, large: &[u8]) -> Result<()> {
     for (path, bytes) in files(count, large) {
         let file = root.join(path.trim_start_matches('/'));
         fs::create_dir_all(file.parent().unwrap_or(root))?;

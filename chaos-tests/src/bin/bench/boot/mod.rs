@@ -18,12 +18,12 @@ use clap::{Args, ValueEnum};
 use muster_chaos::clients::dhcp::summary::Latency;
 use muster_chaos::clients::tftp::{Settings, Transfer};
 
-use self::load::{Client, Load};
-use self::servers::{Kind, Servers};
+use self::load::{BootLoadClient, Load};
+use self::servers::{BootServerKind, Servers};
 use crate::table::progress;
 
 #[derive(Args, Clone)]
-pub struct Flags {
+pub struct BootBenchFlags {
     /// A run of seconds with Muster alone, to test the benchmark.
     #[arg(long)]
     quick: bool,
@@ -31,11 +31,11 @@ pub struct Flags {
     #[arg(long, value_name = "BINARY", value_parser = crate::flags::existing_binary)]
     before: Option<PathBuf>,
     /// Only these parts.
-    #[arg(long, value_enum, value_delimiter = ',', default_values_t = Part::ALL)]
-    parts: Vec<Part>,
+    #[arg(long, value_enum, value_delimiter = ',', default_values_t = BootBenchPart::ALL)]
+    parts: Vec<BootBenchPart>,
     /// Only these servers.
-    #[arg(long, value_enum, value_delimiter = ',', default_values_t = Kind::ALL)]
-    servers: Vec<Kind>,
+    #[arg(long, value_enum, value_delimiter = ',', default_values_t = BootServerKind::ALL)]
+    servers: Vec<BootServerKind>,
     /// How often everything is measured.
     #[arg(long, default_value_t = 5)]
     rounds: usize,
@@ -67,7 +67,7 @@ pub struct Flags {
 
 /// A part of the benchmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Part {
+enum BootBenchPart {
     /// A large artifact by HTTP
     Http,
     /// A small artifact by TFTP
@@ -78,14 +78,14 @@ enum Part {
     Media,
 }
 
-impl Part {
+impl BootBenchPart {
     const ALL: [Self; 4] = [Self::Http, Self::Tftp, Self::Rendered, Self::Media];
 }
 
-impl Flags {
+impl BootBenchFlags {
     fn shortened(mut self) -> Self {
         if self.quick {
-            self.servers = vec![Kind::Muster];
+            self.servers = vec![BootServerKind::Muster];
             self.rounds = 1;
             self.seconds = 0.2;
             self.clients = vec![1, 4];
@@ -101,15 +101,15 @@ impl Flags {
     /// What the nodes of `--before` have to serve.
     fn of_before(&self) -> Self {
         Self {
-            parts: vec![Part::Rendered],
-            servers: vec![Kind::Muster],
+            parts: vec![BootBenchPart::Rendered],
+            servers: vec![BootServerKind::Muster],
             ..self.clone()
         }
     }
 
     /// All that are measured.
-    fn contenders(&self) -> Vec<Kind> {
-        let before = self.before.as_ref().map(|_| Kind::Before);
+    fn contenders(&self) -> Vec<BootServerKind> {
+        let before = self.before.as_ref().map(|_| BootServerKind::Before);
         self.servers.iter().copied().chain(before).collect()
     }
 
@@ -124,30 +124,36 @@ impl Flags {
     }
 
     /// What is measured in a round, in order.
-    fn works(&self) -> Vec<Work> {
+    fn works(&self) -> Vec<BootWorkload> {
         let mut works = Vec::new();
         for part in &self.parts {
             match part {
-                Part::Http => {
-                    works.extend(self.clients.iter().map(|&clients| Work::Http { clients }))
-                }
-                Part::Tftp => {
+                BootBenchPart::Http => works.extend(
+                    self.clients
+                        .iter()
+                        .map(|&clients| BootWorkload::Http { clients }),
+                ),
+                BootBenchPart::Tftp => {
                     for &window in &self.windows {
                         let clients = self.clients.iter();
-                        works.extend(clients.map(|&clients| Work::Tftp { clients, window }));
+                        works
+                            .extend(clients.map(|&clients| BootWorkload::Tftp { clients, window }));
                     }
                 }
-                Part::Media => {
+                BootBenchPart::Media => {
                     for &clients in &self.clients {
-                        works.extend([Work::Image { clients }, Work::Packages { clients }]);
+                        works.extend([
+                            BootWorkload::Image { clients },
+                            BootWorkload::Packages { clients },
+                        ]);
                     }
                 }
-                Part::Rendered => {
+                BootBenchPart::Rendered => {
                     let clients = self.booting;
                     works.extend([
-                        Work::Installs { clients },
-                        Work::Scripts { clients },
-                        Work::Files { clients },
+                        BootWorkload::Installs { clients },
+                        BootWorkload::Scripts { clients },
+                        BootWorkload::Files { clients },
                     ]);
                 }
             }
@@ -158,7 +164,7 @@ impl Flags {
 
 /// What clients do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Work {
+enum BootWorkload {
     /// Each fetches the large file again and again, on one connection.
     Http { clients: usize },
     /// The same with the large file of the medium.
@@ -175,18 +181,20 @@ enum Work {
     Installs { clients: usize },
 }
 
-impl Work {
+impl BootWorkload {
     /// Whether this server can do it.
-    fn suits(self, kind: Kind) -> bool {
+    fn suits(self, kind: BootServerKind) -> bool {
         match self {
             Self::Http { .. } | Self::Image { .. } | Self::Packages { .. } => {
-                matches!(kind, Kind::Muster | Kind::Nginx)
+                matches!(kind, BootServerKind::Muster | BootServerKind::Nginx)
             }
-            Self::Tftp { window: 1, .. } => !matches!(kind, Kind::Nginx | Kind::Before),
+            Self::Tftp { window: 1, .. } => {
+                !matches!(kind, BootServerKind::Nginx | BootServerKind::Before)
+            }
             // Neither tftpd-hpa 5.2 nor dnsmasq knows RFC 7440.
-            Self::Tftp { .. } => kind == Kind::Muster,
+            Self::Tftp { .. } => kind == BootServerKind::Muster,
             Self::Scripts { .. } | Self::Files { .. } | Self::Installs { .. } => {
-                matches!(kind, Kind::Muster | Kind::Before)
+                matches!(kind, BootServerKind::Muster | BootServerKind::Before)
             }
         }
     }
@@ -194,8 +202,8 @@ impl Work {
 
 /// One measurement.
 struct Cell {
-    kind: Kind,
-    work: Work,
+    kind: BootServerKind,
+    work: BootWorkload,
     /// Octets a second, or answers a second.
     rate: f64,
     latency: Latency,
@@ -205,7 +213,7 @@ struct Cell {
     clients_busy: f64,
 }
 
-pub fn run(flags: Flags) -> Result<()> {
+pub fn run(flags: BootBenchFlags) -> Result<()> {
     let flags = flags.shortened();
     let servers = Servers::start(&flags, None)?;
     let start_before = |binary| Servers::start(&flags.of_before(), Some(binary));
@@ -218,7 +226,7 @@ pub fn run(flags: Flags) -> Result<()> {
                 if !work.suits(kind) {
                     continue;
                 }
-                let own = before.as_ref().filter(|_| kind == Kind::Before);
+                let own = before.as_ref().filter(|_| kind == BootServerKind::Before);
                 let cell = measure(&flags, own.unwrap_or(&servers), kind, work)
                     .with_context(|| format!("{}, {work:?}", kind.name()))?;
                 progress(round, flags.rounds, &report::line(&cell));
@@ -231,13 +239,18 @@ pub fn run(flags: Flags) -> Result<()> {
 }
 
 /// Rotates the order of servers in each round.
-fn turn(kinds: &[Kind], round: usize) -> impl Iterator<Item = Kind> {
+fn turn(kinds: &[BootServerKind], round: usize) -> impl Iterator<Item = BootServerKind> {
     let count = kinds.len();
     let from = if count == 0 { 0 } else { round % count };
     kinds.iter().copied().cycle().skip(from).take(count)
 }
 
-fn measure(flags: &Flags, servers: &Servers, kind: Kind, work: Work) -> Result<Cell> {
+fn measure(
+    flags: &BootBenchFlags,
+    servers: &Servers,
+    kind: BootServerKind,
+    work: BootWorkload,
+) -> Result<Cell> {
     let load = Load {
         host: &servers.clients,
         warm: Duration::from_secs_f64(flags.seconds / 4.0),
@@ -253,10 +266,10 @@ fn measure(flags: &Flags, servers: &Servers, kind: Kind, work: Work) -> Result<C
         })
     };
     let outcome = match work {
-        Work::Http { clients } => fetch(clients, large(artifact)),
-        Work::Image { clients } => fetch(clients, large(media::LARGE)),
-        Work::Packages { clients } => fetch(clients, media::packages(flags.packages)),
-        Work::Tftp { clients, window } => {
+        BootWorkload::Http { clients } => fetch(clients, large(artifact)),
+        BootWorkload::Image { clients } => fetch(clients, large(media::LARGE)),
+        BootWorkload::Packages { clients } => fetch(clients, media::packages(flags.packages)),
+        BootWorkload::Tftp { clients, window } => {
             let (path, settings) = (servers.tftp_path(kind), flags.tftp(window));
             load.run(clients, |client| {
                 while !client.is_over() {
@@ -265,23 +278,24 @@ fn measure(flags: &Flags, servers: &Servers, kind: Kind, work: Work) -> Result<C
                 Ok(())
             })
         }
-        Work::Scripts { clients } => load.run(clients, |client| {
+        BootWorkload::Scripts { clients } => load.run(clients, |client| {
             http::get_repeatedly(client, server, &servers.scripts)
         }),
-        Work::Files { clients } => load.run(clients, |client| {
+        BootWorkload::Files { clients } => load.run(clients, |client| {
             http::get_repeatedly(client, server, &servers.files)
         }),
-        Work::Installs { clients } => load.run(clients, |client| {
+        BootWorkload::Installs { clients } => load.run(clients, |client| {
             installs::get_script_repeatedly(client, server)
         }),
     }?;
     let counted = match work {
-        Work::Http { .. } | Work::Image { .. } | Work::Packages { .. } | Work::Tftp { .. } => {
-            outcome.octets as f64
-        }
-        Work::Scripts { .. } | Work::Files { .. } | Work::Installs { .. } => {
-            outcome.answered.len() as f64
-        }
+        BootWorkload::Http { .. }
+        | BootWorkload::Image { .. }
+        | BootWorkload::Packages { .. }
+        | BootWorkload::Tftp { .. } => outcome.octets as f64,
+        BootWorkload::Scripts { .. }
+        | BootWorkload::Files { .. }
+        | BootWorkload::Installs { .. } => outcome.answered.len() as f64,
     };
     ensure!(counted > 0.0, "nothing came");
     Ok(Cell {
@@ -295,7 +309,7 @@ fn measure(flags: &Flags, servers: &Servers, kind: Kind, work: Work) -> Result<C
 }
 
 fn read_by_tftp(
-    client: &Client,
+    client: &BootLoadClient,
     server: Ipv4Addr,
     path: &str,
     settings: &Settings,

@@ -2,14 +2,14 @@
 
 use anyhow::Result;
 
-use super::servers::Kind;
-use super::{Cell, Flags, Part, Work, media};
+use super::servers::BootServerKind;
+use super::{BootBenchFlags, BootBenchPart, BootWorkload, Cell, media};
 use crate::table::{median, ratios, table};
 
 const MEBIBYTE: f64 = 1_048_576.0;
 
 /// All tables.
-pub fn all(flags: &Flags, cells: &[Cell]) -> Result<String> {
+pub fn all(flags: &BootBenchFlags, cells: &[Cell]) -> Result<String> {
     let cores = std::thread::available_parallelism()?;
     let names: Vec<&str> = flags.servers.iter().map(|kind| kind.name()).collect();
     let mut text = format!(
@@ -24,13 +24,13 @@ pub fn all(flags: &Flags, cells: &[Cell]) -> Result<String> {
     for part in &flags.parts {
         text.push('\n');
         text += &match part {
-            Part::Http => transfers(
+            BootBenchPart::Http => transfers(
                 &format!("An artifact of {} MiB by HTTP", flags.mebibytes),
                 flags,
                 cells,
-                |work| matches!(work, Work::Http { .. }),
+                |work| matches!(work, BootWorkload::Http { .. }),
             ),
-            Part::Tftp => transfers(
+            BootBenchPart::Tftp => transfers(
                 &format!(
                     "An artifact of {} KiB by TFTP, blocks of {} octets",
                     flags.mebibytes * 64,
@@ -38,10 +38,10 @@ pub fn all(flags: &Flags, cells: &[Cell]) -> Result<String> {
                 ),
                 flags,
                 cells,
-                |work| matches!(work, Work::Tftp { .. }),
+                |work| matches!(work, BootWorkload::Tftp { .. }),
             ),
-            Part::Media => out_of_an_iso(flags, cells),
-            Part::Rendered => rendered(flags, cells),
+            BootBenchPart::Media => out_of_an_iso(flags, cells),
+            BootBenchPart::Rendered => rendered(flags, cells),
         };
     }
     Ok(text)
@@ -50,10 +50,15 @@ pub fn all(flags: &Flags, cells: &[Cell]) -> Result<String> {
 /// One measurement as a line of progress.
 pub fn line(cell: &Cell) -> String {
     let rate = match cell.work {
-        Work::Http { .. } | Work::Image { .. } | Work::Packages { .. } | Work::Tftp { .. } => {
+        BootWorkload::Http { .. }
+        | BootWorkload::Image { .. }
+        | BootWorkload::Packages { .. }
+        | BootWorkload::Tftp { .. } => {
             format!("{:.1} MiB/s", cell.rate / MEBIBYTE)
         }
-        Work::Scripts { .. } | Work::Files { .. } | Work::Installs { .. } => {
+        BootWorkload::Scripts { .. }
+        | BootWorkload::Files { .. }
+        | BootWorkload::Installs { .. } => {
             let latency = &cell.latency;
             format!(
                 "{:.0}/s, p50 {:.1} ms, p99 {:.1} ms",
@@ -70,7 +75,12 @@ pub fn line(cell: &Cell) -> String {
     )
 }
 
-fn transfers(title: &str, flags: &Flags, cells: &[Cell], chosen: impl Fn(Work) -> bool) -> String {
+fn transfers(
+    title: &str,
+    flags: &BootBenchFlags,
+    cells: &[Cell],
+    chosen: impl Fn(BootWorkload) -> bool,
+) -> String {
     let mut rows = Vec::new();
     for work in flags.works().into_iter().filter(|work| chosen(*work)) {
         let rates = |kind| of(cells, kind, work).map(|cell| cell.rate);
@@ -83,8 +93,8 @@ fn transfers(title: &str, flags: &Flags, cells: &[Cell], chosen: impl Fn(Work) -
                 median(rates(kind)) / MEBIBYTE,
                 median(of(cells, kind, work).map(|cell| cell.clients_busy)),
                 ratios(
-                    rates(Kind::Muster),
-                    rates(kind).filter(|_| kind != Kind::Muster)
+                    rates(BootServerKind::Muster),
+                    rates(kind).filter(|_| kind != BootServerKind::Muster)
                 ),
             ));
         }
@@ -96,25 +106,28 @@ fn transfers(title: &str, flags: &Flags, cells: &[Cell], chosen: impl Fn(Work) -
     )
 }
 
-fn out_of_an_iso(flags: &Flags, cells: &[Cell]) -> String {
+fn out_of_an_iso(flags: &BootBenchFlags, cells: &[Cell]) -> String {
     let how = "out of an ISO (nginx: unpacked), on kept connections";
     let image = format!("A file of {} MiB {how}", flags.mebibytes);
     let packages = format!("{} packages of {} {how}", flags.packages, media::SIZES);
     let image = transfers(&image, flags, cells, |work| {
-        matches!(work, Work::Image { .. })
+        matches!(work, BootWorkload::Image { .. })
     });
     let packages = transfers(&packages, flags, cells, |work| {
-        matches!(work, Work::Packages { .. })
+        matches!(work, BootWorkload::Packages { .. })
     });
     format!("{image}\n{packages}")
 }
 
-fn rendered(flags: &Flags, cells: &[Cell]) -> String {
+fn rendered(flags: &BootBenchFlags, cells: &[Cell]) -> String {
     let clients = flags.booting;
     let works = [
-        ("scripts of a Debian install", Work::Installs { clients }),
-        ("small scripts", Work::Scripts { clients }),
-        ("rendered files", Work::Files { clients }),
+        (
+            "scripts of a Debian install",
+            BootWorkload::Installs { clients },
+        ),
+        ("small scripts", BootWorkload::Scripts { clients }),
+        ("rendered files", BootWorkload::Files { clients }),
     ];
     let mut rows = Vec::new();
     for (what, work) in works {
@@ -134,8 +147,8 @@ fn rendered(flags: &Flags, cells: &[Cell]) -> String {
                 median(p99_ms()),
                 rounds.join(" "),
                 ratios(
-                    rates(Kind::Muster),
-                    rates(kind).filter(|_| kind != Kind::Muster)
+                    rates(BootServerKind::Muster),
+                    rates(kind).filter(|_| kind != BootServerKind::Muster)
                 ),
             ));
         }
@@ -147,24 +160,24 @@ fn rendered(flags: &Flags, cells: &[Cell]) -> String {
     )
 }
 
-fn who(work: Work) -> String {
+fn who(work: BootWorkload) -> String {
     let plural = |clients| if clients == 1 { "client" } else { "clients" };
     match work {
-        Work::Tftp { clients, window } => {
+        BootWorkload::Tftp { clients, window } => {
             format!("{clients} {}, window {window}", plural(clients))
         }
-        Work::Http { clients }
-        | Work::Image { clients }
-        | Work::Packages { clients }
-        | Work::Scripts { clients }
-        | Work::Files { clients }
-        | Work::Installs { clients } => {
+        BootWorkload::Http { clients }
+        | BootWorkload::Image { clients }
+        | BootWorkload::Packages { clients }
+        | BootWorkload::Scripts { clients }
+        | BootWorkload::Files { clients }
+        | BootWorkload::Installs { clients } => {
             format!("{clients} {}", plural(clients))
         }
     }
 }
 
-fn of(cells: &[Cell], kind: Kind, work: Work) -> impl Iterator<Item = &Cell> {
+fn of(cells: &[Cell], kind: BootServerKind, work: BootWorkload) -> impl Iterator<Item = &Cell> {
     let same = move |cell: &&Cell| cell.kind == kind && cell.work == work;
     cells.iter().filter(same)
 }

@@ -9,11 +9,11 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 use muster_chaos::clients::tftp;
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::{Host, Lab, run, wait_until};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::{Lab, LabHost, run, wait_until};
 use serde_json::Value;
 
-use super::{Flags, Part, http, installs, media};
+use super::{BootBenchFlags, BootBenchPart, http, installs, media};
 
 /// Where Muster's boot service is.
 pub const BOOT_PORT: u16 = 8091;
@@ -26,7 +26,7 @@ pub const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Which server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Kind {
+pub enum BootServerKind {
     /// One of three nodes of Muster
     Muster,
     /// nginx, `sendfile on`
@@ -40,7 +40,7 @@ pub enum Kind {
     Before,
 }
 
-impl Kind {
+impl BootServerKind {
     /// All that are measured unless flags say otherwise.
     pub const ALL: [Self; 4] = [Self::Muster, Self::Nginx, Self::TftpdHpa, Self::Dnsmasq];
 
@@ -64,14 +64,14 @@ pub struct Servers {
     /// Paths of scripts and of rendered files, one for each machine.
     pub scripts: Vec<String>,
     pub files: Vec<String>,
-    pub clients: Host,
+    pub clients: LabHost,
     others: Vec<Other>,
-    cluster: Cluster,
+    cluster: LabCluster,
 }
 
 struct Other {
-    kind: Kind,
-    host: Host,
+    kind: BootServerKind,
+    host: LabHost,
     process: Child,
 }
 
@@ -82,7 +82,7 @@ pub fn client_address(number: usize) -> Ipv4Addr {
 
 impl Servers {
     /// Starts the chosen servers, all with the same files. Nodes of Muster run this binary, if there is one.
-    pub fn start(flags: &Flags, binary: Option<&Path>) -> Result<Self> {
+    pub fn start(flags: &BootBenchFlags, binary: Option<&Path>) -> Result<Self> {
         let lab = Lab::new()?;
         let octets = flags.mebibytes << 20;
         let large = noise(octets);
@@ -99,14 +99,14 @@ impl Servers {
         }
         let mut others = Vec::new();
         for (number, &kind) in (21..).zip(&flags.servers) {
-            if kind != Kind::Muster {
+            if kind != BootServerKind::Muster {
                 let address = Ipv4Addr::new(10, 77, 0, number);
                 let name = format!("s{number}");
                 let host = lab.host(&name, Some(address))?;
                 others.push(Other::start(kind, host, &root)?);
             }
         }
-        let cluster = Cluster::found_by(lab, 3, binary)?;
+        let cluster = LabCluster::found_by(lab, 3, binary)?;
         let mut servers = Self {
             large,
             small,
@@ -122,14 +122,14 @@ impl Servers {
     }
 
     /// Uploads the files, and creates machines.
-    fn provision(&mut self, flags: &Flags, root: &Path) -> Result<()> {
+    fn provision(&mut self, flags: &BootBenchFlags, root: &Path) -> Result<()> {
         for name in ["large", "small"] {
             let file = root.join(name).display().to_string();
             let path = format!("bench/{name}");
             let call = ["artifacts", "upload", &file, "--path", &path];
             self.cluster.cli(&call)?.ok()?;
         }
-        if flags.parts.contains(&Part::Media) {
+        if flags.parts.contains(&BootBenchPart::Media) {
             media::provide(&self.cluster, root, flags.packages, &self.large)?;
         }
         let mut documents = String::from(OBJECTS);
@@ -156,14 +156,14 @@ impl Servers {
         self.scripts = numbers
             .map(|number| format!("/boot.ipxe?mac={}", mac(number)))
             .collect();
-        if flags.parts.contains(&Part::Rendered) {
+        if flags.parts.contains(&BootBenchPart::Rendered) {
             installs::order(&self.cluster, flags.booting)?;
         }
         self.cluster.wait_settled(TIMEOUT)
     }
 
     /// A server's address. For Muster it is a follower, which is farther from the log than the leader.
-    pub fn address(&self, kind: Kind) -> Ipv4Addr {
+    pub fn address(&self, kind: BootServerKind) -> Ipv4Addr {
         let other = self.others.iter().find(|other| other.kind == kind);
         match other {
             Some(other) => other.host.address().unwrap_or(Ipv4Addr::UNSPECIFIED),
@@ -172,47 +172,51 @@ impl Servers {
     }
 
     /// Port and path of the large file by HTTP.
-    pub fn artifact_url(&self, kind: Kind) -> (u16, &'static str) {
+    pub fn artifact_url(&self, kind: BootServerKind) -> (u16, &'static str) {
         match kind {
-            Kind::Muster => (BOOT_PORT, "/artifacts/bench/large"),
+            BootServerKind::Muster => (BOOT_PORT, "/artifacts/bench/large"),
             _ => (80, "/large"),
         }
     }
 
     /// Path of the small file by TFTP.
-    pub fn tftp_path(&self, kind: Kind) -> &'static str {
+    pub fn tftp_path(&self, kind: BootServerKind) -> &'static str {
         match kind {
-            Kind::Muster => "artifacts/bench/small",
+            BootServerKind::Muster => "artifacts/bench/small",
             _ => "small",
         }
     }
 
     /// Waits until all serve, and checks what they send: whole files, and the machine's own script and file.
-    fn verify(&self, flags: &Flags) -> Result<()> {
+    fn verify(&self, flags: &BootBenchFlags) -> Result<()> {
         let from = client_address(0);
         self.clients
             .inside(|| {
                 for &kind in &flags.servers {
                     let server = self.address(kind);
                     let wanted = |part| flags.parts.contains(&part);
-                    if wanted(Part::Http) && matches!(kind, Kind::Muster | Kind::Nginx) {
+                    if wanted(BootBenchPart::Http)
+                        && matches!(kind, BootServerKind::Muster | BootServerKind::Nginx)
+                    {
                         let (port, path) = self.artifact_url(kind);
                         let large = wait_until(kind.name(), TIMEOUT, || {
                             http::get(from, server, port, path).map(Some)
                         })?;
                         ensure!(large == self.large, "{} gives other octets", kind.name());
                     }
-                    if wanted(Part::Media) && matches!(kind, Kind::Muster | Kind::Nginx) {
+                    if wanted(BootBenchPart::Media)
+                        && matches!(kind, BootServerKind::Muster | BootServerKind::Nginx)
+                    {
                         let (port, _) = self.artifact_url(kind);
                         media::verify((server, port), flags.packages, &self.large)?;
                     }
-                    if wanted(Part::Tftp) && kind != Kind::Nginx {
+                    if wanted(BootBenchPart::Tftp) && kind != BootServerKind::Nginx {
                         let small = wait_until(kind.name(), TIMEOUT, || {
                             tftp::read(from, server, self.tftp_path(kind), &flags.tftp(1)).map(Some)
                         })?;
                         ensure!(small == self.small, "{} gives other octets", kind.name());
                     }
-                    if wanted(Part::Rendered) && kind == Kind::Muster {
+                    if wanted(BootBenchPart::Rendered) && kind == BootServerKind::Muster {
                         for (path, expected) in [
                             (self.scripts.first(), "console=ttyS0 rack=r0"),
                             (self.files.first(), "rack r0"),
@@ -273,13 +277,13 @@ fn noise(length: usize) -> Vec<u8> {
 }
 
 impl Other {
-    fn start(kind: Kind, host: Host, root: &Path) -> Result<Self> {
+    fn start(kind: BootServerKind, host: LabHost, root: &Path) -> Result<Self> {
         let dir = host.lab().dir().join(host.name());
         fs::create_dir_all(&dir).with_context(|| format!("making {}", dir.display()))?;
         let address = host.address().context("a server has an address")?;
         let mut command = match kind {
-            Kind::Nginx => nginx(&host, &dir, root)?,
-            Kind::TftpdHpa => {
+            BootServerKind::Nginx => nginx(&host, &dir, root)?,
+            BootServerKind::TftpdHpa => {
                 let mut command = host.command("in.tftpd");
                 command
                     .args(["--foreground", "--user", "root", "--secure"])
@@ -287,7 +291,7 @@ impl Other {
                     .arg(root);
                 command
             }
-            Kind::Dnsmasq | Kind::Muster | Kind::Before => {
+            BootServerKind::Dnsmasq | BootServerKind::Muster | BootServerKind::Before => {
                 let mut command = host.command("dnsmasq");
                 command
                     .args(["--keep-in-foreground", "--conf-file=/dev/null", "--port=0"])
@@ -319,7 +323,7 @@ impl Other {
 }
 
 /// As Debian configures it, without logging requests.
-fn nginx(host: &Host, dir: &Path, root: &Path) -> Result<Command> {
+fn nginx(host: &LabHost, dir: &Path, root: &Path) -> Result<Command> {
     let place = dir.display();
     let config = format!(
         "daemon off;\nuser root;\nworker_processes auto;\npid {place}/pid;\n\

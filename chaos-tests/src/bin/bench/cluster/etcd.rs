@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
-use muster_chaos::clients::tls::{Credentials, Target};
+use muster_chaos::clients::tls::{Credentials, TlsTarget};
 use rcgen::{BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair};
 use tonic::transport::Channel;
 
@@ -37,17 +37,17 @@ pub enum Timing {
 }
 
 /// Three members.
-pub struct Cluster {
-    members: Vec<Member>,
+pub struct EtcdCluster {
+    members: Vec<EtcdMember>,
     credentials: Credentials,
 }
 
-struct Member {
+struct EtcdMember {
     client: SocketAddr,
     process: Process,
 }
 
-impl Cluster {
+impl EtcdCluster {
     /// Starts three members on empty directories; does not wait.
     pub fn start(dir: &Path, timing: Timing) -> Result<Self> {
         fs::create_dir_all(dir).with_context(|| format!("making {}", dir.display()))?;
@@ -90,7 +90,7 @@ impl Cluster {
                 command.arg(flag).arg(dir.join(file));
             }
             let log = dir.join(format!("{name}.log"));
-            members.push(Member {
+            members.push(EtcdMember {
                 client: SocketAddr::from((Ipv4Addr::LOCALHOST, *client)),
                 process: Process::start(&name, command, &log)
                     .context("is etcd-server installed? `deploy/build/setup.sh bench` does")?,
@@ -115,7 +115,7 @@ impl Cluster {
         let start = Instant::now();
         loop {
             let attempt = async {
-                let mut put = Client::new(self.channel(member).await?, 0, true);
+                let mut put = EtcdClient::new(self.channel(member).await?, 0, true);
                 put.call().await
             };
             let failed = match tokio::time::timeout(Duration::from_secs(5), attempt).await {
@@ -132,7 +132,7 @@ impl Cluster {
 
     async fn channel(&self, member: usize) -> Result<Channel> {
         let address = self.members[member].client;
-        let target = Target::new(address, "localhost", &self.credentials, b"h2")?;
+        let target = TlsTarget::new(address, "localhost", &self.credentials, b"h2")?;
         target.channel().await
     }
 
@@ -165,7 +165,7 @@ impl Cluster {
     }
 
     /// Clients of the leader that write, or read linearizably.
-    pub async fn callers(&self, count: usize, write: bool) -> Result<Vec<Client>> {
+    pub async fn callers(&self, count: usize, write: bool) -> Result<Vec<EtcdClient>> {
         let leader = self.leader().await?;
         let mut channels = Vec::new();
         for _ in 0..CHANNELS.min(count) {
@@ -173,25 +173,25 @@ impl Cluster {
         }
         Ok((0..count)
             .zip(channels.into_iter().cycle())
-            .map(|(number, channel)| Client::new(channel, number, write))
+            .map(|(number, channel)| EtcdClient::new(channel, number, write))
             .collect())
     }
 
     /// A client of this member.
-    pub async fn session(&self, member: usize) -> Result<Client> {
-        Ok(Client::new(self.channel(member).await?, 0, true))
+    pub async fn session(&self, member: usize) -> Result<EtcdClient> {
+        Ok(EtcdClient::new(self.channel(member).await?, 0, true))
     }
 }
 
 /// A client that puts or gets one key.
 #[derive(Clone)]
-pub struct Client {
+pub struct EtcdClient {
     kv: KvClient<Channel>,
     key: Bytes,
     write: bool,
 }
 
-impl Client {
+impl EtcdClient {
     fn new(channel: Channel, number: usize, write: bool) -> Self {
         // All read the same key.
         let key = format!("c{}", if write { number } else { 0 });
@@ -203,7 +203,7 @@ impl Client {
     }
 }
 
-impl Caller for Client {
+impl Caller for EtcdClient {
     async fn call(&mut self) -> Result<()> {
         let key = self.key.clone();
         if self.write {

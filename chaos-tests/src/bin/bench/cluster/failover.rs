@@ -29,8 +29,8 @@ pub struct Gaps {
 /// Kills the leader of each in turn, `kills` times. Muster's come first.
 pub fn measure(
     runtime: &Runtime,
-    muster: &mut muster::Cluster,
-    others: &mut [(String, etcd::Cluster)],
+    muster: &mut muster::BenchCluster,
+    others: &mut [(String, etcd::EtcdCluster)],
     kills: usize,
 ) -> Result<Vec<Gaps>> {
     let mut all = vec![Gaps {
@@ -54,7 +54,7 @@ fn survivors(leader: usize) -> [usize; 2] {
     [(leader + 1) % 3, (leader + 2) % 3]
 }
 
-fn kill_muster(runtime: &Runtime, cluster: &mut muster::Cluster) -> Result<Duration> {
+fn kill_muster(runtime: &Runtime, cluster: &mut muster::BenchCluster) -> Result<Duration> {
     std::thread::sleep(REST);
     let leader = cluster.leader()?;
     let mut sessions = Vec::new();
@@ -73,7 +73,7 @@ fn kill_muster(runtime: &Runtime, cluster: &mut muster::Cluster) -> Result<Durat
     Ok(gap)
 }
 
-fn kill_etcd(runtime: &Runtime, cluster: &mut etcd::Cluster) -> Result<Duration> {
+fn kill_etcd(runtime: &Runtime, cluster: &mut etcd::EtcdCluster) -> Result<Duration> {
     std::thread::sleep(REST);
     let leader = runtime.block_on(cluster.leader())?;
     let mut sessions = Vec::new();

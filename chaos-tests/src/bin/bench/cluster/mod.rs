@@ -29,7 +29,7 @@ pub const CHANNELS: usize = 8;
 const ETCD_ELECTIONS: [u16; 2] = [400, 300];
 
 #[derive(Args)]
-pub struct Flags {
+pub struct ClusterBenchFlags {
     /// A run of seconds with Muster alone, to test the benchmark.
     #[arg(long)]
     quick: bool,
@@ -56,7 +56,7 @@ pub struct Flags {
     dir: Option<PathBuf>,
 }
 
-impl Flags {
+impl ClusterBenchFlags {
     fn shortened(mut self) -> Self {
         if self.quick {
             self.rounds = 1;
@@ -82,7 +82,7 @@ impl Flags {
 
 /// The workloads, in the order of each round.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Work {
+enum ClusterWorkload {
     PeerWrites,
     RestWrites,
     RestReads,
@@ -90,7 +90,7 @@ enum Work {
     EtcdReads,
 }
 
-pub fn run(flags: Flags) -> Result<()> {
+pub fn run(flags: ClusterBenchFlags) -> Result<()> {
     // An error means that it is installed already.
     #[allow(deprecated)] // As of the nodes.
     let _ = rustls::crypto::ring::default_provider().install_default();
@@ -113,12 +113,12 @@ pub fn run(flags: Flags) -> Result<()> {
         .build()
         .context("starting a runtime")?;
 
-    let mut muster = muster::Cluster::start(&dir.path().join("muster"))?;
-    let start_etcd = |name: &str, timing: etcd::Timing| -> Result<Option<etcd::Cluster>> {
+    let mut muster = muster::BenchCluster::start(&dir.path().join("muster"))?;
+    let start_etcd = |name: &str, timing: etcd::Timing| -> Result<Option<etcd::EtcdCluster>> {
         if flags.no_etcd {
             return Ok(None);
         }
-        let etcd = etcd::Cluster::start(&dir.path().join(name), timing)?;
+        let etcd = etcd::EtcdCluster::start(&dir.path().join(name), timing)?;
         runtime.block_on(etcd.wait_serving())?;
         Ok(Some(etcd))
     };
@@ -129,20 +129,20 @@ pub fn run(flags: Flags) -> Result<()> {
         (
             "grpc",
             "Writes over the peers' gRPC",
-            Work::PeerWrites,
-            Work::EtcdWrites,
+            ClusterWorkload::PeerWrites,
+            ClusterWorkload::EtcdWrites,
         ),
         (
             "rest",
             "Writes over REST",
-            Work::RestWrites,
-            Work::EtcdWrites,
+            ClusterWorkload::RestWrites,
+            ClusterWorkload::EtcdWrites,
         ),
         (
             "reads",
             "Linearizable reads",
-            Work::RestReads,
-            Work::EtcdReads,
+            ClusterWorkload::RestReads,
+            ClusterWorkload::EtcdReads,
         ),
     ] {
         if flags.wants(section) {
@@ -170,29 +170,29 @@ pub fn run(flags: Flags) -> Result<()> {
 
 /// One measurement: a workload and a number of clients.
 struct Cell {
-    work: Work,
+    work: ClusterWorkload,
     clients: usize,
     measured: Measured,
 }
 
 fn throughput(
-    flags: &Flags,
+    flags: &ClusterBenchFlags,
     runtime: &tokio::runtime::Runtime,
-    muster: &muster::Cluster,
-    etcd: Option<&etcd::Cluster>,
+    muster: &muster::BenchCluster,
+    etcd: Option<&etcd::EtcdCluster>,
 ) -> Result<Vec<Cell>> {
     let mut works = Vec::new();
     if flags.wants("grpc") {
-        works.push(Work::PeerWrites);
+        works.push(ClusterWorkload::PeerWrites);
     }
     if flags.wants("grpc") || flags.wants("rest") {
-        works.push(Work::EtcdWrites);
+        works.push(ClusterWorkload::EtcdWrites);
     }
     if flags.wants("rest") {
-        works.push(Work::RestWrites);
+        works.push(ClusterWorkload::RestWrites);
     }
     if flags.wants("reads") {
-        works.extend([Work::EtcdReads, Work::RestReads]);
+        works.extend([ClusterWorkload::EtcdReads, ClusterWorkload::RestReads]);
     }
     let mut cells = Vec::new();
     for round in 0..flags.rounds {
@@ -200,21 +200,21 @@ fn throughput(
             for &work in &works {
                 let window = flags.window();
                 let measured = match (work, etcd) {
-                    (Work::PeerWrites, _) => {
+                    (ClusterWorkload::PeerWrites, _) => {
                         let callers = runtime.block_on(muster.proposers(clients))?;
                         runtime.block_on(load::drive(callers, window))
                     }
-                    (Work::RestWrites | Work::RestReads, _) => {
-                        let write = work == Work::RestWrites;
+                    (ClusterWorkload::RestWrites | ClusterWorkload::RestReads, _) => {
+                        let write = work == ClusterWorkload::RestWrites;
                         let callers = runtime.block_on(muster.requesters(clients, write))?;
                         runtime.block_on(load::drive(callers, window))
                     }
-                    (Work::EtcdWrites | Work::EtcdReads, Some(etcd)) => {
-                        let write = work == Work::EtcdWrites;
+                    (ClusterWorkload::EtcdWrites | ClusterWorkload::EtcdReads, Some(etcd)) => {
+                        let write = work == ClusterWorkload::EtcdWrites;
                         let callers = runtime.block_on(etcd.callers(clients, write))?;
                         runtime.block_on(load::drive(callers, window))
                     }
-                    (Work::EtcdWrites | Work::EtcdReads, None) => continue,
+                    (ClusterWorkload::EtcdWrites | ClusterWorkload::EtcdReads, None) => continue,
                 };
                 progress(
                     round,

@@ -13,13 +13,13 @@ use http_body_util::{BodyExt as _, Full};
 use hyper::client::conn::{http1, http2};
 use hyper::{Method, Request, header};
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use muster_chaos::clients::tls::{Credentials, Target};
-use muster_chaos::lab::node::{self, Status};
+use muster_chaos::clients::tls::{Credentials, TlsTarget};
+use muster_chaos::lab::node::{self, LabClusterStatus};
 use muster_chaos::lab::wait_until;
 use muster_model::command::PutMode;
 use muster_model::{
-    Actor, Command as Write, Entry, Object, Outcome, Profile, Proposal, RequestId, Timestamp,
-    schema,
+    Actor, Command as Write, CommandEntry, Object, Profile, Proposal, ProposalOutcome, RequestId,
+    Timestamp, schema,
 };
 use serde::Deserialize;
 use tonic::codegen::InterceptedService;
@@ -43,13 +43,13 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const HANDSHAKES: usize = 32;
 
 /// Three nodes; the first founded.
-pub struct Cluster {
-    nodes: Vec<Node>,
+pub struct BenchCluster {
+    nodes: Vec<BenchNode>,
     binary: PathBuf,
     token: String,
 }
 
-struct Node {
+struct BenchNode {
     dir: PathBuf,
     peer: u16,
     api: u16,
@@ -63,7 +63,7 @@ struct Identity {
     node_id: u64,
 }
 
-impl Cluster {
+impl BenchCluster {
     /// Founds a cluster and waits until all three vote.
     pub fn start(dir: &Path) -> Result<Self> {
         let binary = node::binary()?;
@@ -114,7 +114,7 @@ impl Cluster {
             command.args([flag, &port.to_string()]);
         }
         let process = Process::start(&name, command, &dir.join(format!("{name}.log")))?;
-        self.nodes.push(Node {
+        self.nodes.push(BenchNode {
             dir: data,
             peer,
             api,
@@ -146,7 +146,7 @@ impl Cluster {
         Ok(text(output.stdout))
     }
 
-    fn status(&self, node: usize) -> Result<Status> {
+    fn status(&self, node: usize) -> Result<LabClusterStatus> {
         let text = self.cli(node, &["--timeout", "2s", "cluster", "status"])?;
         serde_json::from_str(&text).context("reading a status")
     }
@@ -158,7 +158,7 @@ impl Cluster {
                 node.process.check()?;
             }
             let status = self.status(0)?;
-            let up = |member: &&node::Member| {
+            let up = |member: &&node::LabMember| {
                 member.live
                     && member.role != "learner"
                     && member.revision.is_some_and(|at| at == status.revision)
@@ -202,7 +202,7 @@ impl Cluster {
         };
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, self.nodes[leader].peer));
         let name = format!("n{}.{}.muster.internal", to.node_id, to.cluster_id);
-        let target = Target::new(address, &name, &credentials, b"h2")?;
+        let target = TlsTarget::new(address, &name, &credentials, b"h2")?;
         let route = Route {
             cluster: me.cluster_id.to_string().parse()?,
             from: me.node_id.to_string().parse()?,
@@ -260,28 +260,28 @@ impl Cluster {
     }
 
     /// A connection to one node that many writes share.
-    pub async fn session(&self, node: usize) -> Result<Session> {
+    pub async fn session(&self, node: usize) -> Result<RestSession> {
         let target = self.rest(node, b"h2")?;
         let io = TokioIo::new(target.connect().await.context("connecting to REST")?);
         let (sender, connection) = http2::handshake(TokioExecutor::new(), io).await?;
         tokio::spawn(connection);
-        Ok(Session {
+        Ok(RestSession {
             sender,
             authority: target.address,
             token: self.token.clone(),
         })
     }
 
-    fn rest(&self, node: usize, alpn: &[u8]) -> Result<Target> {
+    fn rest(&self, node: usize, alpn: &[u8]) -> Result<TlsTarget> {
         let ca = fs::read_to_string(self.nodes[node].dir.join("ca.pem")).context("reading a CA")?;
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, self.nodes[node].api));
-        Target::new(address, "localhost", &Credentials { ca, own: None }, alpn)
+        TlsTarget::new(address, "localhost", &Credentials { ca, own: None }, alpn)
     }
 
-    fn profile(&self, number: usize, write: bool) -> Work {
+    fn profile(&self, number: usize, write: bool) -> RestWorkload {
         // All read the same object.
         let name = format!("c{}", if write { number } else { 0 });
-        Work {
+        RestWorkload {
             path: format!("/api/v1/profiles/{name}"),
             token: format!("Bearer {}", self.token),
             body: write.then(|| body(&name)),
@@ -342,7 +342,7 @@ impl Caller for Proposer {
                 mode: PutMode::Apply,
             },
         );
-        let entry = Entry {
+        let entry = CommandEntry {
             at: Timestamp(0),
             proposals: vec![proposal],
         };
@@ -354,7 +354,8 @@ impl Caller for Proposer {
         let first = reply.into_inner().results.into_iter().next();
         match first.and_then(|proposed| proposed.result) {
             Some(proto::proposed::Result::Outcome(bytes)) => {
-                let outcome: Outcome = rmp_serde::from_slice(&bytes).context("an outcome")?;
+                let outcome: ProposalOutcome =
+                    rmp_serde::from_slice(&bytes).context("an outcome")?;
                 match outcome.result {
                     Ok(_) => Ok(()),
                     Err(rejection) => bail!("{rejection:?}"),
@@ -365,13 +366,13 @@ impl Caller for Proposer {
     }
 }
 
-struct Work {
+struct RestWorkload {
     path: String,
     token: String,
     body: Option<Bytes>,
 }
 
-impl Work {
+impl RestWorkload {
     fn request(&self) -> Result<Request<Full<Bytes>>> {
         let method = match self.body {
             Some(_) => Method::PUT,
@@ -390,10 +391,10 @@ impl Work {
 
 /// A client of REST.
 pub struct Requester {
-    target: Target,
+    target: TlsTarget,
     /// None after the connection broke.
     sender: Option<http1::SendRequest<Full<Bytes>>>,
-    work: Work,
+    work: RestWorkload,
 }
 
 impl Requester {
@@ -431,13 +432,13 @@ async fn check(answer: hyper::Response<hyper::body::Incoming>) -> Result<()> {
 
 /// One HTTP/2 connection to REST.
 #[derive(Clone)]
-pub struct Session {
+pub struct RestSession {
     sender: http2::SendRequest<Full<Bytes>>,
     authority: SocketAddr,
     token: String,
 }
 
-impl Session {
+impl RestSession {
     /// Writes the object with this number.
     pub async fn write(&mut self, number: usize) -> Result<()> {
         let name = format!("c{number}");

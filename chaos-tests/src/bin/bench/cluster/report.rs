@@ -2,11 +2,11 @@
 
 use super::failover::Gaps;
 use super::load::Measured;
-use super::{CHANNELS, Cell, Flags, VALUE_BYTES, Work};
+use super::{CHANNELS, Cell, ClusterBenchFlags, ClusterWorkload, VALUE_BYTES};
 use crate::table::{median, ratios, table};
 
 /// What all tables have in common.
-pub fn header(flags: &Flags) -> String {
+pub fn header(flags: &ClusterBenchFlags) -> String {
     let cores = std::thread::available_parallelism().map_or(0, usize::from);
     format!(
         "Three nodes each on loopback, {cores} cores for all nodes and clients, one disk, values of \
@@ -18,13 +18,13 @@ pub fn header(flags: &Flags) -> String {
 }
 
 /// One measurement as a line of progress.
-pub fn line(work: Work, measured: &Measured) -> String {
+pub fn line(work: ClusterWorkload, measured: &Measured) -> String {
     let work = match work {
-        Work::PeerWrites => "Muster, writes over the peers' gRPC",
-        Work::RestWrites => "Muster, writes over REST",
-        Work::RestReads => "Muster, reads over REST",
-        Work::EtcdWrites => "etcd, writes",
-        Work::EtcdReads => "etcd, reads",
+        ClusterWorkload::PeerWrites => "Muster, writes over the peers' gRPC",
+        ClusterWorkload::RestWrites => "Muster, writes over REST",
+        ClusterWorkload::RestReads => "Muster, reads over REST",
+        ClusterWorkload::EtcdWrites => "etcd, writes",
+        ClusterWorkload::EtcdReads => "etcd, reads",
     };
     let mut line = format!(
         "{work}: {:.0}/s, p50 {:.1} ms, p99 {:.1} ms",
@@ -43,11 +43,11 @@ pub fn throughput(
     title: &str,
     clients: &[usize],
     cells: &[Cell],
-    ours: Work,
-    theirs: Work,
+    ours: ClusterWorkload,
+    theirs: ClusterWorkload,
 ) -> String {
     let rows = clients.iter().map(|&count| {
-        let of = |work: Work| {
+        let of = |work: ClusterWorkload| {
             let same = move |cell: &&Cell| cell.work == work && cell.clients == count;
             cells.iter().filter(same).map(|cell| &cell.measured)
         };

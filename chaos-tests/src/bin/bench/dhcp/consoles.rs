@@ -4,9 +4,9 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, ensure};
-use muster_chaos::lab::socket::Call;
+use muster_chaos::lab::socket::SocketCall;
 
-use super::Flags;
+use super::DhcpBenchFlags;
 use super::scale::Setup;
 use crate::table::{median, ratios, table};
 
@@ -19,7 +19,7 @@ const STREAMS: [&str; 2] = [
 ];
 const EACH_BEAT: [&str; 2] = ["/healthz", "/api/v1/cluster"];
 
-pub fn run(flags: &Flags) -> Result<String> {
+pub fn run(flags: &DhcpBenchFlags) -> Result<String> {
     let mut setup = Setup::new("")?;
     let sockets = Vec::from_iter(setup.cluster.nodes().iter().map(|it| it.socket()));
     let (mut with, mut without) = (Vec::new(), Vec::new());
@@ -51,11 +51,11 @@ pub fn run(flags: &Flags) -> Result<String> {
     Ok(table("DHCP beside open consoles", head, vec![row]))
 }
 
-fn get(path: &str) -> Call<'_> {
-    Call {
+fn get(path: &str) -> SocketCall<'_> {
+    SocketCall {
         method: "GET",
         path,
-        ..Call::default()
+        ..SocketCall::default()
     }
 }
 

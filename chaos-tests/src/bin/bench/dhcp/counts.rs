@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 
-use super::site::Site;
-use super::{Flags, Work, ask};
+use super::site::DhcpBenchSite;
+use super::{DhcpBenchFlags, DhcpWorkload, ask};
 use crate::table::table;
 
 /// The events of `perf`, each with its column and the factor for the unit of that column.
@@ -18,9 +18,12 @@ const EVENTS: [(&str, &str, f64); 4] = [
     ("instructions", "instructions", 1.0),
 ];
 
-pub fn run(flags: &Flags, sites: &mut [Site]) -> Result<String> {
+pub fn run(flags: &DhcpBenchFlags, sites: &mut [DhcpBenchSite]) -> Result<String> {
     let mut rows = Vec::new();
-    for (work, what) in [(Work::Acquire, "new client"), (Work::Renew, "renewal")] {
+    for (work, what) in [
+        (DhcpWorkload::Acquire, "new client"),
+        (DhcpWorkload::Renew, "renewal"),
+    ] {
         for in_flight in &flags.in_flight {
             for site in &mut *sites {
                 let cells = count(flags, site, work, *in_flight)?;
@@ -35,7 +38,12 @@ pub fn run(flags: &Flags, sites: &mut [Site]) -> Result<String> {
 }
 
 /// A cell for each event. It has a dash if the host cannot count that.
-fn count(flags: &Flags, site: &mut Site, work: Work, in_flight: usize) -> Result<String> {
+fn count(
+    flags: &DhcpBenchFlags,
+    site: &mut DhcpBenchSite,
+    work: DhcpWorkload,
+    in_flight: usize,
+) -> Result<String> {
     let pids = site.pids()?;
     let (outcome, report) = counting(&pids, || {
         let end = Instant::now() + Duration::from_secs_f64(flags.seconds);

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Child;
 
 use anyhow::{Context, Result};
-use muster_chaos::lab::{Host, Lab};
+use muster_chaos::lab::{Lab, LabHost};
 use serde_json::{Value, json};
 
 use super::site::{CIDR, LEASE_SECS, POOL};
@@ -19,11 +19,11 @@ const PAIR_PORT: u16 = 8000;
 
 /// One server or two.
 pub struct Kea {
-    servers: Vec<Server>,
+    servers: Vec<KeaServer>,
 }
 
-struct Server {
-    host: Host,
+struct KeaServer {
+    host: LabHost,
     process: Child,
     log: PathBuf,
 }
@@ -38,7 +38,7 @@ impl Kea {
         }
         let mut servers = Vec::new();
         for host in &hosts {
-            servers.push(Server::start(host, &hosts)?);
+            servers.push(KeaServer::start(host, &hosts)?);
         }
         Ok(Self { servers })
     }
@@ -64,8 +64,8 @@ impl Kea {
     }
 }
 
-impl Server {
-    fn start(host: &Host, pair: &[Host]) -> Result<Self> {
+impl KeaServer {
+    fn start(host: &LabHost, pair: &[LabHost]) -> Result<Self> {
         let dir = host.lab().dir().join(host.name());
         fs::create_dir_all(&dir).with_context(|| format!("making {}", dir.display()))?;
         let file = dir.join("kea.json");
@@ -91,7 +91,7 @@ impl Server {
     }
 }
 
-impl Drop for Server {
+impl Drop for KeaServer {
     fn drop(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();
@@ -100,7 +100,7 @@ impl Drop for Server {
 
 /// Kea's defaults, but with several threads and the pair's own HTTP listener, which is the fastest in Kea 2.2. Leases
 /// go to a file (memfile, `persist`).
-fn config(host: &Host, pair: &[Host], dir: &Path) -> Result<Value> {
+fn config(host: &LabHost, pair: &[LabHost], dir: &Path) -> Result<Value> {
     let mut hooks = Vec::new();
     if pair.len() > 1 {
         let libraries = hooks_dir()?;
@@ -130,7 +130,7 @@ fn config(host: &Host, pair: &[Host], dir: &Path) -> Result<Value> {
     } }))
 }
 
-fn high_availability(host: &Host, pair: &[Host]) -> Value {
+fn high_availability(host: &LabHost, pair: &[LabHost]) -> Value {
     let peers: Vec<Value> = pair
         .iter()
         .zip(["primary", "standby"])

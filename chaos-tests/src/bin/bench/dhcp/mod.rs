@@ -14,12 +14,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use muster_chaos::clients::dhcp::Client;
-use muster_chaos::clients::dhcp::load::{self, Arrivals, Binding, Outcome, Task, Timeouts};
+use muster_chaos::clients::dhcp::LabDhcpClient;
+use muster_chaos::clients::dhcp::load::{self, Arrivals, Binding, DhcpLoadOutcome, Task, Timeouts};
 use muster_chaos::clients::dhcp::summary::Summary;
 
 pub use self::scale::Setup;
-use self::site::{Kind, Site};
+use self::site::{DhcpBenchSite, DhcpServerKind};
 use crate::table::progress;
 
 /// A message without an answer by then is a drop.
@@ -29,7 +29,7 @@ const DROP_AFTER: Duration = Duration::from_secs(1);
 const RENEWING: usize = 4096;
 
 #[derive(Args)]
-pub struct Flags {
+pub struct DhcpBenchFlags {
     /// A run of seconds with Muster alone, to test the benchmark.
     #[arg(long)]
     quick: bool,
@@ -43,11 +43,11 @@ pub struct Flags {
     #[arg(long)]
     counts: bool,
     /// Only these parts.
-    #[arg(long, value_enum, value_delimiter = ',', default_values_t = [Part::Sites, Part::Scale, Part::Search, Part::Consoles])]
-    parts: Vec<Part>,
+    #[arg(long, value_enum, value_delimiter = ',', default_values_t = [DhcpBenchPart::Sites, DhcpBenchPart::Scale, DhcpBenchPart::Search, DhcpBenchPart::Consoles])]
+    parts: Vec<DhcpBenchPart>,
     /// Only these sites.
-    #[arg(long, value_enum, value_delimiter = ',', default_values_t = Kind::ALL)]
-    sites: Vec<Kind>,
+    #[arg(long, value_enum, value_delimiter = ',', default_values_t = DhcpServerKind::ALL)]
+    sites: Vec<DhcpServerKind>,
     /// Existing leases in the part `scale`.
     #[arg(long, default_value_t = 1_000_000)]
     leases: u32,
@@ -67,7 +67,7 @@ pub struct Flags {
 
 /// A part of the benchmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Part {
+enum DhcpBenchPart {
     /// Muster beside others
     Sites,
     /// Muster with large pools and many leases beside Muster with small ones and none
@@ -78,17 +78,17 @@ enum Part {
     Consoles,
 }
 
-impl Flags {
+impl DhcpBenchFlags {
     fn shortened(mut self) -> Self {
         if self.short {
-            self.parts = vec![Part::Sites];
-            self.sites = vec![Kind::Muster, Kind::KeaHa];
+            self.parts = vec![DhcpBenchPart::Sites];
+            self.sites = vec![DhcpServerKind::Muster, DhcpServerKind::KeaHa];
             self.rounds = 3;
             self.seconds = 2.0;
             self.in_flight = vec![1, 64];
         }
         if self.quick {
-            self.sites = vec![Kind::Muster];
+            self.sites = vec![DhcpServerKind::Muster];
             self.rounds = 1;
             self.seconds = 1.0;
             self.in_flight = vec![8];
@@ -96,13 +96,13 @@ impl Flags {
             self.machines = 200;
         }
         if self.before.is_some() {
-            self.sites.push(Kind::Before);
+            self.sites.push(DhcpServerKind::Before);
         }
         self
     }
 
-    fn scale(&self) -> scale::Plan {
-        scale::Plan {
+    fn scale(&self) -> scale::ScalePlan {
+        scale::ScalePlan {
             rounds: u32::try_from(self.rounds).unwrap_or(u32::MAX),
             pools: if self.quick { 1 } else { 10 },
             leases: self.leases,
@@ -112,7 +112,7 @@ impl Flags {
 
 /// What clients ask for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Work {
+enum DhcpWorkload {
     /// DISCOVER, OFFER, REQUEST, ACK of a client that was never seen.
     Acquire,
     /// REQUEST, ACK of a client that got its lease a moment ago.
@@ -121,41 +121,44 @@ enum Work {
 
 /// One measurement.
 struct Cell {
-    kind: Kind,
-    work: Work,
+    kind: DhcpServerKind,
+    work: DhcpWorkload,
     in_flight: usize,
     summary: Summary,
     /// Processors used.
     busy: f64,
 }
 
-pub fn run(flags: Flags) -> Result<()> {
+pub fn run(flags: DhcpBenchFlags) -> Result<()> {
     let flags = flags.shortened();
-    if flags.parts.contains(&Part::Sites) {
+    if flags.parts.contains(&DhcpBenchPart::Sites) {
         sites(&flags)?;
     }
-    if flags.parts.contains(&Part::Scale) {
+    if flags.parts.contains(&DhcpBenchPart::Scale) {
         println!("{}", scale::run(&flags.scale())?);
     }
-    if flags.parts.contains(&Part::Search) {
+    if flags.parts.contains(&DhcpBenchPart::Search) {
         println!("{}", search::run(&flags)?);
     }
-    if flags.parts.contains(&Part::Consoles) {
+    if flags.parts.contains(&DhcpBenchPart::Consoles) {
         println!("{}", consoles::run(&flags)?);
     }
     Ok(())
 }
 
-fn sites(flags: &Flags) -> Result<()> {
+fn sites(flags: &DhcpBenchFlags) -> Result<()> {
     let mut sites = Vec::new();
     for kind in &flags.sites {
-        let binary = flags.before.as_deref().filter(|_| *kind == Kind::Before);
-        sites.push(Site::start(*kind, binary)?);
+        let binary = flags
+            .before
+            .as_deref()
+            .filter(|_| *kind == DhcpServerKind::Before);
+        sites.push(DhcpBenchSite::start(*kind, binary)?);
     }
     let mut cells = Vec::new();
     for round in 0..flags.rounds {
         for in_flight in &flags.in_flight {
-            for work in [Work::Acquire, Work::Renew] {
+            for work in [DhcpWorkload::Acquire, DhcpWorkload::Renew] {
                 for site in &mut sites {
                     let cell = measure(flags, site, work, *in_flight)?;
                     progress(round, flags.rounds, &report::line(&cell));
@@ -166,8 +169,8 @@ fn sites(flags: &Flags) -> Result<()> {
     }
     println!("{}", report::header(flags, &sites)?);
     for (work, title) in [
-        (Work::Acquire, "New clients, DISCOVER to ACK"),
-        (Work::Renew, "Renewals"),
+        (DhcpWorkload::Acquire, "New clients, DISCOVER to ACK"),
+        (DhcpWorkload::Renew, "Renewals"),
     ] {
         println!("{}", report::section(title, work, flags, &cells));
     }
@@ -177,7 +180,12 @@ fn sites(flags: &Flags) -> Result<()> {
     Ok(())
 }
 
-fn measure(flags: &Flags, site: &mut Site, work: Work, in_flight: usize) -> Result<Cell> {
+fn measure(
+    flags: &DhcpBenchFlags,
+    site: &mut DhcpBenchSite,
+    work: DhcpWorkload,
+    in_flight: usize,
+) -> Result<Cell> {
     let begin = Instant::now();
     let start = begin + Duration::from_secs_f64(flags.seconds / 4.0);
     let end = start + Duration::from_secs_f64(flags.seconds);
@@ -201,29 +209,34 @@ fn measure(flags: &Flags, site: &mut Site, work: Work, in_flight: usize) -> Resu
 }
 
 /// Lets clients ask until `end`.
-fn ask(site: &mut Site, work: Work, in_flight: usize, end: Instant) -> Result<Outcome> {
+fn ask(
+    site: &mut DhcpBenchSite,
+    work: DhcpWorkload,
+    in_flight: usize,
+    end: Instant,
+) -> Result<DhcpLoadOutcome> {
     match work {
-        Work::Acquire => {
+        DhcpWorkload::Acquire => {
             let numbers = site.next..;
-            let tasks = numbers.map(|number| Task::acquire(Client::numbered(1, number)));
+            let tasks = numbers.map(|number| Task::acquire(LabDhcpClient::numbered(1, number)));
             let outcome = send(site, tasks, in_flight, end)?;
             site.next += u32::try_from(outcome.started)?;
             remember(site, &outcome);
             Ok(outcome)
         }
-        Work::Renew => {
+        DhcpWorkload::Renew => {
             let holders = site.given.clone();
             let tasks = holders
                 .iter()
                 .cycle()
-                .map(|given| Task::renew(Client::new(given.mac), given.address));
+                .map(|given| Task::renew(LabDhcpClient::new(given.mac), given.address));
             send(site, tasks, in_flight.min(holders.len()), end)
         }
     }
 }
 
 /// The latest clients are the ones that renew.
-fn remember(site: &mut Site, outcome: &Outcome) {
+fn remember(site: &mut DhcpBenchSite, outcome: &DhcpLoadOutcome) {
     let mut given: Vec<Binding> = outcome.given.iter().rev().take(RENEWING).cloned().collect();
     if !given.is_empty() {
         std::mem::swap(&mut site.given, &mut given);
@@ -231,11 +244,11 @@ fn remember(site: &mut Site, outcome: &Outcome) {
 }
 
 fn send(
-    site: &Site,
+    site: &DhcpBenchSite,
     tasks: impl Iterator<Item = Task>,
     in_flight: usize,
     end: Instant,
-) -> Result<Outcome> {
+) -> Result<DhcpLoadOutcome> {
     let timeouts = Timeouts {
         waits: vec![DROP_AFTER],
         restart_after: None,

@@ -2,12 +2,12 @@
 
 use anyhow::Result;
 
-use super::site::{Kind, LEASE_SECS, Site};
-use super::{Cell, DROP_AFTER, Flags, RENEWING, Work};
+use super::site::{DhcpBenchSite, DhcpServerKind, LEASE_SECS};
+use super::{Cell, DROP_AFTER, DhcpBenchFlags, DhcpWorkload, RENEWING};
 use crate::table::{median, ratios, table};
 
 /// What all tables have in common.
-pub fn header(flags: &Flags, sites: &[Site]) -> Result<String> {
+pub fn header(flags: &DhcpBenchFlags, sites: &[DhcpBenchSite]) -> Result<String> {
     let cores = std::thread::available_parallelism()?;
     let names: Vec<&str> = sites.iter().map(|site| site.kind.name()).collect();
     Ok(format!(
@@ -25,8 +25,8 @@ pub fn header(flags: &Flags, sites: &[Site]) -> Result<String> {
 /// One measurement as a line of progress.
 pub fn line(cell: &Cell) -> String {
     let work = match cell.work {
-        Work::Acquire => "new clients",
-        Work::Renew => "renewals",
+        DhcpWorkload::Acquire => "new clients",
+        DhcpWorkload::Renew => "renewals",
     };
     format!(
         "{}, {work}, {} in flight: {:.0}/s, {} drops, {:.0} % busy; {}",
@@ -40,9 +40,9 @@ pub fn line(cell: &Cell) -> String {
 }
 
 /// One workload, by the number of clients in flight.
-pub fn section(title: &str, work: Work, flags: &Flags, cells: &[Cell]) -> String {
-    let row = |in_flight: usize, kind: Kind| {
-        let of = |kind: Kind| {
+pub fn section(title: &str, work: DhcpWorkload, flags: &DhcpBenchFlags, cells: &[Cell]) -> String {
+    let row = |in_flight: usize, kind: DhcpServerKind| {
+        let of = |kind: DhcpServerKind| {
             let same = move |cell: &&Cell| {
                 (cell.kind, cell.work, cell.in_flight) == (kind, work, in_flight)
             };
@@ -58,9 +58,9 @@ pub fn section(title: &str, work: Work, flags: &Flags, cells: &[Cell]) -> String
             median(of(kind).map(|cell| cell.summary.latency.p99_ms)),
             median(of(kind).map(|cell| cell.busy)),
             match kind {
-                Kind::Muster => ratios([], []),
-                Kind::SlowDisks => ratios(rates(kind), rates(Kind::KeaHa)),
-                _ => ratios(rates(Kind::Muster), rates(kind)),
+                DhcpServerKind::Muster => ratios([], []),
+                DhcpServerKind::SlowDisks => ratios(rates(kind), rates(DhcpServerKind::KeaHa)),
+                _ => ratios(rates(DhcpServerKind::Muster), rates(kind)),
             },
         )
     };

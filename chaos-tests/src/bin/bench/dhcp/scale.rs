@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use dhcproto::v4::relay::RelayInfo;
-use muster_chaos::clients::dhcp::load::{self, Arrivals, Outcome, Task, Timeouts};
+use muster_chaos::clients::dhcp::load::{self, Arrivals, DhcpLoadOutcome, Task, Timeouts};
 use muster_chaos::clients::dhcp::summary::Summary;
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::{Host, Lab};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::{Lab, LabHost};
 
 use super::DROP_AFTER;
 use super::site::{LEASE_SECS, RELAY};
@@ -29,7 +29,7 @@ const SMALL_SIZE: u32 = 1024;
 const LARGE_LINK: Ipv4Addr = Ipv4Addr::new(10, 64, 0, 1);
 
 /// What is to be measured.
-pub struct Plan {
+pub struct ScalePlan {
     /// How often each figure is taken, in turns.
     pub rounds: u32,
     /// Small pools that a figure is of.
@@ -40,8 +40,8 @@ pub struct Plan {
 
 /// A cluster with a pool of two million addresses, whose clients are behind a relay.
 pub struct Setup {
-    pub cluster: Cluster,
-    relay: Host,
+    pub cluster: LabCluster,
+    relay: LabHost,
     /// The number of the next client that was never seen.
     next: u32,
 }
@@ -50,7 +50,7 @@ impl Setup {
     pub fn new(more: &str) -> Result<Self> {
         let lab = Lab::new()?;
         let relay = lab.host("relay", Some(RELAY))?;
-        let cluster = Cluster::found_in(lab, 3)?;
+        let cluster = LabCluster::found_in(lab, 3)?;
         cluster.apply(&format!(
             "kind: subnet\nname: large\ncidr: 10.64.0.0/10\npools: [10.80.0.0-10.111.255.255]\n\
              lease_secs: {LEASE_SECS}\n{more}"
@@ -87,7 +87,7 @@ impl Setup {
         link: Ipv4Addr,
         clients: u32,
         arrivals: Arrivals,
-    ) -> Result<(Duration, Outcome)> {
+    ) -> Result<(Duration, DhcpLoadOutcome)> {
         let nodes = self.cluster.nodes().iter();
         let servers: Vec<Ipv4Addr> = nodes.map(|node| node.address()).collect();
         let selection = vec![RelayInfo::LinkSelection(link)];
@@ -99,7 +99,7 @@ impl Setup {
         };
         let numbers = self.next..self.next + clients;
         self.next = numbers.end;
-        let tasks = numbers.map(|number| Task::acquire(Client::numbered(1, number)));
+        let tasks = numbers.map(|number| Task::acquire(LabDhcpClient::numbered(1, number)));
         let begin = Instant::now();
         let outcome = load::run(&port, tasks, arrivals, &timeouts, |_| false)?;
         let took = begin.elapsed();
@@ -121,7 +121,7 @@ impl Setup {
 }
 
 /// Measures, and returns the table.
-pub fn run(plan: &Plan) -> Result<String> {
+pub fn run(plan: &ScalePlan) -> Result<String> {
     let row = |what: &str, beside: &str, (ours, theirs): (Vec<f64>, Vec<f64>)| {
         let ratios = ratios(ours.clone(), theirs.clone());
         format!(
@@ -149,7 +149,7 @@ pub fn run(plan: &Plan) -> Result<String> {
 }
 
 /// Rates with a large pool, and with small ones.
-fn pools(plan: &Plan) -> Result<(Vec<f64>, Vec<f64>)> {
+fn pools(plan: &ScalePlan) -> Result<(Vec<f64>, Vec<f64>)> {
     let link = |number: u32| Ipv4Addr::from(SMALL_LINKS + number * SMALL_SIZE);
     let subnet = |number: u32| {
         let first = link(number);
@@ -186,7 +186,7 @@ fn pools(plan: &Plan) -> Result<(Vec<f64>, Vec<f64>)> {
 }
 
 /// Rates of a cluster that has leases, and of one that has none.
-fn leases(plan: &Plan) -> Result<(Vec<f64>, Vec<f64>)> {
+fn leases(plan: &ScalePlan) -> Result<(Vec<f64>, Vec<f64>)> {
     let (mut full, mut empty) = (Setup::new("")?, Setup::new("")?);
     let took = full.acquire(LARGE_LINK, plan.leases, LOADING)?;
     eprintln!("{} leases loaded in {took:?}", plan.leases);

@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use muster_chaos::clients::dhcp::summary::Latency;
-use muster_chaos::lab::socket::Call;
+use muster_chaos::lab::socket::SocketCall;
 use serde_json::Value;
 
-use super::Flags;
+use super::DhcpBenchFlags;
 use super::scale::Setup;
 use crate::table::{median, ratios, table};
 
@@ -51,7 +51,7 @@ const NO_MATCH: [(&str, &str); 3] = [
     ),
 ];
 
-pub fn run(flags: &Flags) -> Result<String> {
+pub fn run(flags: &DhcpBenchFlags) -> Result<String> {
     let mut setup = Setup::new("")?;
     for first in (0..flags.machines).step_by(BUNDLE) {
         setup.cluster.apply(
@@ -125,10 +125,10 @@ fn machine(number: u32) -> String {
 
 fn search(socket: &Path, query: &str) -> Result<String> {
     let path = &format!("/api/v1/search/machines?{query}");
-    let call = Call {
+    let call = SocketCall {
         method: "GET",
         path,
-        ..Call::default()
+        ..SocketCall::default()
     };
     let answer = call
         .ask(socket, Duration::from_secs(120))

@@ -7,9 +7,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 use muster_chaos::clients::dhcp::load::{self, Arrivals, Binding, Task, Timeouts};
-use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::faults::slow_disk;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{Lab, node};
 
 use super::kea::Kea;
@@ -29,7 +29,7 @@ const SLOW_SYNC: Duration = Duration::from_millis(5);
 
 /// Which server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Kind {
+pub enum DhcpServerKind {
     /// Three nodes of Muster
     Muster,
     /// The same on disks whose syncs take 5 ms longer
@@ -43,7 +43,7 @@ pub enum Kind {
     Before,
 }
 
-impl Kind {
+impl DhcpServerKind {
     /// All that are measured unless flags say otherwise.
     pub const ALL: [Self; 4] = [Self::Muster, Self::SlowDisks, Self::KeaHa, Self::Kea];
 
@@ -60,8 +60,8 @@ impl Kind {
 }
 
 /// Its processes, and its clients.
-pub struct Site {
-    pub kind: Kind,
+pub struct DhcpBenchSite {
+    pub kind: DhcpServerKind,
     pub port: Port,
     /// The number of the next client that was never seen.
     pub next: u32,
@@ -71,28 +71,28 @@ pub struct Site {
 }
 
 enum Servers {
-    Muster(Cluster),
+    Muster(LabCluster),
     Kea(Kea),
 }
 
-impl Site {
+impl DhcpBenchSite {
     /// Starts the servers and waits until they serve. Nodes of Muster run this binary, if there is one.
-    pub fn start(kind: Kind, binary: Option<&Path>) -> Result<Self> {
+    pub fn start(kind: DhcpServerKind, binary: Option<&Path>) -> Result<Self> {
         let lab = Lab::new()?;
         let relay = lab.host("relay", Some(RELAY))?;
         let (servers, addresses) = match kind {
-            Kind::Muster | Kind::SlowDisks | Kind::Before => {
+            DhcpServerKind::Muster | DhcpServerKind::SlowDisks | DhcpServerKind::Before => {
                 let cluster = match kind {
-                    Kind::SlowDisks => slow_disk::found_cluster(lab, SLOW_SYNC)?,
-                    _ => Cluster::found_by(lab, 3, binary)?,
+                    DhcpServerKind::SlowDisks => slow_disk::found_cluster(lab, SLOW_SYNC)?,
+                    _ => LabCluster::found_by(lab, 3, binary)?,
                 };
                 cluster.apply(&subnet())?;
                 let nodes = cluster.nodes().iter();
                 let addresses = nodes.map(|node| node.address()).collect::<Vec<_>>();
                 (Servers::Muster(cluster), addresses)
             }
-            Kind::KeaHa | Kind::Kea => {
-                let kea = Kea::start(&lab, if kind == Kind::Kea { 1 } else { 2 })?;
+            DhcpServerKind::KeaHa | DhcpServerKind::Kea => {
+                let kea = Kea::start(&lab, if kind == DhcpServerKind::Kea { 1 } else { 2 })?;
                 let addresses = kea.addresses().collect();
                 (Servers::Kea(kea), addresses)
             }
@@ -114,7 +114,7 @@ impl Site {
             waits: vec![Duration::from_millis(500); 240],
             restart_after: None,
         };
-        let first = std::iter::once(Task::acquire(Client::numbered(1, 0)));
+        let first = std::iter::once(Task::acquire(LabDhcpClient::numbered(1, 0)));
         let all = Arrivals::InFlight(1);
         let outcome = load::run(&self.port, first, all, &timeouts, |_| false)?;
         ensure!(

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use muster_chaos::clients::tls::Target;
+use muster_chaos::clients::tls::TlsTarget;
 use rustls::client::Resumption;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -29,13 +29,13 @@ pub struct Counts {
 
 #[derive(Clone)]
 pub struct Agent {
-    node: Target,
+    node: TlsTarget,
     machine: String,
 }
 
 impl Agent {
     /// Does what the command of `machines enroll` would do.
-    pub async fn enroll(node: Target, command: &str) -> Result<Self> {
+    pub async fn enroll(node: TlsTarget, command: &str) -> Result<Self> {
         let value = |name| {
             command
                 .split(' ')
@@ -46,7 +46,7 @@ impl Agent {
         let mut tls = Arc::unwrap_or_clone(node.tls);
         tls.resumption = Resumption::in_memory_sessions(32);
         let agent = Self {
-            node: Target {
+            node: TlsTarget {
                 tls: Arc::new(tls),
                 ..node
             },

@@ -5,11 +5,11 @@ use std::process::Stdio;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::container::Container;
 use muster_chaos::lab::{self, payload};
 
-use super::{Flags, STEPS, prepare, run_steps};
+use super::{JobBenchFlags, STEPS, prepare, run_steps};
 use crate::table::{median, progress, ratios, table};
 
 const SCRIPT: &str = "date +%s%N >>/root/times; hostname; date +%s%N >>/root/times";
@@ -26,8 +26,8 @@ const PLAY: &str = "- hosts: all
   tasks:
 ";
 
-pub fn run(flags: &Flags) -> Result<String> {
-    let cluster = Cluster::found(3)?;
+pub fn run(flags: &JobBenchFlags) -> Result<String> {
+    let cluster = LabCluster::found(3)?;
     prepare(&cluster, SCRIPT)?;
     let all = (1..=flags.machines)
         .map(|it| Container::enrolled(&cluster, it))

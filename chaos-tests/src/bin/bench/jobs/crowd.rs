@@ -6,11 +6,11 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
-use muster_chaos::clients::tls::{Credentials, Target};
-use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Node;
-use muster_chaos::lab::socket::Call;
-use muster_chaos::lab::{Host, wait_until};
+use muster_chaos::clients::tls::{Credentials, TlsTarget};
+use muster_chaos::lab::cluster::LabCluster;
+use muster_chaos::lab::node::LabNode;
+use muster_chaos::lab::socket::SocketCall;
+use muster_chaos::lab::{LabHost, wait_until};
 use muster_model::Revision;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use serde_json::Value;
@@ -18,7 +18,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
 
 use super::agent::{Agent, Counts};
-use super::{Flags, Part, STEPS, prepare, run_steps};
+use super::{JobBenchFlags, JobBenchPart, STEPS, prepare, run_steps};
 use crate::dhcp::Setup;
 use crate::table::{median, progress, ratios, table};
 
@@ -31,7 +31,7 @@ const BETWEEN_AGENTS: Duration = Duration::from_millis(3);
 
 const PATIENCE: Duration = Duration::from_secs(300);
 
-pub fn run(flags: &Flags) -> Result<String> {
+pub fn run(flags: &JobBenchFlags) -> Result<String> {
     let (_, files) = getrlimit(Resource::RLIMIT_NOFILE)?;
     ensure!(
         files > u64::from(flags.agents) + 1000,
@@ -49,7 +49,7 @@ pub fn run(flags: &Flags) -> Result<String> {
     let agents = enroll(&setup.cluster, (&host, &runtime), flags.agents)?;
 
     let mut tables = Vec::new();
-    if flags.parts.contains(&Part::Waiting) {
+    if flags.parts.contains(&JobBenchPart::Waiting) {
         tables.push(wait(
             &setup.cluster,
             &runtime,
@@ -58,7 +58,7 @@ pub fn run(flags: &Flags) -> Result<String> {
         )?);
         tables.push(beside_dhcp(&mut setup, &runtime, &agents, flags)?);
     }
-    if flags.parts.contains(&Part::Workflow) {
+    if flags.parts.contains(&JobBenchPart::Workflow) {
         tables.push(work(&setup.cluster, &runtime, &agents)?);
     }
     Ok(tables.join("\n"))
@@ -68,7 +68,7 @@ fn beside_dhcp(
     setup: &mut Setup,
     runtime: &Runtime,
     agents: &[Agent],
-    flags: &Flags,
+    flags: &JobBenchFlags,
 ) -> Result<String> {
     let (mut with, mut without) = (Vec::new(), Vec::new());
     for round in 0..flags.rounds {
@@ -96,7 +96,7 @@ fn beside_dhcp(
     ))
 }
 
-fn wait(cluster: &Cluster, runtime: &Runtime, agents: &[Agent], seconds: f64) -> Result<String> {
+fn wait(cluster: &LabCluster, runtime: &Runtime, agents: &[Agent], seconds: f64) -> Result<String> {
     // Memory that enrolling has freed would hide what the agents take.
     for node in cluster.nodes() {
         node.stop(PATIENCE)?;
@@ -123,7 +123,7 @@ fn wait(cluster: &Cluster, runtime: &Runtime, agents: &[Agent], seconds: f64) ->
     ))
 }
 
-fn work(cluster: &Cluster, runtime: &Runtime, agents: &[Agent]) -> Result<String> {
+fn work(cluster: &LabCluster, runtime: &Runtime, agents: &[Agent]) -> Result<String> {
     let (_running, counts) = start(runtime, agents)?;
     let (before, began) = (Usage::of(cluster)?, Instant::now());
     run_steps(cluster, &["-l", "rack=r1"])?;
@@ -150,9 +150,9 @@ fn work(cluster: &Cluster, runtime: &Runtime, agents: &[Agent]) -> Result<String
 }
 
 /// Waits until the nodes have closed the connections of agents that have stopped.
-fn wait_hung_up(cluster: &Cluster) -> Result<()> {
+fn wait_hung_up(cluster: &LabCluster) -> Result<()> {
     wait_until("the nodes to close their connections", PATIENCE, || {
-        for pid in cluster.nodes().iter().filter_map(Node::pid) {
+        for pid in cluster.nodes().iter().filter_map(LabNode::pid) {
             let files = std::fs::read_dir(format!("/proc/{pid}/fd"))?.count();
             ensure!(files < 200, "a node has {files} open files");
         }
@@ -169,14 +169,14 @@ struct Usage {
 }
 
 impl Usage {
-    fn of(cluster: &Cluster) -> Result<Self> {
+    fn of(cluster: &LabCluster) -> Result<Self> {
         let nodes = || cluster.nodes().iter();
         let status = cluster.node(cluster.wait_leader(PATIENCE)?).status()?;
         Ok(Self {
             memory_kib: nodes()
                 .map(|it| it.memory_kib("RssAnon"))
                 .sum::<Result<_>>()?,
-            processor: nodes().map(Node::processor_time).sum::<Result<_>>()?,
+            processor: nodes().map(LabNode::processor_time).sum::<Result<_>>()?,
             entries: Revision(status.revision).log_index(),
             leader_changes: cluster.node(0).metric("muster_raft_leader_changes_total")?,
         })
@@ -198,7 +198,11 @@ fn start(runtime: &Runtime, agents: &[Agent]) -> Result<(JoinSet<()>, Arc<Counts
 }
 
 /// Makes so many machines. Each node gets a third of their agents.
-fn enroll(cluster: &Cluster, (host, runtime): (&Host, &Runtime), count: u32) -> Result<Vec<Agent>> {
+fn enroll(
+    cluster: &LabCluster,
+    (host, runtime): (&LabHost, &Runtime),
+    count: u32,
+) -> Result<Vec<Agent>> {
     let machine = |number: u32| {
         let [_, a, b, c] = number.to_be_bytes();
         format!(
@@ -214,14 +218,14 @@ fn enroll(cluster: &Cluster, (host, runtime): (&Host, &Runtime), count: u32) -> 
         own: None,
     };
     let from = Ipv4Addr::UNSPECIFIED;
-    let target = |node: &Node| {
-        let target = Target::new(
+    let target = |node: &LabNode| {
+        let target = TlsTarget::new(
             (node.address(), 8092).into(),
             &node.address().to_string(),
             &authority,
             b"http/1.1",
         )?;
-        Ok((node.socket(), Target { from, ..target }))
+        Ok((node.socket(), TlsTarget { from, ..target }))
     };
     let nodes = cluster
         .nodes()
@@ -230,11 +234,11 @@ fn enroll(cluster: &Cluster, (host, runtime): (&Host, &Runtime), count: u32) -> 
         .collect::<Result<Vec<_>>>()?;
     let one = |number: u32| {
         let (socket, node) = &nodes[number as usize % nodes.len()];
-        let invite = Call {
+        let invite = SocketCall {
             method: "POST",
             path: &format!("/api/v1/machines/m{number}/agent"),
             body: Some("{}".to_owned()),
-            ..Call::default()
+            ..SocketCall::default()
         };
         let answer = invite.ask(socket, PATIENCE).map_err(|it| it.error)?.body;
         let invitation: Value = serde_json::from_str(&answer)?;

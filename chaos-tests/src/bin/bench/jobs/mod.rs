@@ -6,20 +6,20 @@ mod crowd;
 
 use anyhow::{Result, ensure};
 use clap::{Args, ValueEnum};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use serde_json::Value;
 
 /// The steps of the workflow `steps`.
 const STEPS: usize = 10;
 
 #[derive(Args)]
-pub struct Flags {
+pub struct JobBenchFlags {
     /// A run of seconds without Ansible, to test the benchmark.
     #[arg(long)]
     quick: bool,
     /// Only these parts.
-    #[arg(long, value_enum, value_delimiter = ',', default_values_t = [Part::Waiting, Part::Workflow, Part::Ansible])]
-    parts: Vec<Part>,
+    #[arg(long, value_enum, value_delimiter = ',', default_values_t = [JobBenchPart::Waiting, JobBenchPart::Workflow, JobBenchPart::Ansible])]
+    parts: Vec<JobBenchPart>,
     /// Simulated agents in the parts `waiting` and `workflow`.
     #[arg(long, default_value_t = 10_000)]
     agents: u32,
@@ -36,7 +36,7 @@ pub struct Flags {
 
 /// A part of the benchmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Part {
+enum JobBenchPart {
     /// Simulated agents wait, also beside DHCP clients
     Waiting,
     /// Simulated agents do a workflow
@@ -45,29 +45,29 @@ enum Part {
     Ansible,
 }
 
-pub fn run(mut flags: Flags) -> Result<()> {
+pub fn run(mut flags: JobBenchFlags) -> Result<()> {
     if flags.quick {
-        flags.parts.retain(|it| *it != Part::Ansible);
+        flags.parts.retain(|it| *it != JobBenchPart::Ansible);
         (flags.agents, flags.rounds, flags.seconds) = (150, 1, 1.0);
     }
-    if flags.parts.iter().any(|it| *it != Part::Ansible) {
+    if flags.parts.iter().any(|it| *it != JobBenchPart::Ansible) {
         println!("{}", crowd::run(&flags)?);
     }
-    if flags.parts.contains(&Part::Ansible) {
+    if flags.parts.contains(&JobBenchPart::Ansible) {
         println!("{}", ansible::run(&flags)?);
     }
     Ok(())
 }
 
 /// Gives a cluster the agent, and the workflow `steps` with this script in each step.
-fn prepare(cluster: &Cluster, script: &str) -> Result<()> {
+fn prepare(cluster: &LabCluster, script: &str) -> Result<()> {
     let (script, steps) = (Value::from(script), ["{task: step}"; STEPS].join(", "));
     cluster.upload_agent()?;
     cluster.apply(&format!("kind: task\nname: step\nscript: {script}\n---\nkind: workflow\nname: steps\nsteps: [{steps}]\n"))
 }
 
 /// Runs that workflow to its end.
-fn run_steps(cluster: &Cluster, machines: &[&str]) -> Result<()> {
+fn run_steps(cluster: &LabCluster, machines: &[&str]) -> Result<()> {
     let answer = cluster.cli(&[&["run", "steps", "--yes", "--wait"], machines].concat())?;
     ensure!(answer.code == 0, "{}\n{}", answer.stderr, cluster.logs());
     Ok(())

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 
 use super::{Hall, systems};
-use crate::clients::dhcp::Client;
+use crate::clients::dhcp::LabDhcpClient;
 use crate::clients::ethernet;
 use crate::clients::fleet::machine::{Machine, Model};
 use crate::clients::fleet::progress::Journal;
@@ -23,14 +23,14 @@ const BOOT: Duration = Duration::from_secs(30);
 pub const AGAIN: Duration = Duration::from_secs(1);
 
 /// A server that is on.
-pub struct Server<'a> {
+pub struct HallServer<'a> {
     pub hall: &'a Hall,
     pub number: usize,
     /// How often its controller had started it when this began.
     start: usize,
 }
 
-impl<'a> Server<'a> {
+impl<'a> HallServer<'a> {
     /// Boots a server each time that it is switched on or reset, until the hall is closed.
     pub fn follow(hall: &'a Hall, segment: &Segment<'_>, number: usize) {
         let mut last = None;
@@ -69,7 +69,7 @@ impl<'a> Server<'a> {
         let mac = ethernet::mac(&self.hall.controllers.get(self.number).mac)?;
         let machine = Machine {
             model: Model::BiosIpxe,
-            client: Client::new(mac),
+            client: LabDhcpClient::new(mac),
             host: &self.hall.host,
             segment,
             content: &self.hall.content,

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::disk_serial;
-use super::server::{AGAIN, Server};
+use super::server::{AGAIN, HallServer};
 use crate::clients::fleet::progress::System;
 use crate::lab;
 
@@ -17,29 +17,29 @@ use crate::lab;
 const IDLE_MAX: Duration = Duration::from_secs(4);
 
 /// A system that is running on a server.
-struct Running<'a> {
-    server: &'a Server<'a>,
+struct RunningOs<'a> {
+    server: &'a HallServer<'a>,
     system: &'a System,
 }
 
 /// The agent of a rescue system.
 struct Agent<'a> {
-    running: &'a Running<'a>,
+    running: &'a RunningOs<'a>,
     /// The URLs of the nodes, with commas between them.
     nodes: &'a str,
     login: String,
 }
 
 /// Plays a system until it restarts its server.
-pub fn run(server: &Server<'_>, system: &System) -> Result<()> {
-    let running = Running { server, system };
+pub fn run(server: &HallServer<'_>, system: &System) -> Result<()> {
+    let running = RunningOs { server, system };
     match running.argument("muster.script=")? {
         "machine.sh" => running.rescue(),
         _ => running.install(),
     }
 }
 
-impl Running<'_> {
+impl RunningOs<'_> {
     fn install(&self) -> Result<()> {
         let hall = self.server.hall;
         let mut seed = String::new();

@@ -1,7 +1,7 @@
 //! What a server refuses stops nothing else, whether or not it signs the refusal.
 
 use anyhow::Result;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::content;
 use muster_chaos::lab::dns_server::{
     self, DnsProduct, DnsServer, KeyPolicy, NO_TRANSFERS, OPEN, READ_ONLY,
@@ -19,7 +19,7 @@ with_each_make! {
 }
 
 fn names_arrive_without_a_reverse_zone_and_without_transfers(make: DnsProduct) -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let mut server = DnsServer::new(cluster.lab(), make)?;
         server.start("hmac-sha512", &[(FORWARD, NO_TRANSFERS)])?;
@@ -44,7 +44,7 @@ fn names_arrive_without_a_reverse_zone_and_without_transfers(make: DnsProduct) -
 
 /// A new task knows no markers without a transfer, so only the error reply tells it about the name.
 fn a_refused_name_keeps_its_ptr_record(make: DnsProduct) -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
         let mut server = DnsServer::new(cluster.lab(), make)?;
@@ -88,7 +88,7 @@ fn a_refused_name_keeps_its_ptr_record(make: DnsProduct) -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn doctor_says_what_bind_refuses_and_the_rest_is_published() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let mut server = DnsServer::new(cluster.lab(), DnsProduct::Bind)?;
         let picky = KeyPolicy {

@@ -4,7 +4,7 @@ use std::fs;
 
 use anyhow::{Result, ensure};
 use muster_chaos::clients::dhcp::Port;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::content;
 use muster_chaos::lab::dns_server::{DnsProduct, DnsServer, OPEN};
 
@@ -14,11 +14,11 @@ use super::{
 use crate::{TIMEOUT, with_logs};
 
 /// The paths of the backup and of its passphrase.
-fn backup_files(cluster: &Cluster) -> [String; 2] {
+fn backup_files(cluster: &LabCluster) -> [String; 2] {
     ["backup", "passphrase"].map(|name| cluster.lab().dir().join(name).display().to_string())
 }
 
-fn back_up(cluster: &Cluster) -> Result<()> {
+fn back_up(cluster: &LabCluster) -> Result<()> {
     let [file, passphrase] = backup_files(cluster);
     fs::write(&passphrase, "a long passphrase\n")?;
     let command = ["backup", &file, "--passphrase-file", &passphrase];
@@ -27,7 +27,7 @@ fn back_up(cluster: &Cluster) -> Result<()> {
 }
 
 /// Replaces the data of the stopped node with the backup, and starts the node.
-fn restore(cluster: &Cluster, flags: &[&str]) -> Result<()> {
+fn restore(cluster: &LabCluster, flags: &[&str]) -> Result<()> {
     let ([file, passphrase], node) = (backup_files(cluster), cluster.node(0));
     fs::remove_dir_all(node.data_dir())?;
     let command = ["restore", &file, "--passphrase-file", &passphrase];
@@ -39,7 +39,7 @@ fn restore(cluster: &Cluster, flags: &[&str]) -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_restored_cluster_keeps_the_names_of_unknown_leases_for_one_lease_time() -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let mut server = DnsServer::new(cluster.lab(), DnsProduct::Bind)?;
         let (zones, node) = ([FORWARD, REVERSE], cluster.node(0));
@@ -78,7 +78,7 @@ fn a_restored_cluster_keeps_the_names_of_unknown_leases_for_one_lease_time() -> 
 fn a_restored_cluster_owns_its_records_and_sends_only_what_has_changed() -> Result<()> {
     /// Enough for a transfer of several messages.
     const HOSTS: u32 = 1000;
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let mut server = DnsServer::new(cluster.lab(), DnsProduct::Bind)?;
         let (zones, node) = ([FORWARD, REVERSE], cluster.node(0));

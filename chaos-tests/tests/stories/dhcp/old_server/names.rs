@@ -9,15 +9,15 @@ use std::thread;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use dhcproto::v4::{DhcpOption, MessageType};
-use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::daemon::Daemon;
 use muster_chaos::lab::dns_server::{self, DnsProduct, DnsServer, KeyPolicy, NO_TRANSFERS, OPEN};
-use muster_chaos::lab::node::{Answer, Node};
+use muster_chaos::lab::node::{CliAnswer, LabNode};
 use muster_chaos::lab::service_address::ADDRESS;
 use muster_chaos::lab::wait_until;
 
-use super::{ISC, KEA, KEA_DDNS_CONFIG, Kind, OFF, ON, Running, Site};
+use super::{ISC, KEA, KEA_DDNS_CONFIG, MigratingSite, OFF, ON, OldServerKind, RunningOldServer};
 use crate::dhcp::dns_update::{FORWARD, REVERSE, doctor};
 use crate::guide::Guide;
 use crate::{TIMEOUT, with_logs};
@@ -37,7 +37,7 @@ const GUIDE: Guide = Guide(include_str!(
 
 const ZONE: &str = "hall1.example.org";
 
-const ISC_WITH_DNS: Kind = Kind {
+const ISC_WITH_DNS: OldServerKind = OldServerKind {
     config: r#"authoritative; ping-check off;
         ddns-update-style standard; ddns-domainname "hall1.example.org"; update-static-leases on; allow client-updates;
         key muster { algorithm hmac-sha256; secret "SECRET"; }
@@ -49,7 +49,7 @@ const ISC_WITH_DNS: Kind = Kind {
     ..ISC
 };
 
-const KEA_WITH_DNS: Kind = Kind {
+const KEA_WITH_DNS: OldServerKind = OldServerKind {
     config: r#"{"Dhcp4": {
         "interfaces-config": {"interfaces": ["eth0"], "dhcp-socket-type": "udp"},
         "lease-database": {"type": "memfile", "name": "LEASES"},
@@ -76,16 +76,16 @@ const BY_OTHERS: [&str; 3] = [
 /// How many clients of the pool there are at first.
 const POOL_CLIENTS: u32 = 30;
 
-fn named(mut client: Client, name: &str) -> Client {
+fn named(mut client: LabDhcpClient, name: &str) -> LabDhcpClient {
     client.options.push(DhcpOption::Hostname(name.to_owned()));
     client
 }
 
 /// The clients by their names in DNS. They identify themselves in each of the ways that a DHCID record knows.
-fn clients() -> BTreeMap<String, Client> {
+fn clients() -> BTreeMap<String, LabDhcpClient> {
     let mut all = BTreeMap::new();
     for number in 0..POOL_CLIENTS {
-        let client = Client::numbered(1, number);
+        let client = LabDhcpClient::numbered(1, number);
         let mac = client.mac;
         let (name, client) = match number % 3 {
             0 => (
@@ -100,19 +100,19 @@ fn clients() -> BTreeMap<String, Client> {
         };
         all.insert(name.to_lowercase(), named(client, &name));
     }
-    let fixed = |last| Client::new([2, 0, 0, 0, 0, last]);
+    let fixed = |last| LabDhcpClient::new([2, 0, 0, 0, 0, last]);
     all.insert("nas".to_owned(), named(fixed(0x20), "nas"));
     all.insert("printer".to_owned(), named(fixed(0x21), "vendor-0001"));
     all
 }
 
 /// The names that must resolve, in both directions.
-struct Names<'a> {
+struct ExpectedNames<'a> {
     server: &'a DnsServer,
     addresses: Mutex<BTreeMap<String, Ipv4Addr>>,
 }
 
-impl Names<'_> {
+impl ExpectedNames<'_> {
     fn addresses(&self) -> MutexGuard<'_, BTreeMap<String, Ipv4Addr>> {
         self.addresses
             .lock()
@@ -139,7 +139,7 @@ impl Names<'_> {
     }
 
     /// Gives a client its lease, and waits for its name.
-    fn add(&self, port: &Port, name: &str, client: &Client) -> Result<()> {
+    fn add(&self, port: &Port, name: &str, client: &LabDhcpClient) -> Result<()> {
         let new = BTreeMap::from([(name.to_owned(), port.bind(client)?.address())]);
         wait_until(name, TIMEOUT, || self.check(&new).map(Some))?;
         self.addresses().extend(new);
@@ -169,7 +169,7 @@ impl Names<'_> {
     }
 
     /// Releases the lease of a client, and waits until nothing is left of its name.
-    fn end(&self, port: &Port, name: &str, client: &Client) -> Result<()> {
+    fn end(&self, port: &Port, name: &str, client: &LabDhcpClient) -> Result<()> {
         let address = self.addresses().remove(name);
         port.send(&client.release(address.context("no such name")?, ADDRESS))?;
         wait_until(&format!("the end of {name}"), TIMEOUT, || {
@@ -203,7 +203,7 @@ impl Names<'_> {
     }
 }
 
-impl Site<'_> {
+impl MigratingSite<'_> {
     /// Kea sends its updates through a second daemon.
     fn start_ddns_daemon(&self) -> Result<Option<Daemon>> {
         if self.kind.format != "kea" {
@@ -237,22 +237,22 @@ impl Site<'_> {
         )?)
     }
 
-    fn dry_run(&self) -> Result<Answer> {
+    fn dry_run(&self) -> Result<CliAnswer> {
         GUIDE.line(&format!("muster zones adopt {ZONE} --dry-run"))?;
         self.cluster
             .cli(&["zones", "adopt", ZONE, "--dry-run", "-o", "table"])
     }
 }
 
-fn adopt(node: &Node) -> Result<()> {
+fn adopt(node: &LabNode) -> Result<()> {
     node.cli(&["zones", "adopt", ZONE])?.ok().map(drop)
 }
 
 /// The server takes only the first bytes from the leader, so the leader dies with some of the names adopted.
 fn cut_over_while_the_leader_dies(
-    site: &Site<'_>,
-    old: Running<'_>,
-    names: &Names<'_>,
+    site: &MigratingSite<'_>,
+    old: RunningOldServer<'_>,
+    names: &ExpectedNames<'_>,
 ) -> Result<()> {
     let index = site.cluster.wait_leader(TIMEOUT)?;
     let (leader, other) = (site.cluster.node(index), site.cluster.node((index + 1) % 3));
@@ -283,15 +283,15 @@ fn cut_over_while_the_leader_dies(
     leader.wait_serving(TIMEOUT)
 }
 
-fn move_in_and_back(kind: &Kind, make: DnsProduct) -> Result<()> {
-    let cluster = Cluster::found(3)?;
+fn move_in_and_back(kind: &OldServerKind, make: DnsProduct) -> Result<()> {
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let mut server = DnsServer::new(cluster.lab(), make)?;
         server.start("hmac-sha256", &[(FORWARD, OPEN), (REVERSE, OPEN)])?;
-        let site = Site::new(kind, 60, &cluster)?;
+        let site = MigratingSite::new(kind, 60, &cluster)?;
         let _ddns = site.start_ddns_daemon()?;
         let (old, port, mut clients) = (site.prepare()?, site.port()?, clients());
-        let names = Names {
+        let names = ExpectedNames {
             server: &server,
             addresses: Mutex::default(),
         };
@@ -335,7 +335,7 @@ fn move_in_and_back(kind: &Kind, make: DnsProduct) -> Result<()> {
     })
 }
 
-fn check_dry_run(site: &Site<'_>, names: &Names<'_>) -> Result<()> {
+fn check_dry_run(site: &MigratingSite<'_>, names: &ExpectedNames<'_>) -> Result<()> {
     let before = names.records()?;
     let listed = site.dry_run()?.ok()?.stdout;
     for (name, state) in [
@@ -357,10 +357,10 @@ fn check_dry_run(site: &Site<'_>, names: &Names<'_>) -> Result<()> {
 
 /// A fixed host is adopted when it next asks, one client comes, one goes, and one comes back. The zone gets a fixed record.
 fn live_with_muster(
-    site: &Site<'_>,
+    site: &MigratingSite<'_>,
     port: &Port,
-    names: &Names<'_>,
-    clients: &mut BTreeMap<String, Client>,
+    names: &ExpectedNames<'_>,
+    clients: &mut BTreeMap<String, LabDhcpClient>,
 ) -> Result<()> {
     doctor(site.cluster, "does not know: ghost.hall1.example.org", true)?;
     port.bind(&clients["nas"])?;
@@ -369,7 +369,7 @@ fn live_with_muster(
     })?;
     clients.insert(
         "newcomer".to_owned(),
-        named(Client::numbered(2, 0), "NewComer"),
+        named(LabDhcpClient::numbered(2, 0), "NewComer"),
     );
     names.add(port, "newcomer", &clients["newcomer"])?;
     let gone = clients.remove("pc7").context("no such client")?;
@@ -397,7 +397,7 @@ fn live_with_muster(
 
 /// dhcpd needs neither transfers nor TXT records.
 fn with_the_key_of_dhcpd(make: DnsProduct) -> Result<()> {
-    let cluster = Cluster::found(1)?;
+    let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
         let mut server = DnsServer::new(cluster.lab(), make)?;
         let only = |types| KeyPolicy {
@@ -408,9 +408,9 @@ fn with_the_key_of_dhcpd(make: DnsProduct) -> Result<()> {
             "hmac-sha256",
             &[(FORWARD, only(&["A", "DHCID"])), (REVERSE, only(&["PTR"]))],
         )?;
-        let site = Site::new(&ISC_WITH_DNS, 60, &cluster)?;
+        let site = MigratingSite::new(&ISC_WITH_DNS, 60, &cluster)?;
         let (old, port, clients) = (site.prepare()?, site.port()?, clients());
-        let names = Names {
+        let names = ExpectedNames {
             server: &server,
             addresses: Mutex::default(),
         };

@@ -9,10 +9,10 @@ use anyhow::{Result, anyhow, ensure};
 use muster_chaos::clients::dhcp::Port;
 use muster_chaos::clients::dhcp::load::{self, Arrivals, Binding, Task, Timeouts};
 use muster_chaos::clients::ethernet::{Mac, mac_text};
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::wait_until;
 
-use super::{Clients, ISC, Kind, Site};
+use super::{Clients, ISC, MigratingSite, OldServerKind};
 use crate::{TIMEOUT, with_logs};
 
 cases! {
@@ -83,10 +83,10 @@ fn ask_all(port: &Port, tasks: impl Iterator<Item = Task>) -> Result<Vec<Binding
     Ok(outcome.given)
 }
 
-fn switch_under_load(kind: &Kind) -> Result<()> {
-    let cluster = Cluster::found(3)?;
+fn switch_under_load(kind: &OldServerKind) -> Result<()> {
+    let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
-        let site = Site::new(kind, CLIENTS, &cluster)?;
+        let site = MigratingSite::new(kind, CLIENTS, &cluster)?;
         let (port, old, crowd) = (site.port()?, site.prepare()?, Crowd::default());
         crowd.admitted.store(1, Ordering::SeqCst);
         let (_old, mut given) = std::thread::scope(|scope| {

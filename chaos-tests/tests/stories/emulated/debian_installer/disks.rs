@@ -13,7 +13,7 @@ use muster_chaos::lab::mirror::Mirror;
 use muster_chaos::lab::payload;
 use serde_json::Value;
 
-use super::site::{STEP, Site};
+use super::site::{DebianInstallSite, STEP};
 use crate::with_logs;
 
 const SYSTEM: &str = "debian-13";
@@ -55,7 +55,7 @@ fn layouts_in_turn(firmware: Firmware, last: End) -> Result<()> {
 }
 
 fn story(firmware: Firmware, installs: &[(&str, End)]) -> Result<()> {
-    let site = Site::new(SYSTEM, firmware)?;
+    let site = DebianInstallSite::new(SYSTEM, firmware)?;
     with_logs(&site.cluster, || {
         let (mirror, hardware) = (mirror(&site)?, hardware(&site)?);
         installs.iter().try_for_each(|(name, end)| {
@@ -65,7 +65,7 @@ fn story(firmware: Firmware, installs: &[(&str, End)]) -> Result<()> {
 }
 
 fn install(
-    site: &Site,
+    site: &DebianInstallSite,
     (mirror, hardware): (&Mirror, &[String]),
     name: &str,
     end: End,
@@ -99,7 +99,7 @@ fn install(
     }
 }
 
-fn partition(site: &Site, machine: &mut Machine, name: &str) -> Result<()> {
+fn partition(site: &DebianInstallSite, machine: &mut Machine, name: &str) -> Result<()> {
     site.wait_report(machine, "erases /dev/vdb", STEP)?;
     site.wait_screen(machine, "Installing the base system")?;
     println!(
@@ -110,7 +110,7 @@ fn partition(site: &Site, machine: &mut Machine, name: &str) -> Result<()> {
 }
 
 /// The machine reports while a node is dead, restarts, asks the network again and boots its disk.
-fn finish(site: &Site, machine: &mut Machine) -> Result<()> {
+fn finish(site: &DebianInstallSite, machine: &mut Machine) -> Result<()> {
     site.wait_report(machine, "The base system is on the disk", 3 * STEP)?;
     site.cluster.node(site.cluster.leader()?).kill()?;
     site.wait_report(machine, "Debian is installed", 3 * STEP)?;
@@ -125,7 +125,7 @@ fn finish(site: &Site, machine: &mut Machine) -> Result<()> {
     Ok(())
 }
 
-fn mirror(site: &Site) -> Result<Mirror> {
+fn mirror(site: &DebianInstallSite) -> Result<Mirror> {
     let medium: Value = site.cluster.cli(&["media", "get", SYSTEM])?.json()?;
     let fact = |name| {
         let value = medium.pointer(&format!("/facts/{name}"));
@@ -138,7 +138,7 @@ fn mirror(site: &Site) -> Result<Mirror> {
 }
 
 /// A machine that really restarts, with empty disks. After the network it boots the second one.
-fn hardware(site: &Site) -> Result<Vec<String>> {
+fn hardware(site: &DebianInstallSite) -> Result<Vec<String>> {
     let mut arguments = ["-action", "reboot=reset", "-m", "2048"]
         .map(str::to_owned)
         .to_vec();
@@ -156,11 +156,11 @@ fn hardware(site: &Site) -> Result<Vec<String>> {
     Ok(arguments)
 }
 
-fn disk(site: &Site, serial: &str) -> PathBuf {
+fn disk(site: &DebianInstallSite, serial: &str) -> PathBuf {
     site.cluster.lab().dir().join(format!("{serial}.disk"))
 }
 
-fn is_untouched(site: &Site, serial: &str) -> Result<()> {
+fn is_untouched(site: &DebianInstallSite, serial: &str) -> Result<()> {
     let written = fs::metadata(disk(site, serial))?.blocks();
     ensure!(written == 0, "the disk {serial} was written to");
     Ok(())

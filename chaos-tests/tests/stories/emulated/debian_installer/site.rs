@@ -27,13 +27,13 @@ router_advertisement: true
 /// Its last section has the commands for Debian's installer.
 const DOCS: &str = include_str!("../../../../../docs/start/tutorial.md");
 
-pub(super) struct Site {
+pub(super) struct DebianInstallSite {
     common: InstallSite,
     system: &'static str,
     pub(super) firmware: Firmware,
 }
 
-impl Deref for Site {
+impl Deref for DebianInstallSite {
     type Target = InstallSite;
 
     fn deref(&self) -> &InstallSite {
@@ -41,7 +41,7 @@ impl Deref for Site {
     }
 }
 
-impl Site {
+impl DebianInstallSite {
     pub(super) fn new(system: &'static str, firmware: Firmware) -> Result<Self> {
         let site = Self {
             common: InstallSite::new(3)?,

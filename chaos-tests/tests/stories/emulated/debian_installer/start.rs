@@ -6,7 +6,7 @@ use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::mirror::Mirror;
 use muster_chaos::lab::{content, payload};
 
-use super::site::{STEP, Site};
+use super::site::{DebianInstallSite, STEP};
 use crate::with_logs;
 
 cases! {
@@ -37,14 +37,14 @@ mod long {
 }
 
 fn story(system: &'static str, firmware: Firmware, dies: bool) -> Result<()> {
-    let site = Site::new(system, firmware)?;
+    let site = DebianInstallSite::new(system, firmware)?;
     with_logs(&site.cluster, || start(&site, firmware, dies))
 }
 
 /// Without `ipxe-arm64.efi`, which Debian 12 lacks, arm64 machines get GRUB.
 fn arm64_by_ipxe() -> Result<()> {
     const LOADER: &str = "ipxe-arm64.efi";
-    let site = Site::new("debian-13", Firmware::Arm64)?;
+    let site = DebianInstallSite::new("debian-13", Firmware::Arm64)?;
     with_logs(&site.cluster, || {
         content::upload(&site.cluster, &payload::ipxe()?.join(LOADER), LOADER)?;
         start(&site, Firmware::Arm64, true)?;
@@ -58,7 +58,7 @@ fn arm64_by_ipxe() -> Result<()> {
     })
 }
 
-fn start(site: &Site, firmware: Firmware, dies: bool) -> Result<()> {
+fn start(site: &DebianInstallSite, firmware: Firmware, dies: bool) -> Result<()> {
     let mirror = Mirror::serve(site.cluster.lab())?;
     let mut machine = site.install(&mirror, &[])?;
     if dies {
@@ -83,7 +83,7 @@ fn start(site: &Site, firmware: Firmware, dies: bool) -> Result<()> {
 }
 
 /// Takes away the node that has sent the kernel. It is the first one in the kernel's arguments.
-fn kill_its_node(site: &Site, machine: &mut Machine) -> Result<()> {
+fn kill_its_node(site: &DebianInstallSite, machine: &mut Machine) -> Result<()> {
     let lab = site.cluster.lab();
     machine.wait_for("Memory: ", STEP)?;
     let line = machine.lines_with(&["Kernel command line"]).concat();

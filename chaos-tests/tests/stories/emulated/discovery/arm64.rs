@@ -3,9 +3,9 @@
 mod long {
     use anyhow::{Context as _, Result, ensure};
     use muster_chaos::checks::proof::{self, Degree};
-    use muster_chaos::lab::cluster::Cluster;
+    use muster_chaos::lab::cluster::LabCluster;
     use muster_chaos::lab::machine::{Firmware, Machine};
-    use muster_chaos::lab::{self, Host, content, machine_disk, payload, wait_until};
+    use muster_chaos::lab::{self, LabHost, content, machine_disk, payload, wait_until};
     use serde_json::Value;
 
     use crate::{BOOT, MAC, TIMEOUT, with_logs};
@@ -20,14 +20,14 @@ name: wipe
 steps: [{boot: rescue}, {task: uname}, {task: erase}]
 ";
 
-    struct Site {
-        cluster: Cluster,
-        operator: Host,
+    struct Arm64DiscoverySite {
+        cluster: LabCluster,
+        operator: LabHost,
         /// The machine, for QEMU.
         arguments: Vec<String>,
     }
 
-    impl Site {
+    impl Arm64DiscoverySite {
         fn muster(&self, line: &str) -> Result<()> {
             let words: Vec<_> = line.split(' ').collect();
             self.cluster.cli(&words)?.ok().map(drop)
@@ -129,12 +129,12 @@ steps: [{boot: rescue}, {task: uname}, {task: erase}]
     #[test]
     #[ignore = "needs the lab"]
     fn a_machine_is_discovered_and_erased() -> Result<()> {
-        let cluster = Cluster::found(3)?;
+        let cluster = LabCluster::found(3)?;
         let operator = cluster.lab().host("admin", Some([10, 77, 0, 3].into()))?;
         let mut arguments = machine_disk::empty(cluster.lab(), 64, "nvme,serial=S4EVNX0N")?;
         arguments.extend(["-m", "1024"].map(str::to_owned));
         cluster.apply(&format!("{}discovery: true\n", content::SUBNET))?;
-        let site = Site {
+        let site = Arm64DiscoverySite {
             cluster,
             operator,
             arguments,

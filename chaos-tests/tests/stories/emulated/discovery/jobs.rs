@@ -5,10 +5,10 @@ mod long {
 
     use anyhow::{Context, Result, bail, ensure};
     use muster_chaos::lab::controllers::emulators::Emulator;
-    use muster_chaos::lab::server::Server;
+    use muster_chaos::lab::server::LabServer;
     use serde_json::Value;
 
-    use super::super::{DEBIAN, Image, NAME, SMALL, Site};
+    use super::super::{DEBIAN, DiscoverySite, Image, NAME, SMALL};
     use crate::{BOOT, MAC};
 
     const DELIVER: &str = "
@@ -30,14 +30,14 @@ steps:
     /// How long the machine runs between two looks at its job.
     const LOOK: Duration = Duration::from_secs(3);
 
-    impl Site {
+    impl DiscoverySite {
         /// Returns the messages of the steps.
         fn does(&self, workflow: &str, inside: &[String]) -> Result<Vec<String>> {
             let rule = format!(
                 "kind: rule\nname: web\nmachine_name: 'web-{{serial}}'\nworkflow: {workflow}\noverwrite: true\n"
             );
             self.cluster.apply(&rule)?;
-            let mut server = Server::new(
+            let mut server = LabServer::new(
                 self.cluster.lab(),
                 MAC,
                 [&self.arguments, inside].concat(),
@@ -97,7 +97,7 @@ steps:
     #[test]
     #[ignore = "needs the lab"]
     fn a_used_machine_is_erased_installed_and_rebooted() -> Result<()> {
-        Site::run(DEBIAN, |site| {
+        DiscoverySite::run(DEBIAN, |site| {
             site.add_operations("clear")?;
             site.muster(&["media", "add", "image"])?;
             site.muster(&["params", "set", "install-agent", "true"])?;
@@ -122,7 +122,7 @@ steps:
     #[test]
     #[ignore = "needs the lab"]
     fn a_machine_is_commissioned_and_purged() -> Result<()> {
-        Site::run(
+        DiscoverySite::run(
             Image {
                 memory_mebibytes: 1024,
                 ..SMALL

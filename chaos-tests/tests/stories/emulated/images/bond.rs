@@ -6,7 +6,7 @@ mod long {
     use serde_json::Value;
 
     use crate::MAC;
-    use crate::emulated::images::{SET_UP, STEP, Site, has_all};
+    use crate::emulated::images::{ImageSite, SET_UP, STEP, has_all};
 
     /// The first port, which has no boot ROM. The bond takes its MAC.
     const FIRST: &str = "52:54:00:00:00:0a";
@@ -32,7 +32,7 @@ machine: web1
     #[test]
     #[ignore = "needs the lab"]
     fn a_machine_that_boots_on_its_second_port_is_reached_at_its_reserved_address() -> Result<()> {
-        Site::with_nodes(1, |site| {
+        ImageSite::with_nodes(1, |site| {
             site.add("image")?;
             site.cluster
                 .apply(&SITE.replace("FIRST", FIRST).replace("SECOND", MAC))?;

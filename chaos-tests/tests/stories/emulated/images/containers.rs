@@ -11,12 +11,12 @@ use muster_chaos::lab::{payload, run, wait_until};
 use serde_json::Value;
 
 use super::root::MOCK_ROOT;
-use super::{Site, has_all};
+use super::{ImageSite, has_all};
 use crate::TIMEOUT;
 
 /// Debian's registry on the loopback of this host, where the command line runs. It has no TLS.
 pub(super) struct Registry<'a> {
-    site: &'a Site,
+    site: &'a ImageSite,
     address: String,
     /// Another home must not mean new builds.
     cache: PathBuf,
@@ -24,7 +24,7 @@ pub(super) struct Registry<'a> {
 }
 
 impl<'a> Registry<'a> {
-    pub(super) fn start(site: &'a Site) -> Result<Self> {
+    pub(super) fn start(site: &'a ImageSite) -> Result<Self> {
         let address = TcpListener::bind("127.0.0.1:0")?.local_addr()?.to_string();
         let storage = site.file("registry");
         let settings = format!(
@@ -110,7 +110,7 @@ umoci insert --image layout:12 release /etc/release
 umoci insert --image layout:12 --whiteout /etc/deleted";
 
 /// A medium, and the files in its root archive.
-fn stored(site: &Site, medium: &str) -> Result<(Value, String)> {
+fn stored(site: &ImageSite, medium: &str) -> Result<(Value, String)> {
     let medium: Value = site.cluster.cli(&["media", "get", medium])?.json()?;
     let url = format!(
         "{}/media/{}/root.archive",
@@ -124,7 +124,7 @@ fn stored(site: &Site, medium: &str) -> Result<(Value, String)> {
 #[test]
 #[ignore = "needs the lab"]
 fn an_image_gives_the_same_files_from_a_registry_and_from_its_archives() -> Result<()> {
-    Site::with_nodes(1, |site| {
+    ImageSite::with_nodes(1, |site| {
         site.shell(&format!("{MOCK_ROOT}{MOCK_IMAGE}"))?;
         let registry = Registry::start(site)?;
         let digest = registry.push("12")?;
@@ -165,7 +165,7 @@ fn an_image_gives_the_same_files_from_a_registry_and_from_its_archives() -> Resu
 #[test]
 #[ignore = "needs the lab"]
 fn an_image_that_would_not_boot_is_refused_with_what_to_do() -> Result<()> {
-    Site::with_nodes(1, |site| {
+    ImageSite::with_nodes(1, |site| {
         site.shell(&format!("{MOCK_ROOT}{MOCK_IMAGE}"))?;
         let file = site.file("bad.tar").display().to_string();
         let refuses = |system: &str, source: &str, advice: &str| {

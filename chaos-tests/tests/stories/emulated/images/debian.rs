@@ -5,7 +5,7 @@ use muster_chaos::checks::proof::{self, Degree};
 use muster_chaos::lab::machine::Firmware;
 use muster_chaos::lab::mirror::Mirror;
 
-use super::{SET_UP, STEP, Site, has_all};
+use super::{ImageSite, SET_UP, STEP, has_all};
 use crate::MAC;
 
 const HASH: &str = "$5$example$rootrootrootrootrootrootrootrootrootrootroo";
@@ -48,7 +48,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn the_common_params_set_up_the_image() -> Result<()> {
-        Site::run(|site| {
+        ImageSite::run(|site| {
             let archive = Mirror::serve(site.cluster.lab())?;
             site.add("image")?;
             site.cluster.apply(LATE)?;
@@ -91,7 +91,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn with_only_a_key_root_is_reached_at_the_leased_address() -> Result<()> {
-        Site::run(|site| {
+        ImageSite::run(|site| {
             site.add("image")?;
             site.disk("system", 4096)?;
             site.install(Firmware::Bios, &["system"], "installed")?;

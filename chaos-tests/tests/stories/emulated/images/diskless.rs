@@ -9,7 +9,7 @@ mod long {
     use serde_json::Value;
 
     use crate::emulated::images::containers::Registry;
-    use crate::emulated::images::{SET_UP, STEP, Site, has_all};
+    use crate::emulated::images::{ImageSite, SET_UP, STEP, has_all};
     use crate::{MAC, TIMEOUT};
 
     const OTHER_MAC: &str = "52:54:00:00:00:51";
@@ -22,7 +22,7 @@ mod long {
         "hostname; cat /etc/machine-id; cut -d ' ' -f 1,2 /etc/ssh/ssh_host_*.pub";
 
     /// Makes an OCI layout with the tags `12` and `13`, which differ in `/etc/release`.
-    fn make_versions(site: &Site) -> Result<()> {
+    fn make_versions(site: &ImageSite) -> Result<()> {
         let image = payload::os_image()?;
         site.shell(&format!(
             "skopeo copy --dest-compress-level 1 docker-archive:{} oci:layout:base
@@ -35,13 +35,13 @@ mod long {
         .map(drop)
     }
 
-    fn prepare(site: &Site) -> Result<()> {
+    fn prepare(site: &ImageSite) -> Result<()> {
         site.set_access()?;
         site.cluster.upload_agent()?;
         site.set("install-agent", "true")
     }
 
-    fn field(site: &Site, machine: &str, name: &str) -> Result<Value> {
+    fn field(site: &ImageSite, machine: &str, name: &str) -> Result<Value> {
         let condition = format!("name={machine}");
         let found: Value = site
             .cluster
@@ -50,7 +50,12 @@ mod long {
         Ok(found[0][name].clone())
     }
 
-    fn wait_for_status(site: &Site, name: &str, machine: &Machine, status: &str) -> Result<()> {
+    fn wait_for_status(
+        site: &ImageSite,
+        name: &str,
+        machine: &Machine,
+        status: &str,
+    ) -> Result<()> {
         poll_every(PACE, &format!("{name} to be {status}"), STEP, || {
             let found = field(site, name, "status")?;
             Ok((found == status).then_some(()))
@@ -61,7 +66,7 @@ mod long {
     }
 
     /// What a script prints on each machine. It waits for cloud-init, which may restart the SSH server.
-    fn on_each(site: &Site, script: &str) -> Result<Vec<String>> {
+    fn on_each(site: &ImageSite, script: &str) -> Result<Vec<String>> {
         let on_one = |(_, mac): &(&str, &str)| {
             let root = site.root_at(mac)?;
             let address = root.trim_start_matches("root@");
@@ -76,7 +81,7 @@ mod long {
     }
 
     /// Kills the node from which a machine loads its image, and sees the machine go on with another. Returns that node.
-    fn kill_sender(site: &Site, machine: &mut Machine) -> Result<usize> {
+    fn kill_sender(site: &ImageSite, machine: &mut Machine) -> Result<usize> {
         machine.wait_for("MUSTER-IMAGE 8388608 of", STEP)?;
         let first = machine.lines_with(&["MUSTER-IMAGE 4194304 of"]).concat();
         let mut nodes = site.cluster.nodes().iter();
@@ -92,7 +97,7 @@ mod long {
     }
 
     /// Reboots one machine after the other into a medium.
-    fn roll_to(site: &Site, tag: &str) -> Result<()> {
+    fn roll_to(site: &ImageSite, tag: &str) -> Result<()> {
         site.set("install-medium", &format!("compute-{tag}"))?;
         site.muster("run rolling-reboot -l rack=r1 --yes --wait")?;
         for found in on_each(site, "cat /etc/release")? {
@@ -109,7 +114,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn two_machines_boot_while_a_node_dies_and_are_updated_and_rolled_back() -> Result<()> {
-        Site::run(|site| {
+        ImageSite::run(|site| {
             make_versions(site)?;
             let registry = Registry::start(site)?;
             for tag in ["12", "13"] {
@@ -185,7 +190,7 @@ mod long {
     #[ignore = "needs the lab"]
     fn a_machine_on_a_bond_boots_without_a_quorum_and_its_agent_enrolls_later() -> Result<()> {
         const ADDRESS: &str = "10.77.0.50";
-        Site::run(|site| {
+        ImageSite::run(|site| {
             site.muster(&format!(
                 "media add diskless --root {}",
                 payload::os_image()?.display()
@@ -230,7 +235,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn an_image_of_4_gb_boots_by_bios_if_the_memory_is_enough() -> Result<()> {
-        Site::with_nodes(1, |site| {
+        ImageSite::with_nodes(1, |site| {
             make_versions(site)?;
             site.shell(
                 "umoci raw unpack --image layout:12 root

@@ -4,7 +4,7 @@ use anyhow::Result;
 use muster_chaos::checks::proof::{self, Degree};
 use muster_chaos::lab::machine::{Firmware, Machine};
 
-use super::Site;
+use super::ImageSite;
 use crate::{BOOT, MAC};
 
 #[test]
@@ -14,7 +14,7 @@ fn memtest_comes_up_by_bios() -> Result<()> {
 }
 
 fn comes_up(firmware: Firmware) -> Result<()> {
-    Site::run(|site| {
+    ImageSite::run(|site| {
         site.add("memtest")?;
         site.muster("machines boot web1 --bootenv memtest")?;
         // By UEFI, memtest86+ does not start without a graphics card.

@@ -32,9 +32,9 @@ const STEP: Duration = Duration::from_secs(1800);
 const SET_UP: &str = "Datasource DataSourceNoCloud";
 
 /// A site with a subnet, and shorter ways to run commands.
-struct Site(InstallSite);
+struct ImageSite(InstallSite);
 
-impl Deref for Site {
+impl Deref for ImageSite {
     type Target = InstallSite;
 
     fn deref(&self) -> &InstallSite {
@@ -42,7 +42,7 @@ impl Deref for Site {
     }
 }
 
-impl Site {
+impl ImageSite {
     fn run(story: impl FnOnce(&Self) -> Result<()>) -> Result<()> {
         Self::with_nodes(3, story)
     }

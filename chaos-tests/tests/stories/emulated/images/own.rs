@@ -5,7 +5,7 @@ use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::machine::{Firmware, Machine};
 use serde_json::json;
 
-use super::{STEP, Site, has_all};
+use super::{ImageSite, STEP, has_all};
 use crate::MAC;
 
 /// A qcow2 of 8 MiB with a GPT, numbered as in cloud images. Its partitions have nothing that could be mounted.
@@ -33,7 +33,7 @@ head -c 64M /dev/urandom | tee before >used";
 #[test]
 #[ignore = "needs the lab"]
 fn what_is_no_whole_image_is_refused_before_anything_is_built() -> Result<()> {
-    Site::run(|site| {
+    ImageSite::run(|site| {
         site.shell(IMAGE)?;
         let file = site.file("a file").display().to_string();
         for (making, advice) in [
@@ -61,7 +61,7 @@ fn what_is_no_whole_image_is_refused_before_anything_is_built() -> Result<()> {
 mod long {
     use super::*;
 
-    fn add(site: &Site) -> Result<()> {
+    fn add(site: &ImageSite) -> Result<()> {
         site.shell(IMAGE)?;
         site.add(&format!(
             "image --disk {}",
@@ -72,7 +72,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn any_image_gets_its_params_on_a_further_partition() -> Result<()> {
-        Site::run(|site| {
+        ImageSite::run(|site| {
             add(site)?;
             site.disk("small", 64)?;
             site.disk("large", 128)?;
@@ -105,7 +105,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn a_4kn_image_is_written_over_a_bond_once_its_label_is_unique() -> Result<()> {
-        Site::run(|site| {
+        ImageSite::run(|site| {
             site.shell(IMAGE_4KN)?;
             site.add(&format!("image --disk {}", site.file("raw").display()))?;
             site.disk("new-4kn", 128)?;
@@ -131,7 +131,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn a_uefi_image_leaves_a_bios_machine_its_disk_and_gets_a_boot_entry() -> Result<()> {
-        Site::run(|site| {
+        ImageSite::run(|site| {
             site.shell(IMAGE_UEFI)?;
             site.add(&format!("image --disk {}", site.file("raw").display()))?;
             let report = site.install(Firmware::Bios, &["used"], "failed")?;
@@ -157,7 +157,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn usb_disks_are_seen_only_on_request_and_emmc_if_it_is_alone() -> Result<()> {
-        Site::run(|site| {
+        ImageSite::run(|site| {
             add(site)?;
             let drive = |name| {
                 format!(
@@ -190,7 +190,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn the_report_says_why_no_disk_fits() -> Result<()> {
-        Site::run(|site| {
+        ImageSite::run(|site| {
             add(site)?;
             site.disk("tiny", 4)?;
             site.disk("tight", 40)?;

@@ -9,7 +9,7 @@ mod long {
     use muster_chaos::lab::mirror::Mirror;
     use serde_json::json;
 
-    use crate::emulated::images::{SET_UP, STEP, Site, has_all};
+    use crate::emulated::images::{ImageSite, SET_UP, STEP, has_all};
 
     const SERVER: &str = "
 import http.server, ssl
@@ -22,7 +22,7 @@ server.serve_forever()";
     #[test]
     #[ignore = "needs the lab"]
     fn a_package_comes_by_https_with_a_private_ca() -> Result<()> {
-        Site::run(|site| {
+        ImageSite::run(|site| {
             site.shell(include_str!("repository.sh"))?;
             let mut python = site.operator.command("python3");
             let _server = Daemon::start(python.args(["-c", SERVER]).current_dir(site.file("apt")))?;

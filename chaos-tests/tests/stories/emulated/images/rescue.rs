@@ -4,7 +4,7 @@ use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::proof::{self, Degree};
 use muster_chaos::lab::machine::{Firmware, Machine};
 
-use super::{STEP, Site, has_all};
+use super::{ImageSite, STEP, has_all};
 use crate::BOOT;
 
 /// Leaves a RAID and a volume group, which most systems start as soon as they see them.
@@ -27,7 +27,7 @@ setsid sleep 9999 </dev/null >/mnt/open 2>&1 &";
 #[test]
 #[ignore = "needs the lab"]
 fn it_comes_up_by_bios_and_shuts_down_by_the_button() -> Result<()> {
-    Site::run(|site| {
+    ImageSite::run(|site| {
         site.add("rescue")?;
         site.muster("machines boot web1 --bootenv rescue")?;
         site.disk("data", 32)?;
@@ -42,7 +42,7 @@ fn it_comes_up_by_bios_and_shuts_down_by_the_button() -> Result<()> {
 }
 
 /// The report has the address and the host key that SSH then finds. Root has no password.
-fn is_reached(site: &Site, machine: &mut Machine) -> Result<()> {
+fn is_reached(site: &ImageSite, machine: &mut Machine) -> Result<()> {
     println!("up after {:?}", machine.wait_for("MUSTER-REPORTED", STEP)?);
     machine.wait_for(" login:", STEP)?;
     let root = site.root()?;
@@ -60,7 +60,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn its_tools_work_and_it_leaves_disks_alone_while_a_node_dies() -> Result<()> {
-        Site::run(|site| {
+        ImageSite::run(|site| {
             site.add("rescue")?;
             site.muster("machines boot web1 --bootenv rescue")?;
             site.disk("raid", 32)?;
@@ -95,7 +95,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn it_comes_up_under_secure_boot() -> Result<()> {
-        Site::run(|site| {
+        ImageSite::run(|site| {
             site.add("rescue")?;
             site.set("secure-boot", "true")?;
             site.muster("machines boot web1 --bootenv rescue")?;

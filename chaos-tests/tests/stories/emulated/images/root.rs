@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 
-use super::{Site, has_all};
+use super::{ImageSite, has_all};
 
 /// A root file system of empty files, which has all that the checks look for.
 pub(super) const MOCK_ROOT: &str = "
@@ -14,7 +14,7 @@ touch usr/sbin/update-initramfs usr/sbin/grub-install usr/sbin/grub-mkconfig usr
 #[test]
 #[ignore = "needs the lab"]
 fn an_archive_that_would_not_boot_is_refused_before_anything_is_built() -> Result<()> {
-    Site::with_nodes(1, |site| {
+    ImageSite::with_nodes(1, |site| {
         site.shell(MOCK_ROOT)?;
         let file = site.file("an archive").display().to_string();
         for (options, advice) in [
@@ -80,7 +80,7 @@ mod long {
     const PASSPHRASE: &str = "seven-green-herons";
 
     /// With the kernel for real machines, an emulated one needs more than half an hour for the install.
-    fn add_archive(site: &Site) -> Result<()> {
+    fn add_archive(site: &ImageSite) -> Result<()> {
         site.add(&format!(
             "image --root {}",
             payload::debian_root()?.display()
@@ -90,7 +90,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn a_mirror_with_lvm_boots_by_uefi_from_either_disk() -> Result<()> {
-        Site::with_nodes(1, |site| {
+        ImageSite::with_nodes(1, |site| {
             add_archive(site)?;
             site.set("install-storage", MIRROR)?;
             site.disk("left", 6144)?;
@@ -132,7 +132,7 @@ mod long {
     }
 
     /// Writes a file to each kept volume of [`ENCRYPTED`], in the rescue system.
-    fn write_files(site: &Site, disks: &[&str]) -> Result<()> {
+    fn write_files(site: &ImageSite, disks: &[&str]) -> Result<()> {
         site.muster("media add rescue")?;
         site.muster("machines boot web1 --bootenv rescue")?;
         let mut machine = site.start(Firmware::Bios, disks)?;
@@ -151,7 +151,7 @@ mod long {
     }
 
     /// Boots the installed OS, and types the passphrase for the root and for the data disk.
-    fn unlock(site: &Site, disks: &[&str]) -> Result<Machine> {
+    fn unlock(site: &ImageSite, disks: &[&str]) -> Result<Machine> {
         let mut machine = site.start(Firmware::Bios, disks)?;
         for prompt in ["Please unlock disk root_crypt", "enter passphrase for disk"] {
             machine.wait_for(prompt, STEP)?;
@@ -164,7 +164,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn an_encrypted_root_boots_by_bios_and_kept_disks_survive_a_reinstall() -> Result<()> {
-        Site::with_nodes(1, |site| {
+        ImageSite::with_nodes(1, |site| {
             add_archive(site)?;
             site.set("install-passphrase", PASSPHRASE)?;
             site.set("install-storage", ENCRYPTED)?;

@@ -8,7 +8,7 @@ mod long {
     use muster_chaos::lab::machine::{Firmware, Machine};
     use muster_chaos::lab::{payload, wait_until};
 
-    use crate::emulated::images::{SET_UP, STEP, Site, has_all};
+    use crate::emulated::images::{ImageSite, SET_UP, STEP, has_all};
     use crate::{TIMEOUT, curl};
 
     const PASSPHRASE: &str = "seven-green-herons";
@@ -25,7 +25,7 @@ mod long {
   keep: true
   volumes: [{mount: /data}]";
 
-    fn prepare(site: &Site) -> Result<()> {
+    fn prepare(site: &ImageSite) -> Result<()> {
         site.add(&format!("image --root {}", payload::os_image()?.display()))?;
         // Clevis starts thousands of processes. With random addresses QEMU translates each one anew, and later stalls for
         // minutes while it discards that code, so that systemd's generators time out.
@@ -37,7 +37,7 @@ mod long {
     }
 
     /// Starts a Tang server with new keys, and returns their thumbprint too.
-    fn start_tang(site: &Site) -> Result<(Daemon, String)> {
+    fn start_tang(site: &ImageSite) -> Result<(Daemon, String)> {
         let thumbprint = site.shell(
             "rm -rf tang && mkdir tang && /usr/libexec/tangd-keygen tang signing exchange
             jose jwk thp -a S256 -i tang/signing.jwk",
@@ -57,7 +57,7 @@ mod long {
         Ok((daemon, thumbprint.trim().to_owned()))
     }
 
-    fn use_tang(site: &Site, thumbprint: &str) -> Result<()> {
+    fn use_tang(site: &ImageSite, thumbprint: &str) -> Result<()> {
         site.set(
             "install-unlock",
             &format!("{{tang: [{{url: '{TANG}', thumbprint: '{thumbprint}'}}]}}"),
@@ -65,7 +65,7 @@ mod long {
     }
 
     /// Waits for the OS, without typing, and runs a script in it.
-    fn comes_up_alone(site: &Site, mut machine: Machine, script: &str) -> Result<String> {
+    fn comes_up_alone(site: &ImageSite, mut machine: Machine, script: &str) -> Result<String> {
         println!("set up after {:?}", machine.wait_for(SET_UP, STEP)?);
         let checks = "systemctl is-system-running --wait || systemctl --failed; lsblk -rno TYPE,MOUNTPOINT; ip -br -4 address";
         let found = site.ssh(&site.root()?, &format!("{checks}\n{script}\nsync"))?;
@@ -76,7 +76,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn by_tang_also_after_a_reinstall_and_without_it_by_the_passphrase() -> Result<()> {
-        Site::with_nodes(1, |site| {
+        ImageSite::with_nodes(1, |site| {
             prepare(site)?;
             let (tang, thumbprint) = start_tang(site)?;
             use_tang(site, &thumbprint)?;
@@ -118,7 +118,7 @@ mod long {
     }
 
     /// Starts the machine with a TPM, which ends with QEMU and keeps its state.
-    fn start_with_tpm(site: &Site) -> Result<(Daemon, Machine)> {
+    fn start_with_tpm(site: &ImageSite) -> Result<(Daemon, Machine)> {
         site.shell("mkdir -p tpm && rm -f tpm/socket")?;
         let mut swtpm = Command::new("swtpm");
         swtpm.current_dir(site.file("tpm"));
@@ -145,7 +145,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn by_a_tpm() -> Result<()> {
-        Site::with_nodes(1, |site| {
+        ImageSite::with_nodes(1, |site| {
             prepare(site)?;
             site.set("install-unlock", "{tpm: true}")?;
             site.muster("machines install web1 --bootenv image")?;

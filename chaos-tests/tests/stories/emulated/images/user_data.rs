@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use muster_chaos::lab::machine::Firmware;
 
-use super::{SET_UP, STEP, Site, has_all};
+use super::{ImageSite, SET_UP, STEP, has_all};
 
 const MULTIPART: &str = include_str!("../../../../fixtures/user-data.mime");
 
@@ -25,7 +25,7 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn cloud_init_carries_out_the_multipart_user_data_of_a_claim() -> Result<()> {
-        Site::run(|site| {
+        ImageSite::run(|site| {
             site.add("image")?;
             site.cluster.apply(RELEASE)?;
             site.muster("machines offer web1 --pool lab")?;

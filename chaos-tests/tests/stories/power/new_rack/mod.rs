@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use muster_bmc_simulated::profiles::Profile::{self, *};
-use muster_chaos::lab::node::Answer;
+use muster_chaos::lab::node::CliAnswer;
 use muster_chaos::lab::wait_until;
 use serde_json::Value;
 
@@ -37,7 +37,7 @@ const LAST_REQUESTS: [(Profile, &str); 8] = [
 
 impl Rack<'_> {
     /// Runs a command of the guide, with the path of the sheet and with more arguments.
-    fn run(&self, start: &str, more: &[&str]) -> Result<Answer> {
+    fn run(&self, start: &str, more: &[&str]) -> Result<CliAnswer> {
         let sheet = self.write_sheet()?;
         let line = GUIDE.line(&format!("muster {start}"))?;
         let words = line

@@ -8,18 +8,18 @@ use anyhow::{Context, Result, ensure};
 use muster_bmc_simulated::https;
 use muster_bmc_simulated::profiles::Profile;
 use muster_chaos::clients::ethernet::mac_text;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::LabCluster;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
 use super::GUIDE;
-use super::server::Server;
+use super::server::FactoryNewServer;
 use crate::routed_network::RoutedNetwork;
 use crate::with_logs;
 
 pub struct Rack<'a> {
-    pub cluster: &'a Cluster,
-    pub servers: Vec<Arc<Server>>,
+    pub cluster: &'a LabCluster,
+    pub servers: Vec<Arc<FactoryNewServer>>,
 }
 
 /// Runs a story with a server of each of these models. Their profiles are applied, and their BMCs have leases.
@@ -28,11 +28,11 @@ pub fn with_rack(
     models: &[Profile],
     story: impl FnOnce(&Rack) -> Result<()>,
 ) -> Result<()> {
-    let cluster = Cluster::found(nodes)?;
+    let cluster = LabCluster::found(nodes)?;
     let servers = models
         .iter()
         .zip(1..)
-        .map(|(model, number)| Arc::new(Server::new(number, *model)));
+        .map(|(model, number)| Arc::new(FactoryNewServer::new(number, *model)));
     let rack = Rack {
         cluster: &cluster,
         servers: servers.collect(),
@@ -69,14 +69,14 @@ pub fn with_rack(
     told.with_context(|| rack.steps())
 }
 
-fn is_dell(server: &Server) -> bool {
+fn is_dell(server: &FactoryNewServer) -> bool {
     matches!(
         server.profile,
         Profile::Idrac9 | Profile::OldIdrac9 | Profile::Idrac10
     )
 }
 
-fn profile_name(server: &Server) -> String {
+fn profile_name(server: &FactoryNewServer) -> String {
     match is_dell(server) {
         true => "r650".to_owned(),
         false => format!("{:?}", server.profile).to_lowercase(),
@@ -84,7 +84,7 @@ fn profile_name(server: &Server) -> String {
 }
 
 /// How many volumes the profile of a server has.
-pub fn volume_count(server: &Server) -> usize {
+pub fn volume_count(server: &FactoryNewServer) -> usize {
     let mut bmc = server.bmc();
     let drives = bmc
         .server()
@@ -95,7 +95,7 @@ pub fn volume_count(server: &Server) -> usize {
 }
 
 /// None for a Dell, whose profile is in the guide.
-fn own_profile(server: &Server) -> Option<Value> {
+fn own_profile(server: &FactoryNewServer) -> Option<Value> {
     let volumes = [
         json!({"name": "os", "level": 1, "drives": 2}),
         json!({"name": "data", "level": 10, "drives": 4}),

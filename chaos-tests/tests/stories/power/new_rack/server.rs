@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use muster_bmc_simulated::Simulated;
-use muster_bmc_simulated::https::Shared;
+use muster_bmc_simulated::https::SharedSimulation;
 use muster_bmc_simulated::profiles::{Delivery, Profile};
 use muster_bmc_simulated::server::Boot;
-use muster_chaos::clients::dhcp::Client;
+use muster_chaos::clients::dhcp::LabDhcpClient;
 use muster_chaos::clients::ethernet::mac_text;
 use muster_chaos::clients::fleet::progress::System;
-use muster_chaos::clients::tls::Target;
+use muster_chaos::clients::tls::TlsTarget;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
@@ -24,14 +24,14 @@ const POST: Duration = Duration::from_secs(3);
 /// How often a server looks at its power, and the pause after an error.
 const LOOK: Duration = Duration::from_millis(250);
 
-pub struct Server {
+pub struct FactoryNewServer {
     pub name: String,
     pub profile: Profile,
     pub delivery: Delivery,
-    pub bmc: Shared,
+    pub bmc: SharedSimulation,
 }
 
-impl Server {
+impl FactoryNewServer {
     pub fn new(number: u8, profile: Profile) -> Self {
         let delivery = profile.delivery(number);
         let mut bmc = profile.factory_new(&delivery);
@@ -57,16 +57,16 @@ impl Server {
     }
 
     /// The BMC as a DHCP client. An iLO's identifier is its MAC and an instance number.
-    pub fn bmc_client(&self) -> Client {
+    pub fn bmc_client(&self) -> LabDhcpClient {
         let mac = self.delivery.bmc_mac;
         let mut client = match self.profile {
             Profile::Ilo5 | Profile::OldIlo5 | Profile::Ilo6 => {
-                Client::new(mac).with_id(&[&[0], &mac[..], &[0, 0, 0]].concat())
+                LabDhcpClient::new(mac).with_id(&[&[0], &mac[..], &[0, 0, 0]].concat())
             }
             Profile::OpenBmc | Profile::Gb200 => {
-                Client::new(mac).with_id(&[&[1], &mac[..]].concat())
+                LabDhcpClient::new(mac).with_id(&[&[1], &mac[..]].concat())
             }
-            _ => Client::new(mac),
+            _ => LabDhcpClient::new(mac),
         };
         client.options.extend(
             self.delivery
@@ -137,12 +137,12 @@ impl Server {
     }
 
     /// Reports the hardware to one node, until that asks for a restart.
-    async fn report(&self, node: &Target, system: &System, secret: &str) -> Result<()> {
+    async fn report(&self, node: &TlsTarget, system: &System, secret: &str) -> Result<()> {
         let caller = Caller {
             address: system.address,
             bearer: None,
         };
-        let node = Target {
+        let node = TlsTarget {
             from: system.address,
             ..node.clone()
         };

@@ -11,7 +11,7 @@ use reqwest::{Client, Response, StatusCode, Url};
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::{Error, terminal};
+use crate::{CliError, terminal};
 
 /// NetBox's default for `MAX_PAGE_SIZE`. With a lower one, it sends fewer objects.
 const PAGE_OBJECTS: usize = 1000;
@@ -89,7 +89,7 @@ pub struct NetBox {
 }
 
 impl NetBox {
-    pub fn new(url: &str, token: Option<&str>, ca_pem: Option<&str>) -> Result<Self, Error> {
+    pub fn new(url: &str, token: Option<&str>, ca_pem: Option<&str>) -> Result<Self, CliError> {
         let url = home_page(url)?;
         let tls = if url.starts_with("https:") {
             outbound::tls(ca_pem)
@@ -101,13 +101,13 @@ impl NetBox {
         if let Some(token) = token.filter(|token| !token.trim().is_empty()) {
             headers.insert(AUTHORIZATION, authorization(token)?);
         }
-        let tls = tls.map_err(|problem| Error::Usage(format!("--netbox-ca-file: {problem}")))?;
+        let tls = tls.map_err(|problem| CliError::Usage(format!("--netbox-ca-file: {problem}")))?;
         let http = outbound::http_without_redirects(tls)
             .default_headers(headers)
             .connect_timeout(CONNECT_WAIT)
             .timeout(PAGE_WAIT)
             .build()
-            .map_err(|error| Error::Failed(chain(&error)))?;
+            .map_err(|error| CliError::Failed(chain(&error)))?;
         Ok(Self { http, url })
     }
 
@@ -116,9 +116,9 @@ impl NetBox {
     }
 
     /// The objects that meet `filters`, in the order of their ids.
-    pub async fn list<T: Listed>(&self, filters: &[Filter]) -> Result<Vec<T>, Error> {
+    pub async fn list<T: Listed>(&self, filters: &[Filter]) -> Result<Vec<T>, CliError> {
         self.pages(filters).await.map_err(|error| {
-            Error::Failed(format!(
+            CliError::Failed(format!(
                 "cannot read {}/api/{}/, so nothing is written: {error}",
                 self.url,
                 T::PATH
@@ -131,7 +131,7 @@ impl NetBox {
         &self,
         filters: &[Filter],
         alternatives: &[&[Filter]],
-    ) -> Result<Vec<T>, Error> {
+    ) -> Result<Vec<T>, CliError> {
         let mut by_id = BTreeMap::new();
         for group in alternatives {
             for values in group.chunks(FILTER_VALUES_MAX) {
@@ -203,14 +203,14 @@ impl NetBox {
 }
 
 /// The URL of NetBox's home page. People also give that of its API.
-fn home_page(text: &str) -> Result<String, Error> {
+fn home_page(text: &str) -> Result<String, CliError> {
     let is_plain = |url: &Url| {
         matches!(url.scheme(), "http" | "https")
             && url.username().is_empty()
             && url.password().or(url.query()).or(url.fragment()).is_none()
     };
     let url = Url::parse(text).ok().filter(is_plain).ok_or_else(|| {
-        Error::Usage(
+        CliError::Usage(
             "the URL of NetBox is not valid; write that of its home page, as in https://netbox.example.org, without a \
              password or a query"
                 .to_owned(),
@@ -224,7 +224,7 @@ fn home_page(text: &str) -> Result<String, Error> {
 }
 
 /// NetBox shows a new token with the word before it, so people copy that too.
-fn authorization(text: &str) -> Result<HeaderValue, Error> {
+fn authorization(text: &str) -> Result<HeaderValue, CliError> {
     let token = text.split_whitespace().last().unwrap_or_default();
     // Tokens of version 2, since NetBox 4.5, have this prefix.
     let scheme = if token.starts_with("nbt_") {
@@ -233,7 +233,7 @@ fn authorization(text: &str) -> Result<HeaderValue, Error> {
         "Token"
     };
     let mut value = HeaderValue::from_str(&format!("{scheme} {token}")).map_err(|_| {
-        Error::Usage(
+        CliError::Usage(
             "the token of NetBox has characters that no token has; copy it again".to_owned(),
         )
     })?;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_model::{LOCAL, PowerAction};
 use muster_types::bulk::{BULK_POWER_MACHINES, Outcome, PowerAll};
 use muster_types::lifecycle::DisklessOs;
@@ -14,7 +14,7 @@ use crate::resource::bulk::Many;
 use crate::resource::consent::Consent;
 use crate::resource::outcomes::Outcomes;
 use crate::resource::{Selection, until};
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 /// What the user is told if the command cannot wait.
 pub const GOES_ON: &str =
@@ -25,7 +25,11 @@ pub struct AwaitedBoots(BTreeMap<String, Option<Time>>);
 
 impl AwaitedBoots {
     /// Those of these machines that are off, or do not run what a reboot would give them. So a repeated command restarts none.
-    pub async fn among(context: &Context, names: &[String], bootenv: &str) -> Result<Self, Error> {
+    pub async fn among(
+        context: &Context,
+        names: &[String],
+        bootenv: &str,
+    ) -> Result<Self, CliError> {
         let machines = overview::by(context, "name", names).await?;
         let runs_it = |os: &DisklessOs| os.bootenv == bootenv && os.current && os.failure.is_none();
         let awaited = machines
@@ -46,7 +50,7 @@ impl AwaitedBoots {
         bootenv: &str,
         pace: &Pace,
         consent: Consent,
-    ) -> Result<Option<Outcomes>, Error> {
+    ) -> Result<Option<Outcomes>, CliError> {
         if self.0.is_empty() {
             return Ok(None);
         }
@@ -63,7 +67,7 @@ impl AwaitedBoots {
             at_once: Some(pace.at_once),
             batch: Some(batch.clone()),
         };
-        let call = Call::to(&BULK_POWER_MACHINES, &[]);
+        let call = ApiCall::to(&BULK_POWER_MACHINES, &[]);
         let many = Many::machines(&selection, "cycle", consent);
         let mut outcomes = many.send(context, call, order).await?;
         outcomes.are_requests = pace.no_wait || consent.mode.dry_run;
@@ -76,7 +80,7 @@ impl AwaitedBoots {
     }
 
     /// Says how each boot has ended. It is an error if one has failed.
-    pub async fn wait(mut self, context: &Context) -> Result<(), Error> {
+    pub async fn wait(mut self, context: &Context) -> Result<(), CliError> {
         let mut failed = Vec::new();
         until(GOES_ON, async || {
             let names = Vec::from_iter(self.0.keys().cloned());
@@ -103,7 +107,7 @@ impl AwaitedBoots {
         .await?;
         match failed.is_empty() {
             true => Ok(()),
-            false => Err(Error::PartlyDone(format!(
+            false => Err(CliError::PartlyDone(format!(
                 "these have not come up: {}",
                 confirm::some_of(&failed)
             ))),

@@ -3,14 +3,14 @@
 use std::io::{self, Read as _, Write as _};
 use std::time::Duration;
 
-use muster_client::Error as ClientError;
+use muster_client::ClientError;
 use muster_types::consoles::{KEYS_MAX, ScreenSpan, SerialConsole};
 use rustix::termios::{self, OptionalActions, Termios};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::ConsoleClient;
-use crate::Error;
+use crate::CliError;
 use crate::terminal::one_line;
 
 /// Ctrl-], as in telnet.
@@ -47,7 +47,10 @@ impl Drop for RawMode {
     }
 }
 
-pub(super) async fn run(client: &ConsoleClient<'_>, console: SerialConsole) -> Result<(), Error> {
+pub(super) async fn run(
+    client: &ConsoleClient<'_>,
+    console: SerialConsole,
+) -> Result<(), CliError> {
     let mut terminated = signal(SignalKind::terminate())?;
     let _raw_mode = RawMode::enter()?;
     let (queue, mut keys) = mpsc::channel(QUEUE_MAX);
@@ -95,7 +98,7 @@ async fn show(
     client: &ConsoleClient<'_>,
     mut console: SerialConsole,
     refusal: watch::Receiver<Option<String>>,
-) -> Result<(), Error> {
+) -> Result<(), CliError> {
     let mut drawn = String::new();
     loop {
         let state = if console.connected {
@@ -118,7 +121,7 @@ async fn show(
         match client.watch(Some(console.version)).await {
             Ok(newer) => console = newer,
             Err(
-                error @ Error::Api(ClientError::Problem {
+                error @ CliError::Api(ClientError::Problem {
                     status: 400..500, ..
                 }),
             ) => return Err(error),

@@ -1,7 +1,7 @@
 //! `muster machines marks` and `forget-marks`.
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::discovery::{
     COUNT_MARKS, FORGET_MARKS, ForgottenMarks, MarkCount, MarkCounts, MarksToForget,
 };
@@ -11,7 +11,7 @@ use crate::output::with_header;
 use crate::requests::read;
 use crate::resource::Mode;
 use crate::resource::consent::{Consent, Review};
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 /// `muster machines forget-marks`.
 #[derive(Debug, Args)]
@@ -31,8 +31,8 @@ pub struct ForgetOptions {
     mode: Mode,
 }
 
-pub async fn count(context: &Context) -> Result<(), Error> {
-    let answer = context.client.json(Call::to(&COUNT_MARKS, &[])).await?;
+pub async fn count(context: &Context) -> Result<(), CliError> {
+    let answer = context.client.json(ApiCall::to(&COUNT_MARKS, &[])).await?;
     if context.printer.for_programs() {
         return context.printer.object(&answer);
     }
@@ -54,17 +54,17 @@ pub async fn count(context: &Context) -> Result<(), Error> {
     ))
 }
 
-pub async fn forget(context: &Context, options: ForgetOptions) -> Result<(), Error> {
+pub async fn forget(context: &Context, options: ForgetOptions) -> Result<(), CliError> {
     let request = MarksToForget {
         machine: options.name,
         removed_by: options.removed_by,
         resume_rules: options.resume_rules,
     };
-    let call = || Call::to(&FORGET_MARKS, &[]).body(&request);
+    let call = || ApiCall::to(&FORGET_MARKS, &[]).body(&request);
     let planned = context.client.ask(call().dry_run()).await?;
     let selected = planned.forgotten.saturating_add(planned.remaining);
     if selected == 0 {
-        return Err(Error::NotFound(format!(
+        return Err(CliError::NotFound(format!(
             "no former MAC or serial matches `{}`; see `muster machines marks`",
             request.machine
         )));

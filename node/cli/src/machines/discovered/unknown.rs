@@ -1,10 +1,10 @@
 //! `muster machines unknown`.
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::machines::{LIST_UNKNOWN_MACHINES, UnknownMachine};
 
 use crate::requests::{Sent, pages};
-use crate::{Context, Error, confirm};
+use crate::{CliError, Context, confirm};
 
 const COLUMNS: &[&str] = &[
     "mac",
@@ -15,11 +15,11 @@ const COLUMNS: &[&str] = &[
     "similar_to",
 ];
 
-async fn recent(context: &Context) -> Result<Vec<Sent<UnknownMachine>>, Error> {
-    Sent::all(pages(context, Call::to(&LIST_UNKNOWN_MACHINES, &[]), None).await?)
+async fn recent(context: &Context) -> Result<Vec<Sent<UnknownMachine>>, CliError> {
+    Sent::all(pages(context, ApiCall::to(&LIST_UNKNOWN_MACHINES, &[]), None).await?)
 }
 
-pub async fn list(context: &Context) -> Result<(), Error> {
+pub async fn list(context: &Context) -> Result<(), CliError> {
     let machines = recent(context).await?;
     let advice = machines
         .first()

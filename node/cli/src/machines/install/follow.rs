@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use muster_types::machines::{BootStep, Fact, Install, Phase};
-use muster_types::power::{Action, Progress};
+use muster_types::power::{PowerActionWord, PowerProgress};
 use muster_types::values::Time;
 
 use crate::machines::timeline;
 use crate::overview::{self, Overview};
 use crate::requests::{if_allowed, read};
 use crate::resource::{search, until};
-use crate::{Context, Error, progress, terminal};
+use crate::{CliError, Context, progress, terminal};
 
 pub const GOES_ON: &str = "the cluster goes on with the installs; see `muster machines list`";
 
@@ -99,7 +99,7 @@ pub fn counts(all: &[FollowedInstall]) -> String {
 }
 
 /// Prints a text for people. Beside the output for a program it goes to standard error.
-pub fn say(context: &Context, text: &str) -> Result<(), Error> {
+pub fn say(context: &Context, text: &str) -> Result<(), CliError> {
     if context.printer.for_programs() {
         eprintln!("{text}");
     }
@@ -107,7 +107,7 @@ pub fn say(context: &Context, text: &str) -> Result<(), Error> {
 }
 
 /// Returns when all installs have ended. The wait goes on while nodes fail. If it is given up, `all` has what is known.
-pub async fn until_ended(context: &Context, all: &mut [FollowedInstall]) -> Result<(), Error> {
+pub async fn until_ended(context: &Context, all: &mut [FollowedInstall]) -> Result<(), CliError> {
     let widest = all
         .iter()
         .map(|followed| followed.install.machine.len())
@@ -136,7 +136,7 @@ struct Follower<'a> {
 }
 
 impl Follower<'_> {
-    async fn look(&self, followed: &mut [FollowedInstall]) -> Result<(), Error> {
+    async fn look(&self, followed: &mut [FollowedInstall]) -> Result<(), CliError> {
         let open: Vec<&mut FollowedInstall> = followed
             .iter_mut()
             .filter(|install| install.result.is_none())
@@ -165,7 +165,7 @@ impl Follower<'_> {
     async fn machines(
         &self,
         open: &[&mut FollowedInstall],
-    ) -> Result<BTreeMap<String, Overview>, Error> {
+    ) -> Result<BTreeMap<String, Overview>, CliError> {
         let by_uuid = |found: Vec<Overview>| {
             found
                 .into_iter()
@@ -192,7 +192,7 @@ impl Follower<'_> {
         &self,
         followed: &mut FollowedInstall,
         machine: Overview,
-    ) -> Result<(), Error> {
+    ) -> Result<(), CliError> {
         // Another node may not have the request yet.
         let Some(install) = machine
             .install
@@ -255,7 +255,7 @@ impl Follower<'_> {
         Ok(())
     }
 
-    fn print(&self, machine: &Overview, elapsed: Duration, text: &str) -> Result<(), Error> {
+    fn print(&self, machine: &Overview, elapsed: Duration, text: &str) -> Result<(), CliError> {
         let name = self
             .name_width
             .map(|width| format!("{:width$}  ", machine.name))
@@ -324,7 +324,7 @@ fn result(
 fn failed_netboot<'a>(machine: &'a Overview, install: &Install) -> Option<&'a str> {
     let action = machine.power.as_ref()?.order.as_ref()?;
     let has_failed = action.id >= install.order
-        && action.action == Action::Netboot
-        && action.phase == Progress::Failed;
+        && action.action == PowerActionWord::Netboot
+        && action.phase == PowerProgress::Failed;
     action.why.as_deref().filter(|_| has_failed)
 }

@@ -1,13 +1,13 @@
 //! How `muster machines install --wait` ends: what has become of each machine, and how to log in.
 
-use muster_client::Call;
+use muster_client::ApiCall;
 use muster_types::machines::{GET_MACHINE_PARAMS, Install, Phase};
 
 use super::follow::{FollowedInstall, counts};
 use crate::output::grouped;
 use crate::overview::Overview;
 use crate::resource::stored;
-use crate::{Context, Error, progress, terminal};
+use crate::{CliError, Context, progress, terminal};
 
 /// The OSes whose keys do not go to root if the param `admin-user` is not set. Talos has no SSH server.
 const OTHER_LOGINS: [(&str, Option<&str>); 3] = [
@@ -26,8 +26,8 @@ const BRIEF_LOGINS_MAX: usize = 5;
 pub async fn conclude(
     context: &Context,
     all: &[FollowedInstall],
-    ended: Result<(), Error>,
-) -> Result<(), Error> {
+    ended: Result<(), CliError>,
+) -> Result<(), CliError> {
     if all.len() > 1 || ended.is_err() {
         super::follow::say(context, &summary(all))?;
     }
@@ -52,7 +52,7 @@ pub async fn conclude(
             first.install.machine
         ));
     }
-    Error::unless_all_done(all.len() - failed, failed, failures.join("\nmuster: "))
+    CliError::unless_all_done(all.len() - failed, failed, failures.join("\nmuster: "))
 }
 
 fn failures(all: &[FollowedInstall]) -> impl Iterator<Item = (String, String)> {
@@ -111,7 +111,7 @@ fn summary(all: &[FollowedInstall]) -> String {
     lines.join("\n")
 }
 
-async fn print_logins(context: &Context, all: &[FollowedInstall]) -> Result<(), Error> {
+async fn print_logins(context: &Context, all: &[FollowedInstall]) -> Result<(), CliError> {
     let most = if context.printer.is_brief() {
         BRIEF_LOGINS_MAX
     } else {
@@ -159,7 +159,7 @@ async fn ssh_command(context: &Context, machine: &Overview, install: &Install) -
         .map_or(Some("root"), |(_, user)| *user)?;
     let params = context
         .client
-        .ask(Call::to(&GET_MACHINE_PARAMS, &[&machine.uuid]))
+        .ask(ApiCall::to(&GET_MACHINE_PARAMS, &[&machine.uuid]))
         .await
         .map(|page| page.items)
         .unwrap_or_default();

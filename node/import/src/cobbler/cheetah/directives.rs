@@ -1,9 +1,9 @@
 //! Reads the directives of Cheetah.
 
 use super::python::{self, Expr, word};
-use super::syntax::{BLANKS, Piece, Reader};
+use super::syntax::{BLANKS, CheetahReader, Piece};
 
-impl Reader<'_> {
+impl CheetahReader<'_> {
     fn expression(&mut self, ends: &str) -> Result<Expr, String> {
         python::parse(self.code(ends)?)
             .ok_or_else(|| "this form of Python expression is not translated".into())

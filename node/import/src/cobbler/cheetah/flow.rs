@@ -7,9 +7,9 @@ use super::calls::{in_order, receiver, unless_missing};
 use super::python::Expr;
 use super::scope::{Local, Scope};
 use super::syntax::{self, Piece};
-use super::text::{self, Part};
+use super::text::{self, TeraPart};
 use super::values::{Level, MAP, Stop, Value, cannot};
-use super::{Fault, Surroundings, globals_in};
+use super::{CheetahFault, Surroundings, globals_in};
 
 /// Muster allows no more loops inside each other.
 const LOOPS_MAX: usize = 2;
@@ -36,7 +36,7 @@ struct Block {
 
 struct Walk<'a> {
     scope: Scope<'a>,
-    parts: Vec<Part>,
+    parts: Vec<TeraPart>,
     /// Text that is not in `parts` yet, because a secret may go on in the next piece.
     text: String,
     blocks: Vec<Block>,
@@ -48,7 +48,7 @@ struct Walk<'a> {
 pub fn translate(
     pieces: &[(usize, Piece)],
     around: &mut dyn Surroundings,
-) -> Result<String, Fault> {
+) -> Result<String, CheetahFault> {
     let scope = Scope {
         around,
         locals: Locals::new(),
@@ -70,7 +70,7 @@ pub fn translate(
         .scope
         .unsure
         .iter()
-        .map(|name| Part::Tag(format!("set {name} = unset")))
+        .map(|name| TeraPart::Tag(format!("set {name} = unset")))
         .collect();
     parts.append(&mut walk.parts);
     Ok(text::write(&parts))
@@ -128,10 +128,10 @@ fn prefix(mut expr: &Expr) -> &str {
 }
 
 impl Walk<'_> {
-    fn pieces(&mut self, pieces: &[(usize, Piece)]) -> Result<(), Fault> {
+    fn pieces(&mut self, pieces: &[(usize, Piece)]) -> Result<(), CheetahFault> {
         let outer = self.blocks.len();
         for (at, (line, piece)) in pieces.iter().enumerate() {
-            let fault = |problem: String| Fault {
+            let fault = |problem: String| CheetahFault {
                 line: *line,
                 problem,
             };
@@ -160,12 +160,12 @@ impl Walk<'_> {
             }
         }
         if let Some(block) = self.blocks.get(outer) {
-            return Err(Fault {
+            return Err(CheetahFault {
                 line: block.line,
                 problem: format!("this `#{}` has no end", block.name),
             });
         }
-        self.flush().map_err(|it| Fault {
+        self.flush().map_err(|it| CheetahFault {
             line: pieces.last().map_or(1, |(line, _)| *line),
             problem: it.into(),
         })
@@ -177,7 +177,7 @@ impl Walk<'_> {
         Ok(())
     }
 
-    fn push(&mut self, part: Part) -> Result<(), Stop> {
+    fn push(&mut self, part: TeraPart) -> Result<(), Stop> {
         self.flush()?;
         self.parts.push(part);
         Ok(())
@@ -210,7 +210,7 @@ impl Walk<'_> {
     }
 
     fn set(&mut self, name: String, value: Value) -> Result<(), Stop> {
-        self.push(Part::Tag(format!("set {name} = {}", value.code)))?;
+        self.push(TeraPart::Tag(format!("set {name} = {}", value.code)))?;
         self.note(name, value);
         Ok(())
     }
@@ -228,7 +228,7 @@ impl Walk<'_> {
             }
             Piece::Echo(expr) => {
                 let value = self.scope.value(expr)?.printed()?;
-                self.push(Part::Print(value.code))
+                self.push(TeraPart::Print(value.code))
             }
             Piece::Set {
                 name,
@@ -241,7 +241,7 @@ impl Walk<'_> {
             }
             Piece::For(names, list) => self.start_loop(line, names, list, rest),
             Piece::Jump(_) if self.loops() == 0 => cannot("this directive has no `#for` before it"),
-            Piece::Jump(name) => self.push(Part::Tag((*name).into())),
+            Piece::Jump(name) => self.push(TeraPart::Tag((*name).into())),
             Piece::If(condition) => {
                 self.open("if", line);
                 self.condition("if", condition)
@@ -252,7 +252,7 @@ impl Walk<'_> {
             }
             Piece::Else => {
                 self.next_branch(true)?;
-                self.push(Part::Tag("else".into()))
+                self.push(TeraPart::Tag("else".into()))
             }
             Piece::End(name) => self.end(name),
         }
@@ -281,7 +281,7 @@ impl Walk<'_> {
 
     fn condition(&mut self, tag: &str, condition: &Expr) -> Result<(), Stop> {
         let code = self.scope.value(condition)?.at(Level::Or);
-        self.push(Part::Tag(format!("{tag} {code}")))
+        self.push(TeraPart::Tag(format!("{tag} {code}")))
     }
 
     /// Each branch begins with the locals from before the `if`.
@@ -309,7 +309,7 @@ impl Walk<'_> {
         }
         let last = mem::take(&mut self.scope.locals);
         self.scope.locals = block.branches.into_iter().fold(last, merged);
-        self.push(Part::Tag(format!("end{name}")))
+        self.push(TeraPart::Tag(format!("end{name}")))
     }
 
     fn start_loop(
@@ -346,7 +346,10 @@ impl Walk<'_> {
         let mut names = names.iter().map(|it| self.scope.local_name(it));
         let key = names.next().unwrap_or_default();
         let second = names.next();
-        self.push(Part::Tag(format!("for {key} in {}", list.at(Level::Or))))?;
+        self.push(TeraPart::Tag(format!(
+            "for {key} in {}",
+            list.at(Level::Or)
+        )))?;
         self.note(
             key.clone(),
             Value::new(String::new(), Level::Path, list.items),
@@ -409,7 +412,7 @@ impl Walk<'_> {
             if !guards.is_empty() {
                 printed = unless_missing(&printed, &guards, &self.scope.literal(raw)?);
             }
-            return self.push(Part::Print(printed.code));
+            return self.push(TeraPart::Print(printed.code));
         };
         let tera = self
             .scope
@@ -417,19 +420,19 @@ impl Walk<'_> {
             .computed_snippet(prefix(name), &value.tight())
             .map_err(Stop::Cannot)?;
         if guards.is_empty() {
-            return self.push(Part::Tera(tera));
+            return self.push(TeraPart::Tera(tera));
         }
-        self.push(Part::Tag(format!("if {}", guards.join(" and "))))?;
+        self.push(TeraPart::Tag(format!("if {}", guards.join(" and "))))?;
         self.parts
-            .extend([Part::Tera(tera), Part::Tag("else".into())]);
+            .extend([TeraPart::Tera(tera), TeraPart::Tag("else".into())]);
         self.text += raw;
-        self.push(Part::Tag("endif".into()))
+        self.push(TeraPart::Tag("endif".into()))
     }
 
     fn snippet(&mut self, name: &str) -> Result<(), Stop> {
         let Some(source) = self.source_to_inline(name) else {
             let tera = self.scope.around.snippet(name).map_err(Stop::Cannot)?;
-            return self.push(Part::Tera(tera));
+            return self.push(TeraPart::Tera(tera));
         };
         self.inlined += 1;
         if self.inlined > INLINED_MAX {
@@ -439,7 +442,7 @@ impl Walk<'_> {
         let result = syntax::parse(&source).and_then(|pieces| self.pieces(&pieces));
         self.scope.suffix = outer;
         result.or_else(
-            |Fault { line, problem }| match problem.starts_with("line ") {
+            |CheetahFault { line, problem }| match problem.starts_with("line ") {
                 true => cannot(problem),
                 false => cannot(format!("line {line} of the snippet `{name}`: {problem}")),
             },

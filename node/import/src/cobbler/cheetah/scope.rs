@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::python::Expr;
-use super::text::{self, Part, quoted};
+use super::text::{self, TeraPart, quoted};
 use super::values::{
     ANY, BOOL, LIST, Level, MAP, NONE, NUMBER, Stop, TEXT, Types, Value, cannot, types_of,
 };
@@ -157,7 +157,7 @@ impl Scope<'_> {
     }
 
     /// Finished text, with its secrets taken out and its `@@name@@` filled in.
-    pub fn parts(&mut self, text: &str) -> Result<Vec<Part>, Stop> {
+    pub fn parts(&mut self, text: &str) -> Result<Vec<TeraPart>, Stop> {
         let mut parts = Vec::new();
         let mut done = 0;
         for found in AT_SIGNS.iter().flat_map(|it| it.find_iter(text)) {
@@ -168,7 +168,7 @@ impl Scope<'_> {
                 &text[done..found.start()],
                 self.around,
             ));
-            parts.push(Part::Print(variable.expression));
+            parts.push(TeraPart::Print(variable.expression));
             done = found.end();
         }
         parts.extend(text::without_secrets(&text[done..], self.around));
@@ -177,8 +177,8 @@ impl Scope<'_> {
 
     pub fn literal(&mut self, text: &str) -> Result<Value, Stop> {
         let texts = self.parts(text)?.into_iter().map(|part| match part {
-            Part::Text(text) => Value::new(quoted(&text), Level::Atom, TEXT),
-            Part::Print(code) | Part::Tag(code) | Part::Tera(code) => {
+            TeraPart::Text(text) => Value::new(quoted(&text), Level::Atom, TEXT),
+            TeraPart::Print(code) | TeraPart::Tag(code) | TeraPart::Tera(code) => {
                 Value::new(code.clone(), level_of(&code), TEXT)
             }
         });

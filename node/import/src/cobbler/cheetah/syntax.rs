@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::Fault;
+use super::CheetahFault;
 use super::python::{self, Expr, word};
 
 pub const BLANKS: [char; 3] = [' ', '\t', '\x0c'];
@@ -49,7 +49,7 @@ pub enum Piece {
 }
 
 /// The pieces, each with its line.
-pub fn parse(source: &str) -> Result<Vec<(usize, Piece)>, Fault> {
+pub fn parse(source: &str) -> Result<Vec<(usize, Piece)>, CheetahFault> {
     let mut source = source
         .replace("\r\n", "\n")
         .replace('\r', "\n")
@@ -59,12 +59,12 @@ pub fn parse(source: &str) -> Result<Vec<(usize, Piece)>, Fault> {
     }
     if let Some(found) = UNUSUAL.as_ref().and_then(|it| it.find(&source)) {
         let line = source[..found.start()].matches('\n').count() + 1;
-        return Err(Fault {
+        return Err(CheetahFault {
             line,
             problem: "`#unicode` and placeholders inside `@@…@@` are not translated".into(),
         });
     }
-    let mut reader = Reader {
+    let mut reader = CheetahReader {
         source: &source,
         at: 0,
         line: 1,
@@ -72,14 +72,14 @@ pub fn parse(source: &str) -> Result<Vec<(usize, Piece)>, Fault> {
         is_pending: false,
         is_short: false,
     };
-    reader.all().map_err(|problem| Fault {
+    reader.all().map_err(|problem| CheetahFault {
         line: reader.line,
         problem,
     })?;
     Ok(reader.pieces)
 }
 
-pub struct Reader<'a> {
+pub struct CheetahReader<'a> {
     pub source: &'a str,
     pub at: usize,
     line: usize,
@@ -90,7 +90,7 @@ pub struct Reader<'a> {
     pub is_short: bool,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> CheetahReader<'a> {
     fn all(&mut self) -> Result<(), String> {
         if self.take("#template=") {
             if !self.take_line().trim().eq_ignore_ascii_case("cheetah") {

@@ -6,18 +6,18 @@ use proptest::test_runner::RngSeed;
 use super::*;
 
 #[derive(Default)]
-struct Site {
+struct CheetahTestSite {
     secrets: Vec<String>,
 }
 
-impl Surroundings for Site {
+impl Surroundings for CheetahTestSite {
     fn variable(&mut self, name: &str) -> Option<Variable> {
         let kind = match name {
-            "name" | "rack" => Kind::Text,
-            "disks" => Kind::Number,
-            "raid" => Kind::Bool,
-            "servers" | "interface_names" => Kind::List,
-            "interfaces" | "options" => Kind::Map,
+            "name" | "rack" => CheetahType::Text,
+            "disks" => CheetahType::Number,
+            "raid" => CheetahType::Bool,
+            "servers" | "interface_names" => CheetahType::List,
+            "interfaces" | "options" => CheetahType::Map,
             _ => return None,
         };
         Some(Variable {
@@ -27,8 +27,8 @@ impl Surroundings for Site {
         })
     }
 
-    fn kind_of_field(&self, _: &str) -> Kind {
-        Kind::Text
+    fn kind_of_field(&self, _: &str) -> CheetahType {
+        CheetahType::Text
     }
 
     fn snippet(&mut self, name: &str) -> Result<String, String> {
@@ -126,7 +126,7 @@ fn templates_are_translated() {
         ),
     ] {
         assert_eq!(
-            translate(cheetah, &mut Site::default()).unwrap(),
+            translate(cheetah, &mut CheetahTestSite::default()).unwrap(),
             tera,
             "{cheetah}"
         );
@@ -158,7 +158,7 @@ fn what_cannot_be_exact_is_named_with_its_line() {
             "expression",
         ),
     ] {
-        let fault = translate(cheetah, &mut Site::default()).unwrap_err();
+        let fault = translate(cheetah, &mut CheetahTestSite::default()).unwrap_err();
         assert!(
             fault.line == line && fault.problem.contains(problem),
             "{cheetah}: {fault:?}"
@@ -193,7 +193,7 @@ fn secrets_are_taken_out() {
         .into_iter()
         .chain(passwords.map(|it| (it.into(), "se:same")))
     {
-        let mut site = Site::default();
+        let mut site = CheetahTestSite::default();
         let tera = translate(&cheetah, &mut site).unwrap();
         assert_eq!(site.secrets, [secret]);
         assert!(
@@ -202,7 +202,7 @@ fn secrets_are_taken_out() {
         );
     }
     assert_eq!(
-        frozen("rootpw a\n$name {%", &mut Site::default()),
+        frozen("rootpw a\n$name {%", &mut CheetahTestSite::default()),
         "rootpw {{ params.secret }}\n$name {{ \"{%\" }}"
     );
 }
@@ -227,8 +227,8 @@ proptest! {
     #[test]
     fn any_text_gives_a_template_or_one_of_its_lines(source in prop_oneof![4 => SCRAPS, 1 => ".{0,40}"]) {
         globals_in(&source);
-        frozen(&source, &mut Site::default());
-        match translate(&source, &mut Site::default()) {
+        frozen(&source, &mut CheetahTestSite::default());
+        match translate(&source, &mut CheetahTestSite::default()) {
             Ok(tera) => prop_assert_eq!(tera.matches("{% if ").count(), tera.matches("{% endif ").count()),
             Err(fault) => prop_assert!((1..=source.split(['\n', '\r']).count()).contains(&fault.line)),
         }

@@ -11,7 +11,7 @@ use crate::site::HASH;
 static BRACES: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"\{+[{%#]|\{$").ok());
 
 /// A part of a Tera template.
-pub enum Part {
+pub enum TeraPart {
     Text(String),
     /// An expression that is printed.
     Print(String),
@@ -32,7 +32,7 @@ pub fn quoted(text: &str) -> String {
     )
 }
 
-pub fn without_secrets(text: &str, around: &mut dyn Surroundings) -> Vec<Part> {
+pub fn without_secrets(text: &str, around: &mut dyn Surroundings) -> Vec<TeraPart> {
     let hashes = HASH.iter().flat_map(|it| it.find_iter(text));
     let passwords = PASSWORD
         .iter()
@@ -45,33 +45,33 @@ pub fn without_secrets(text: &str, around: &mut dyn Surroundings) -> Vec<Part> {
     for secret in secrets {
         let start = secret.start().max(done);
         if start < secret.end() {
-            parts.push(Part::Text(text[done..start].into()));
-            parts.push(Part::Print(around.secret(&text[start..secret.end()])));
+            parts.push(TeraPart::Text(text[done..start].into()));
+            parts.push(TeraPart::Print(around.secret(&text[start..secret.end()])));
             done = secret.end();
         }
     }
-    parts.push(Part::Text(text[done..].into()));
-    parts.retain(|it| !matches!(it, Part::Text(text) if text.is_empty()));
+    parts.push(TeraPart::Text(text[done..].into()));
+    parts.retain(|it| !matches!(it, TeraPart::Text(text) if text.is_empty()));
     parts
 }
 
-pub fn write(parts: &[Part]) -> String {
+pub fn write(parts: &[TeraPart]) -> String {
     let mut tera = String::new();
     for (at, part) in parts.iter().enumerate() {
         match part {
-            Part::Text(text) => {
+            TeraPart::Text(text) => {
                 let escaped = |found: &Captures| format!("{{{{ {} }}}}", quoted(&found[0]));
                 tera.extend(BRACES.as_ref().map(|it| it.replace_all(text, escaped)));
             }
-            Part::Print(code) => tera += &format!("{{{{ {code} }}}}"),
-            Part::Tera(text) => tera += text,
-            Part::Tag(code) => {
+            TeraPart::Print(code) => tera += &format!("{{{{ {code} }}}}"),
+            TeraPart::Tera(text) => tera += text,
+            TeraPart::Tag(code) => {
                 // `-%}` takes the line end away, but also all blanks after it.
                 let may_trim = parts.get(at + 1).is_some_and(|next| match next {
-                    Part::Text(text) | Part::Tera(text) => {
+                    TeraPart::Text(text) | TeraPart::Tera(text) => {
                         text.starts_with(|it: char| !it.is_whitespace())
                     }
-                    Part::Print(_) | Part::Tag(_) => true,
+                    TeraPart::Print(_) | TeraPart::Tag(_) => true,
                 });
                 let has_line = may_trim && (tera.is_empty() || tera.ends_with('\n'));
                 tera += &format!("{{% {code} {}", if has_line { "-%}\n" } else { "%}" });

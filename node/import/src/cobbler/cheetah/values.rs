@@ -1,6 +1,6 @@
 //! An expression of Tera, and the types that its value can have.
 
-use super::Kind;
+use super::CheetahType;
 use super::text::quoted;
 
 /// The types that a value can have, one bit for each.
@@ -199,13 +199,13 @@ pub fn cannot<T>(problem: impl Into<String>) -> Result<T, Stop> {
     Err(Stop::Cannot(problem.into()))
 }
 
-pub fn types_of(kind: Kind) -> Types {
+pub fn types_of(kind: CheetahType) -> Types {
     match kind {
-        Kind::Text => TEXT,
-        Kind::Number => NUMBER,
-        Kind::Bool => BOOL,
-        Kind::List => LIST,
-        Kind::Map => MAP,
-        Kind::Unknown => ANY,
+        CheetahType::Text => TEXT,
+        CheetahType::Number => NUMBER,
+        CheetahType::Bool => BOOL,
+        CheetahType::List => LIST,
+        CheetahType::Map => MAP,
+        CheetahType::Unknown => ANY,
     }
 }

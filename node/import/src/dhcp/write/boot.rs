@@ -2,11 +2,13 @@
 
 use muster_model::{LOCAL, Loader};
 
-use crate::dhcp::{BOOT_FILE, Dhcp, Key, Rule, SERVER_NAME, Scope, Service, Subnet, Values};
-use crate::report::{Field, Kind, Report};
-use crate::site::Site;
+use crate::dhcp::{
+    BOOT_FILE, Dhcp, OldDhcpService, SERVER_NAME, Scope, ScopeKey, ScopeRule, Subnet, Values,
+};
+use crate::report::{Field, FindingKind, MigrationReport};
+use crate::site::ImportedSite;
 
-pub const FILE_OPTION: Key = Key::Option(BOOT_FILE);
+pub const FILE_OPTION: ScopeKey = ScopeKey::Option(BOOT_FILE);
 
 /// Says boot files with option 67, which fills the field too, unless the source has values for both.
 pub fn prefer_option(dhcp: &mut Dhcp) {
@@ -19,13 +21,13 @@ pub fn prefer_option(dhcp: &mut Dhcp) {
     if dhcp
         .global
         .values
-        .get(&Key::File)
+        .get(&ScopeKey::File)
         .is_some_and(Vec::is_empty)
     {
-        dhcp.global.values.remove(&Key::File);
+        dhcp.global.values.remove(&ScopeKey::File);
     }
     for values in dhcp.all_values() {
-        values.rename(Key::File, FILE_OPTION);
+        values.rename(ScopeKey::File, FILE_OPTION);
     }
 }
 
@@ -71,7 +73,7 @@ impl BootData {
         self
     }
 
-    fn add_rules(&mut self, rules: &[Rule]) {
+    fn add_rules(&mut self, rules: &[ScopeRule]) {
         for rule in rules {
             self.add_values(&rule.values);
             self.knows_ipxe |= rule.clients.names_ipxe();
@@ -81,7 +83,7 @@ impl BootData {
     fn add_values(&mut self, values: &Values) {
         self.is_set |= has_server(values);
         self.has_server_name |= has_server_name(values);
-        for file in [Key::File, FILE_OPTION]
+        for file in [ScopeKey::File, FILE_OPTION]
             .iter()
             .filter_map(|key| values.get(key))
         {
@@ -95,9 +97,9 @@ impl BootData {
     }
 
     /// Says how machines will boot in a subnet, and keeps unknown ones from waiting for Muster.
-    pub fn explain(self, subnet: &Subnet, site: &mut Site, report: &mut Report) {
+    pub fn explain(self, subnet: &Subnet, site: &mut ImportedSite, report: &mut MigrationReport) {
         let name = subnet.cidr.to_string();
-        if subnet.service == Service::Provisioning {
+        if subnet.service == OldDhcpService::Provisioning {
             site.settings.unknown_bootenv = LOCAL.to_owned();
             let text = "Machines that Muster does not know boot their disks: `unknown_bootenv` is `local`.";
             report.differs(&subnet.place, &name, text);
@@ -109,7 +111,7 @@ impl BootData {
                 "Machines boot from the old boot server as before, so it must stay up. Set `next_server: muster` in a machine to move it."
             };
             report.note(
-                Kind::Check,
+                FindingKind::Check,
                 &[Field::NextServer],
                 &subnet.place,
                 &name,
@@ -126,7 +128,7 @@ impl BootData {
             site.settings.unknown_bootenv = LOCAL.to_owned();
             let text = "Muster does not tell iPXE to load iPXE again. Unless it has a script of its own, it boots the disk: `unknown_bootenv` is `local`.";
             report.note(
-                Kind::Differs,
+                FindingKind::Differs,
                 &[Field::File, FILE_OPTION.field()],
                 &subnet.place,
                 &name,
@@ -138,13 +140,16 @@ impl BootData {
 
 /// Whether clients get the boot data of the old server, and none of Muster's own.
 pub fn keeps_boot_data(subnet: &Subnet) -> bool {
-    matches!(subnet.service, Service::Addresses | Service::Proxy)
+    matches!(
+        subnet.service,
+        OldDhcpService::Addresses | OldDhcpService::Proxy
+    )
 }
 
 fn has_server(values: &Values) -> bool {
-    values.contains_key(&Key::NextServer) || has_server_name(values)
+    values.contains_key(&ScopeKey::NextServer) || has_server_name(values)
 }
 
 fn has_server_name(values: &Values) -> bool {
-    values.contains_key(&Key::Option(SERVER_NAME))
+    values.contains_key(&ScopeKey::Option(SERVER_NAME))
 }

@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{Key, Rule, Scope, Values};
-use crate::report::Place;
+use crate::dhcp::{Scope, ScopeKey, ScopeRule, Values};
+use crate::report::SourcePlace;
 
 /// The value that a host gets if it is among these clients.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Case {
+pub struct ClientCase {
     pub clients: Clients,
     pub value: Vec<u8>,
 }
 
 /// The cases of each key. The first that fits counts, so only the last can be for everyone.
-pub type Cases = BTreeMap<Key, Vec<Case>>;
+pub type Cases = BTreeMap<ScopeKey, Vec<ClientCase>>;
 
 /// The cases of a scope. `simplified` says what a condition comes to for this host.
 pub fn of(scope: &Scope, simplified: impl Fn(&Clients) -> Clients) -> Cases {
@@ -32,7 +32,7 @@ pub fn of(scope: &Scope, simplified: impl Fn(&Clients) -> Clients) -> Cases {
 }
 
 /// Adds a case after the others, unless it could never count.
-pub fn add(cases: &mut Cases, key: Key, clients: &Clients, value: &[u8]) {
+pub fn add(cases: &mut Cases, key: ScopeKey, clients: &Clients, value: &[u8]) {
     if *clients == Clients::NOBODY {
         return;
     }
@@ -41,7 +41,7 @@ pub fn add(cases: &mut Cases, key: Key, clients: &Clients, value: &[u8]) {
         .last()
         .is_none_or(|last| last.clients != Clients::EVERYONE)
     {
-        of_key.push(Case {
+        of_key.push(ClientCase {
             clients: clients.clone(),
             value: value.to_vec(),
         });
@@ -49,7 +49,7 @@ pub fn add(cases: &mut Cases, key: Key, clients: &Clients, value: &[u8]) {
 }
 
 /// The value, if it depends on no condition.
-pub fn fixed(cases: &[Case]) -> Option<&Vec<u8>> {
+pub fn fixed(cases: &[ClientCase]) -> Option<&Vec<u8>> {
     match cases {
         [only] if only.clients == Clients::EVERYONE => Some(&only.value),
         _ => None,
@@ -57,7 +57,7 @@ pub fn fixed(cases: &[Case]) -> Option<&Vec<u8>> {
 }
 
 /// Where a case stands among all cases of a host. Those for everyone come last, and so make one class.
-pub fn rank(at: usize, case: &Case) -> usize {
+pub fn rank(at: usize, case: &ClientCase) -> usize {
     match case.clients == Clients::EVERYONE {
         true => usize::MAX,
         false => at,
@@ -65,7 +65,7 @@ pub fn rank(at: usize, case: &Case) -> usize {
 }
 
 /// Rules that give these cases to the `hosts`.
-pub fn rules(cases: &Cases, hosts: &Clients) -> Vec<Rule> {
+pub fn rules(cases: &Cases, hosts: &Clients) -> Vec<ScopeRule> {
     let mut ranked = BTreeMap::<(usize, &Clients), Values>::new();
     for (key, of_key) in cases {
         for (at, case) in of_key.iter().enumerate() {
@@ -75,11 +75,11 @@ pub fn rules(cases: &Cases, hosts: &Clients) -> Vec<Rule> {
     }
     let mut rules = Vec::new();
     for ((_, clients), values) in ranked {
-        rules.push(Rule {
+        rules.push(ScopeRule {
             name: None,
             clients: hosts.clone().and(clients.clone()),
             values,
-            place: Place::default(),
+            place: SourcePlace::default(),
         });
     }
     rules

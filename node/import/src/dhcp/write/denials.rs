@@ -2,10 +2,10 @@
 //! `ignore` back. So each denial leaves out the clients that an earlier rule allows.
 
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{Dhcp, Key, Rule, Scope, Values};
-use crate::report::Place;
+use crate::dhcp::{Dhcp, Scope, ScopeKey, ScopeRule, Values};
+use crate::report::SourcePlace;
 
-/// Afterwards [`Key::Ignore`] stands only in rules of its own, which deny, and whose order does not matter.
+/// Afterwards [`ScopeKey::Ignore`] stands only in rules of its own, which deny, and whose order does not matter.
 pub fn resolve(dhcp: &mut Dhcp) {
     let mut allowed = Clients::NOBODY;
     let of_classes = take_from_rules(&mut dhcp.classes);
@@ -23,29 +23,29 @@ pub fn resolve(dhcp: &mut Dhcp) {
 }
 
 /// Takes out all that a scope says about answers, in its order.
-fn take_from_scope(scope: &mut Scope) -> Vec<Rule> {
+fn take_from_scope(scope: &mut Scope) -> Vec<ScopeRule> {
     let mut taken = take_from_rules(&mut scope.rules);
-    if scope.values.contains_key(&Key::Ignore) {
-        taken.push(Rule {
+    if scope.values.contains_key(&ScopeKey::Ignore) {
+        taken.push(ScopeRule {
             name: Some("ignored".to_owned()),
             clients: Clients::EVERYONE,
-            values: scope.values.take(Key::Ignore),
-            place: Place::default(),
+            values: scope.values.take(ScopeKey::Ignore),
+            place: SourcePlace::default(),
         });
     }
     taken
 }
 
-fn take_from_rules(rules: &mut [Rule]) -> Vec<Rule> {
+fn take_from_rules(rules: &mut [ScopeRule]) -> Vec<ScopeRule> {
     let mut taken = Vec::new();
     for rule in rules
         .iter_mut()
-        .filter(|it| it.values.contains_key(&Key::Ignore))
+        .filter(|it| it.values.contains_key(&ScopeKey::Ignore))
     {
-        taken.push(Rule {
+        taken.push(ScopeRule {
             name: rule.name.clone(),
             clients: rule.clients.clone(),
-            values: rule.values.take(Key::Ignore),
+            values: rule.values.take(ScopeKey::Ignore),
             place: rule.place.clone(),
         });
     }
@@ -53,13 +53,13 @@ fn take_from_rules(rules: &mut [Rule]) -> Vec<Rule> {
 }
 
 /// The rules that deny. The clients of the others are added to `allowed`.
-fn denials(rules: &[Rule], allowed: &mut Clients) -> Vec<Rule> {
+fn denials(rules: &[ScopeRule], allowed: &mut Clients) -> Vec<ScopeRule> {
     let mut denials = Vec::new();
     for rule in rules {
         if allows(&rule.values) {
             *allowed = std::mem::replace(allowed, Clients::NOBODY).or(rule.clients.clone());
         } else {
-            denials.push(Rule {
+            denials.push(ScopeRule {
                 clients: rule.clients.clone().and(allowed.clone().negated()),
                 ..rule.clone()
             });
@@ -69,5 +69,5 @@ fn denials(rules: &[Rule], allowed: &mut Clients) -> Vec<Rule> {
 }
 
 fn allows(values: &Values) -> bool {
-    values.get(&Key::Ignore).is_some_and(Vec::is_empty)
+    values.get(&ScopeKey::Ignore).is_some_and(Vec::is_empty)
 }

@@ -7,18 +7,20 @@ use std::collections::BTreeSet;
 
 use muster_input::options::{self, PXELINUX};
 
-use crate::dhcp::{BOOT_FILE, Dhcp, HOST_NAME, Key, SERVER_NAME, Scope, Service, Subnet, Values};
-use crate::report::{Place, Report};
+use crate::dhcp::{
+    BOOT_FILE, Dhcp, HOST_NAME, OldDhcpService, SERVER_NAME, Scope, ScopeKey, Subnet, Values,
+};
+use crate::report::{MigrationReport, SourcePlace};
 
 /// The options to which Muster may give a value by itself, which other clients would then get too.
 const WITH_OWN_VALUE: [u8; 4] = [HOST_NAME, 28, SERVER_NAME, BOOT_FILE];
 
 /// The field `always_send` of each subnet, in their order.
-pub fn by_subnet(dhcp: &mut Dhcp, report: &mut Report) -> Vec<Vec<String>> {
+pub fn by_subnet(dhcp: &mut Dhcp, report: &mut MigrationReport) -> Vec<Vec<String>> {
     let mut forced = std::mem::take(&mut dhcp.forced);
     // Muster sends these to pxelinux without a request anyway.
     forced.retain(|option| !PXELINUX.contains(&option.code));
-    let places: BTreeSet<&Place> = forced.iter().map(|option| &option.place).collect();
+    let places: BTreeSet<&SourcePlace> = forced.iter().map(|option| &option.place).collect();
     let mut codes: BTreeSet<u8> = forced.iter().map(|option| option.code).collect();
     let all_values = dhcp.all_values();
     codes.retain(|code| {
@@ -35,23 +37,23 @@ pub fn by_subnet(dhcp: &mut Dhcp, report: &mut Report) -> Vec<Vec<String>> {
     }
     let (everywhere, local): (Vec<u8>, Vec<u8>) = codes
         .iter()
-        .partition(|code| is_set_outside_subnets(dhcp, Key::Option(**code)));
+        .partition(|code| is_set_outside_subnets(dhcp, ScopeKey::Option(**code)));
     let of_subnet = |subnet: &Subnet| {
         let own = local
             .iter()
-            .filter(|code| sets(&subnet.scope, Key::Option(**code)));
+            .filter(|code| sets(&subnet.scope, ScopeKey::Option(**code)));
         let all = everywhere
             .iter()
             .chain(own)
-            .filter(|_| subnet.service == Service::Addresses);
+            .filter(|_| subnet.service == OldDhcpService::Addresses);
         all.map(|code| options::name_of(*code)).collect()
     };
     dhcp.subnets.iter().map(of_subnet).collect()
 }
 
 /// Whether these values lack the option, or have it from forcing statements alone.
-fn is_forced_in(values: &Values, code: u8, forcing: &BTreeSet<&Place>) -> bool {
-    let key = Key::Option(code);
+fn is_forced_in(values: &Values, code: u8, forcing: &BTreeSet<&SourcePlace>) -> bool {
+    let key = ScopeKey::Option(code);
     let Some(value) = values.get(&key) else {
         return true;
     };
@@ -62,7 +64,7 @@ fn is_forced_in(values: &Values, code: u8, forcing: &BTreeSet<&Place>) -> bool {
         && sources.all(|(_, place)| forcing.contains(place))
 }
 
-fn is_set_outside_subnets(dhcp: &Dhcp, key: Key) -> bool {
+fn is_set_outside_subnets(dhcp: &Dhcp, key: ScopeKey) -> bool {
     sets(&dhcp.global, key)
         || dhcp
             .classes
@@ -71,7 +73,7 @@ fn is_set_outside_subnets(dhcp: &Dhcp, key: Key) -> bool {
         || dhcp.hosts.iter().any(|host| sets(&host.scope, key))
 }
 
-fn sets(scope: &Scope, key: Key) -> bool {
+fn sets(scope: &Scope, key: ScopeKey) -> bool {
     scope.values.contains_key(&key)
         || scope
             .rules

@@ -3,16 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-use super::cases::{self, Case, Cases};
+use super::cases::{self, Cases, ClientCase};
 use super::hosts::Reserved;
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{Host, Key, Rule};
+use crate::dhcp::{ImportedHost, ScopeKey, ScopeRule};
 
 /// Fewer hosts than this are easier to read if each has all its settings.
 pub const MEMBERS_MIN: usize = 8;
 
 /// Takes what is shared out of the reservations, and returns the rules of their groups.
-pub fn share(all: &mut BTreeMap<Ipv4Addr, Reserved>, hosts: &[Host]) -> Vec<Rule> {
+pub fn share(all: &mut BTreeMap<Ipv4Addr, Reserved>, hosts: &[ImportedHost]) -> Vec<ScopeRule> {
     let of_source = hosts.iter().flat_map(|host| &host.owner.groups);
     let mut groups = Groups {
         taken: of_source.cloned().collect(),
@@ -21,9 +21,9 @@ pub fn share(all: &mut BTreeMap<Ipv4Addr, Reserved>, hosts: &[Host]) -> Vec<Rule
     };
     for reserved in all.values_mut() {
         // A denial must be able to name those whom it spares.
-        let answers = reserved.cases.get(&Key::Ignore);
+        let answers = reserved.cases.get(&ScopeKey::Ignore);
         if let Some(answers) = answers.filter(|it| it.iter().any(|case| case.value.is_empty())) {
-            let shared = Cases::from([(Key::Ignore, answers.clone())]);
+            let shared = Cases::from([(ScopeKey::Ignore, answers.clone())]);
             groups.join(reserved, "answered", shared);
         }
     }
@@ -42,7 +42,7 @@ pub fn share(all: &mut BTreeMap<Ipv4Addr, Reserved>, hosts: &[Host]) -> Vec<Rule
 
 /// For each reservation, those of its cases that many have.
 fn common_parts(all: &BTreeMap<Ipv4Addr, Reserved>) -> Vec<Cases> {
-    let mut counts = BTreeMap::<(Key, &[Case]), usize>::new();
+    let mut counts = BTreeMap::<(ScopeKey, &[ClientCase]), usize>::new();
     for (key, of_key) in all.values().flat_map(|reserved| &reserved.cases) {
         *counts.entry((*key, of_key.as_slice())).or_default() += 1;
     }
@@ -68,7 +68,7 @@ struct Groups {
     /// The names of the source's own groups.
     taken: BTreeSet<String>,
     names: BTreeMap<Cases, String>,
-    rules: Vec<Rule>,
+    rules: Vec<ScopeRule>,
 }
 
 impl Groups {

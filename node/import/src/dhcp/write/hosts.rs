@@ -10,11 +10,11 @@ use super::cases::{self, Cases};
 use super::{MASK, ledger, rules};
 use crate::dhcp::classes::{Owner, SiteClasses};
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{Dhcp, HOST_NAME, Host, Key, ROUTERS, Subnet, Values};
-use crate::report::{Field, Kind, Place, Report};
-use crate::site::Site;
+use crate::dhcp::{Dhcp, HOST_NAME, ImportedHost, ROUTERS, ScopeKey, Subnet, Values};
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
+use crate::site::ImportedSite;
 
-const NAME: Key = Key::Option(HOST_NAME);
+const NAME: ScopeKey = ScopeKey::Option(HOST_NAME);
 
 /// One address of a host.
 pub struct Reserved {
@@ -22,9 +22,9 @@ pub struct Reserved {
     pub reservation: Reservation,
     pub cases: Cases,
     pub has_subnet: bool,
-    place: Place,
+    place: SourcePlace,
     /// The other statements that it comes from.
-    sources: Vec<Place>,
+    sources: Vec<SourcePlace>,
 }
 
 /// The reservations of all hosts.
@@ -36,7 +36,7 @@ pub struct Reservations {
 }
 
 impl Reservations {
-    pub fn of(dhcp: &Dhcp, site: &Site, report: &mut Report) -> Self {
+    pub fn of(dhcp: &Dhcp, site: &ImportedSite, report: &mut MigrationReport) -> Self {
         let networks = Networks::of(dhcp);
         let mut reservations = Self::default();
         for host in &dhcp.hosts {
@@ -58,7 +58,12 @@ impl Reservations {
         reservations
     }
 
-    pub fn write(self, classes: &mut SiteClasses, site: &mut Site, report: &mut Report) {
+    pub fn write(
+        self,
+        classes: &mut SiteClasses,
+        site: &mut ImportedSite,
+        report: &mut MigrationReport,
+    ) {
         for reserved in self.all.into_values() {
             let reservation = with_settings(reserved.reservation, reserved.cases, classes);
             report.decides(&reserved.place, &[Field::Everything]);
@@ -71,10 +76,10 @@ impl Reservations {
 
 /// Whether Muster gives this address to a client. The report says if it does not, or not yet.
 fn may_reserve(
-    host: &Host,
+    host: &ImportedHost,
     address: Ipv4Addr,
-    network: Option<&Network<'_>>,
-    report: &mut Report,
+    network: Option<&SubnetOfHosts<'_>>,
+    report: &mut MigrationReport,
 ) -> bool {
     let Some(network) = network else {
         let text = "No subnet has its address, so its reservation has no effect until you add one.";
@@ -85,7 +90,7 @@ fn may_reserve(
     if is_withheld {
         let text = "Its address is that of a router or of the network. Muster gives it to no client, so the host is left out.";
         report.note(
-            Kind::LeftOut,
+            FindingKind::LeftOut,
             &[Field::Everything],
             &host.place,
             &host.statement(),
@@ -97,10 +102,10 @@ fn may_reserve(
 
 impl Reserved {
     fn new(
-        host: &Host,
+        host: &ImportedHost,
         address: Ipv4Addr,
-        network: Option<&Network<'_>>,
-        report: &mut Report,
+        network: Option<&SubnetOfHosts<'_>>,
+        report: &mut MigrationReport,
     ) -> Self {
         let mut cases = cases::of(&host.scope, |clients| clients.replaced(&with_reservation));
         if let Some(network) = network {
@@ -126,7 +131,13 @@ impl Reserved {
     }
 
     /// Adds a later host with the same address.
-    fn add(&mut self, host: &Host, later: Self, site: &Site, report: &mut Report) {
+    fn add(
+        &mut self,
+        host: &ImportedHost,
+        later: Self,
+        site: &ImportedSite,
+        report: &mut MigrationReport,
+    ) {
         let own = &mut self.reservation;
         if is_same_client(own, &later.reservation, site) {
             own.name = own.name.take().or(later.reservation.name);
@@ -144,7 +155,7 @@ impl Reserved {
         {
             let text = "An earlier host has the same address. Only a few hosts with MACs can share one, so this one is left out.";
             report.note(
-                Kind::LeftOut,
+                FindingKind::LeftOut,
                 &[Field::Everything],
                 &host.place,
                 &host.statement(),
@@ -156,7 +167,7 @@ impl Reserved {
     }
 
     /// Makes a later host a further card. Where the two differ, each gets its own value by its MAC.
-    fn add_card(&mut self, host: &Host, mut later: Self, report: &mut Report) {
+    fn add_card(&mut self, host: &ImportedHost, mut later: Self, report: &mut MigrationReport) {
         let own = &mut self.reservation;
         let mut differences = Vec::new();
         if own.name != later.reservation.name {
@@ -168,7 +179,7 @@ impl Reserved {
         if !differences.is_empty() {
             let text = "This host shares the address of an earlier one, and so gets its name and its groups.";
             report.note(
-                Kind::Differs,
+                FindingKind::Differs,
                 &differences,
                 &host.place,
                 &host.statement(),
@@ -215,12 +226,17 @@ fn add_for_cards(all: &mut Cases, added: &Cases, reservation: &Reservation) {
 }
 
 /// The name of a reservation is also sent as its host name, unless an option of the reservation overrides it.
-fn take_dns_name(name: &str, host: &Host, cases: &mut Cases, report: &mut Report) -> String {
+fn take_dns_name(
+    name: &str,
+    host: &ImportedHost,
+    cases: &mut Cases,
+    report: &mut MigrationReport,
+) -> String {
     match cases.get(&NAME).and_then(|of_key| cases::fixed(of_key)) {
         Some(sent) if sent.as_slice() == name.as_bytes() => drop(cases.remove(&NAME)),
         Some(_) => {}
         None => report.note(
-            Kind::Differs,
+            FindingKind::Differs,
             &[NAME.field()],
             &host.place.at(host.place.line),
             &host.statement(),
@@ -231,7 +247,11 @@ fn take_dns_name(name: &str, host: &Host, cases: &mut Cases, report: &mut Report
 }
 
 /// The name of a reservation: the option that the host is sent, or else its own name.
-fn take_name(host: &Host, cases: &mut Cases, report: &mut Report) -> Option<String> {
+fn take_name(
+    host: &ImportedHost,
+    cases: &mut Cases,
+    report: &mut MigrationReport,
+) -> Option<String> {
     let name = match cases.get(&NAME).map(|of_key| cases::fixed(of_key).cloned()) {
         None => host.owner.name.clone()?,
         Some(Some(sent)) => {
@@ -256,7 +276,7 @@ fn take_name(host: &Host, cases: &mut Cases, report: &mut Report) -> Option<Stri
     if !is_host_name(name) {
         let text = "This is not a valid host name, so Muster does not send it.";
         report.note(
-            Kind::LeftOut,
+            FindingKind::LeftOut,
             &[NAME.field()],
             &host.place.at(host.place.line),
             name,
@@ -268,7 +288,7 @@ fn take_name(host: &Host, cases: &mut Cases, report: &mut Report) -> Option<Stri
 }
 
 /// Whether a later reservation is for a client that the first one has already.
-fn is_same_client(first: &Reservation, later: &Reservation, site: &Site) -> bool {
+fn is_same_client(first: &Reservation, later: &Reservation, site: &ImportedSite) -> bool {
     let Some(mac) = later.mac else {
         return first.mac.is_none()
             && first.machine == later.machine
@@ -289,7 +309,7 @@ fn with_settings(
     let mut values = Values::new();
     for (key, of_key) in &cases {
         // Only a class can ignore its client.
-        if let Some(value) = cases::fixed(of_key).filter(|_| *key != Key::Ignore) {
+        if let Some(value) = cases::fixed(of_key).filter(|_| *key != ScopeKey::Ignore) {
             values.insert(*key, value.clone());
         }
     }
@@ -308,15 +328,15 @@ fn with_settings(
 }
 
 /// The subnets by their first addresses.
-struct Networks<'a>(BTreeMap<Ipv4Addr, Network<'a>>);
+struct Networks<'a>(BTreeMap<Ipv4Addr, SubnetOfHosts<'a>>);
 
 /// A subnet, as its hosts see it.
-struct Network<'a> {
+struct SubnetOfHosts<'a> {
     position: usize,
     subnet: &'a Subnet,
     global: &'a Values,
     /// The keys that some rule sets for clients of this subnet.
-    in_rules: BTreeSet<Key>,
+    in_rules: BTreeSet<ScopeKey>,
 }
 
 impl<'a> Networks<'a> {
@@ -327,7 +347,7 @@ impl<'a> Networks<'a> {
         for (position, subnet) in dhcp.subnets.iter().enumerate() {
             networks
                 .entry(subnet.cidr.network())
-                .or_insert_with(|| Network {
+                .or_insert_with(|| SubnetOfHosts {
                     position,
                     subnet,
                     global: &dhcp.global.values,
@@ -337,15 +357,15 @@ impl<'a> Networks<'a> {
         Self(networks)
     }
 
-    fn with(&self, address: Ipv4Addr) -> Option<&Network<'a>> {
+    fn with(&self, address: Ipv4Addr) -> Option<&SubnetOfHosts<'a>> {
         let (_, network) = self.0.range(..=address).next_back()?;
         network.subnet.cidr.contains(&address).then_some(network)
     }
 }
 
-impl Network<'_> {
+impl SubnetOfHosts<'_> {
     /// What a client gets for which no rule is.
-    fn usual(&self, key: Key) -> Option<&Vec<u8>> {
+    fn usual(&self, key: ScopeKey) -> Option<&Vec<u8>> {
         self.subnet
             .scope
             .values
@@ -354,11 +374,11 @@ impl Network<'_> {
     }
 
     /// Whether all clients get this, so that no host need repeat it.
-    fn gives_anyway(&self, key: Key, value: &[u8]) -> bool {
+    fn gives_anyway(&self, key: ScopeKey, value: &[u8]) -> bool {
         let is_usual = match self.usual(key) {
             Some(usual) => usual.as_slice() == value,
             None if key == MASK => self.subnet.cidr.netmask().octets().as_slice() == value,
-            None => key == Key::Ignore && value.is_empty(),
+            None => key == ScopeKey::Ignore && value.is_empty(),
         };
         is_usual && !self.in_rules.contains(&key)
     }
@@ -366,7 +386,7 @@ impl Network<'_> {
     /// Whether an address is that of a router or of the network.
     fn withholds(&self, address: Ipv4Addr) -> bool {
         let cidr = self.subnet.cidr;
-        let routers = self.usual(Key::Option(ROUTERS));
+        let routers = self.usual(ScopeKey::Option(ROUTERS));
         routers.is_some_and(|it| it.as_chunks::<4>().0.contains(&address.octets()))
             || cidr.prefix_len() < 31 && [cidr.network(), cidr.broadcast()].contains(&address)
     }

@@ -8,17 +8,17 @@ use muster_model::{Class, Pool};
 use crate::dhcp::Subnet;
 use crate::dhcp::classes::ClassList;
 use crate::dhcp::clients::Clients;
-use crate::report::{Field, Kind, Place, Report};
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
 
 /// The pools that the same clients may use.
 struct Pools<'a> {
     clients: &'a Clients,
     pools: Vec<Pool>,
-    place: &'a Place,
+    place: &'a SourcePlace,
 }
 
 /// Adds a class for each group of clients that has pools of its own. Returns the pools for all.
-pub fn write(list: &mut ClassList<'_>, subnet: &Subnet, report: &mut Report) -> Vec<Pool> {
+pub fn write(list: &mut ClassList<'_>, subnet: &Subnet, report: &mut MigrationReport) -> Vec<Pool> {
     let mut groups = by_clients(subnet, report);
     groups.retain(|group| !group.pools.is_empty());
     let all = Vec::from_iter(groups.iter().map(|group| group.clients));
@@ -38,7 +38,13 @@ pub fn write(list: &mut ClassList<'_>, subnet: &Subnet, report: &mut Report) -> 
             let ranges = Vec::from_iter(pools.iter().map(ToString::to_string)).join(", ");
             let text =
                 "A client that may use this pool gets new addresses only from the first such pool.";
-            report.note(Kind::Differs, &[Field::Address], place, &ranges, text);
+            report.note(
+                FindingKind::Differs,
+                &[Field::Address],
+                place,
+                &ranges,
+                text,
+            );
         }
         list.add(
             Some("pool"),
@@ -53,29 +59,29 @@ pub fn write(list: &mut ClassList<'_>, subnet: &Subnet, report: &mut Report) -> 
 }
 
 /// The usable ranges. No two of them overlap.
-fn by_clients<'a>(subnet: &'a Subnet, report: &mut Report) -> Vec<Pools<'a>> {
+fn by_clients<'a>(subnet: &'a Subnet, report: &mut MigrationReport) -> Vec<Pools<'a>> {
     let mut groups = Vec::<Pools<'a>>::new();
     for (range, clients, place) in &subnet.pools {
-        let mut note = |kind: Kind, text: &str| {
+        let mut note = |kind: FindingKind, text: &str| {
             report.note(kind, &[Field::Address], place, &range.to_string(), text);
         };
         let Some(pool) = usable(*range, subnet.cidr) else {
             note(
-                Kind::LeftOut,
+                FindingKind::LeftOut,
                 "The range is not inside its subnet, and is left out.",
             );
             continue;
         };
         if *clients == Clients::NOBODY {
             note(
-                Kind::LeftOut,
+                FindingKind::LeftOut,
                 "No client of Muster fits the conditions of this range, so it is left out.",
             );
             continue;
         }
         if pool != *range {
             note(
-                Kind::Differs,
+                FindingKind::Differs,
                 "The range has the network or the broadcast address. The pool is without it.",
             );
         }
@@ -85,7 +91,7 @@ fn by_clients<'a>(subnet: &'a Subnet, report: &mut Report) -> Vec<Pools<'a>> {
             .any(|taken| overlap(pool, *taken))
         {
             note(
-                Kind::Differs,
+                FindingKind::Differs,
                 "The range overlaps an earlier one for other clients. The pool is without those addresses.",
             );
         }

@@ -4,18 +4,18 @@ use std::collections::BTreeMap;
 
 use muster_model::{Condition, MacPattern};
 
-use super::cases::{self, Case};
+use super::cases::{self, ClientCase};
 use super::ledger;
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{Dhcp, HOST_NAME, Host, Key, Rule, Values};
-use crate::report::{Field, Kind, Place, Report};
+use crate::dhcp::{Dhcp, HOST_NAME, ImportedHost, ScopeKey, ScopeRule, Values};
+use crate::report::{Field, FindingKind, MigrationReport, SourcePlace};
 
 /// One case of a host. Many hosts may have it.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Setting {
     rank: usize,
-    key: Key,
-    case: Case,
+    key: ScopeKey,
+    case: ClientCase,
 }
 
 /// Those for whom one class is. Sorted, they are in the order in which the classes must stand.
@@ -26,7 +26,7 @@ struct Audience {
     clients: Clients,
 }
 
-fn without_address(hosts: &[Host]) -> impl Iterator<Item = &Host> {
+fn without_address(hosts: &[ImportedHost]) -> impl Iterator<Item = &ImportedHost> {
     hosts.iter().filter(|host| host.addresses.is_empty())
 }
 
@@ -60,7 +60,7 @@ pub fn join_groups(dhcp: &mut Dhcp) {
 }
 
 /// The rules for all hosts without an address. Hosts that get the same share one.
-pub fn rules(hosts: &[Host], report: &mut Report) -> Vec<Rule> {
+pub fn rules(hosts: &[ImportedHost], report: &mut MigrationReport) -> Vec<ScopeRule> {
     let mut settings = BTreeMap::<Setting, Vec<MacPattern>>::new();
     let mut names = BTreeMap::<MacPattern, Option<String>>::new();
     for host in without_address(hosts) {
@@ -99,22 +99,22 @@ pub fn rules(hosts: &[Host], report: &mut Report) -> Vec<Rule> {
             [only] => names.get(only).cloned().flatten(),
             _ => None,
         };
-        rules.push(Rule {
+        rules.push(ScopeRule {
             name,
             clients: Clients::macs(audience.macs).and(audience.clients),
             values,
-            place: Place::default(),
+            place: SourcePlace::default(),
         });
     }
     rules
 }
 
-fn settings_of(host: &Host) -> Vec<Setting> {
+fn settings_of(host: &ImportedHost) -> Vec<Setting> {
     let mut cases = cases::of(&host.scope, Clients::clone);
     if let Some(name) = &host.owner.name {
         cases::add(
             &mut cases,
-            Key::Option(HOST_NAME),
+            ScopeKey::Option(HOST_NAME),
             &Clients::EVERYONE,
             name.as_bytes(),
         );
@@ -129,7 +129,7 @@ fn settings_of(host: &Host) -> Vec<Setting> {
     settings
 }
 
-fn report_without_mac(host: &Host, settings: &[Setting], report: &mut Report) {
+fn report_without_mac(host: &ImportedHost, settings: &[Setting], report: &mut MigrationReport) {
     let mut fields = Vec::from_iter(settings.iter().map(|setting| setting.key.field()));
     if !host.owner.groups.is_empty() {
         fields.push(Field::Everything);
@@ -139,5 +139,11 @@ fn report_without_mac(host: &Host, settings: &[Setting], report: &mut Report) {
         return;
     }
     let text = "Only a host with a MAC can have settings without an address. They are left out.";
-    report.note(Kind::LeftOut, &fields, &host.place, &host.statement(), text);
+    report.note(
+        FindingKind::LeftOut,
+        &fields,
+        &host.place,
+        &host.statement(),
+        text,
+    );
 }

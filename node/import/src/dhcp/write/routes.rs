@@ -3,17 +3,17 @@
 
 use muster_input::options;
 
-use crate::dhcp::{Dhcp, Key};
-use crate::report::{Kind, Report};
+use crate::dhcp::{Dhcp, ScopeKey};
+use crate::report::{FindingKind, MigrationReport};
 
 /// Classless static routes, under both codes that clients use.
-const ROUTES: [Key; 2] = [Key::Option(121), Key::Option(249)];
+const ROUTES: [ScopeKey; 2] = [ScopeKey::Option(121), ScopeKey::Option(249)];
 
 const ADDED: &str =
     "Muster adds a default route to these routes, through the first router of the client.";
 
 /// Reports the statements whose routes will get one more.
-pub fn explain(dhcp: &mut Dhcp, report: &mut Report) {
+pub fn explain(dhcp: &mut Dhcp, report: &mut MigrationReport) {
     for values in dhcp.all_values() {
         for (key, source) in values.sources() {
             let routes = values.get(&key).filter(|_| ROUTES.contains(&key));
@@ -23,7 +23,13 @@ pub fn explain(dhcp: &mut Dhcp, report: &mut Report) {
             // A rule that is no statement has no file.
             if lacks_default && !source.file.is_empty() {
                 let field = key.field();
-                report.note(Kind::Differs, &[field], source, &field.to_string(), ADDED);
+                report.note(
+                    FindingKind::Differs,
+                    &[field],
+                    source,
+                    &field.to_string(),
+                    ADDED,
+                );
             }
         }
     }

@@ -8,16 +8,16 @@ use muster_model::Class;
 
 use crate::dhcp::classes::ClassList;
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{Key, Rule, Values};
+use crate::dhcp::{ScopeKey, ScopeRule, Values};
 
 /// How many earlier rules are looked at to make a later one simpler. So the work for a rule does not grow with the site.
 const LOOKED_AT_MAX: usize = 64;
 
 /// For each key, the names of the classes that set it.
-pub type Setters = BTreeMap<Key, Vec<String>>;
+pub type Setters = BTreeMap<ScopeKey, Vec<String>>;
 
 /// Adds the classes for rules that are in their order.
-pub fn write(list: &mut ClassList<'_>, rules: Vec<Rule>) -> Setters {
+pub fn write(list: &mut ClassList<'_>, rules: Vec<ScopeRule>) -> Setters {
     let mut setters = Setters::new();
     for rule in joined(rules) {
         let class = class_of(&rule.values);
@@ -33,8 +33,8 @@ pub fn write(list: &mut ClassList<'_>, rules: Vec<Rule>) -> Setters {
 }
 
 /// Rules for the same clients become one, unless a rule between them sets the same.
-fn joined(rules: Vec<Rule>) -> Vec<Rule> {
-    let mut joined = Vec::<Rule>::new();
+fn joined(rules: Vec<ScopeRule>) -> Vec<ScopeRule> {
+    let mut joined = Vec::<ScopeRule>::new();
     for mut rule in rules {
         if rule.clients == Clients::NOBODY || rule.values.is_empty() {
             continue;
@@ -59,9 +59,9 @@ fn joined(rules: Vec<Rule>) -> Vec<Rule> {
 }
 
 /// Whether a later rule can change nothing for the clients of an earlier one.
-fn decides_all(earlier: &Rule, later: &Rule) -> bool {
+fn decides_all(earlier: &ScopeRule, later: &ScopeRule) -> bool {
     // Four zeros may stand for no server, which no class says.
-    let is_set = |key: &Key| {
+    let is_set = |key: &ScopeKey| {
         earlier
             .values
             .get(key)
@@ -70,10 +70,10 @@ fn decides_all(earlier: &Rule, later: &Rule) -> bool {
     later
         .values
         .keys()
-        .all(|key| *key != Key::Ignore && is_set(key))
+        .all(|key| *key != ScopeKey::Ignore && is_set(key))
 }
 
-fn is_in_the_way(earlier: &Rule, later: &Rule) -> bool {
+fn is_in_the_way(earlier: &ScopeRule, later: &ScopeRule) -> bool {
     earlier.clients != later.clients
         && earlier
             .values
@@ -81,7 +81,7 @@ fn is_in_the_way(earlier: &Rule, later: &Rule) -> bool {
             .any(|key| later.values.contains_key(key))
 }
 
-pub fn keys_of(rules: &[Rule]) -> BTreeSet<Key> {
+pub fn keys_of(rules: &[ScopeRule]) -> BTreeSet<ScopeKey> {
     rules
         .iter()
         .flat_map(|rule| rule.values.keys().copied())
@@ -94,19 +94,21 @@ pub fn class_of(values: &Values) -> Class {
     for (key, value) in values.iter() {
         let four = value.first_chunk::<4>().copied();
         match key {
-            Key::Option(code) => {
+            ScopeKey::Option(code) => {
                 let text = match value.is_empty() {
                     true => String::new(),
                     false => options::decode(*code, value),
                 };
                 class.options.insert(options::name_of(*code), text);
             }
-            Key::File => class.boot_file = Some(String::from_utf8_lossy(value).into_owned()),
-            Key::LeaseSecs => class.lease_secs = four.map(|secs| u32::from_be_bytes(secs).max(1)),
-            Key::NextServer => {
+            ScopeKey::File => class.boot_file = Some(String::from_utf8_lossy(value).into_owned()),
+            ScopeKey::LeaseSecs => {
+                class.lease_secs = four.map(|secs| u32::from_be_bytes(secs).max(1))
+            }
+            ScopeKey::NextServer => {
                 class.next_server = four.map(Ipv4Addr::from).filter(|it| !it.is_unspecified())
             }
-            Key::Ignore => class.ignore = !value.is_empty(),
+            ScopeKey::Ignore => class.ignore = !value.is_empty(),
         }
     }
     class

@@ -7,7 +7,9 @@ use muster_model::Condition;
 
 use super::groups::MEMBERS_MIN;
 use crate::dhcp::clients::Clients;
-use crate::dhcp::{Dhcp, HOST_NAME, Host, Key, Rule, Subnet, VENDOR_OPTIONS, Values};
+use crate::dhcp::{
+    Dhcp, HOST_NAME, ImportedHost, ScopeKey, ScopeRule, Subnet, VENDOR_OPTIONS, Values,
+};
 
 /// So many rules for small groups stay classes, which show the names that the source has for them.
 const KEPT_MAX: usize = 32;
@@ -16,21 +18,21 @@ const KEPT_MAX: usize = 32;
 const REPEATED_MAX: usize = 16;
 
 /// These mean something else in a reservation than in a class.
-const ONLY_IN_CLASSES: [Key; 3] = [
-    Key::Ignore,
-    Key::Option(HOST_NAME),
-    Key::Option(VENDOR_OPTIONS),
+const ONLY_IN_CLASSES: [ScopeKey; 3] = [
+    ScopeKey::Ignore,
+    ScopeKey::Option(HOST_NAME),
+    ScopeKey::Option(VENDOR_OPTIONS),
 ];
 
 /// A host with an address of its own, by its position and that of its subnet.
 #[derive(Clone, Copy)]
-struct Member {
+struct GroupMember {
     host: usize,
     subnet: usize,
 }
 
 /// The groups with their hosts. None stands for a host that has no reservation of its own in one subnet.
-struct Groups(BTreeMap<String, Vec<Option<Member>>>);
+struct Groups(BTreeMap<String, Vec<Option<GroupMember>>>);
 
 /// Moves the rules of small groups into their hosts, if there are many. Each client gets the same as before.
 pub fn dissolve(dhcp: &mut Dhcp) {
@@ -67,7 +69,7 @@ pub fn dissolve(dhcp: &mut Dhcp) {
 }
 
 /// The rules and the values that count for a host before a list of rules.
-type Stronger<'a> = (Vec<&'a [Rule]>, &'a Values);
+type Stronger<'a> = (Vec<&'a [ScopeRule]>, &'a Values);
 
 impl Groups {
     fn of(dhcp: &Dhcp) -> Self {
@@ -75,14 +77,14 @@ impl Groups {
         for address in dhcp.hosts.iter().flat_map(|host| &host.addresses) {
             *owners.entry(*address).or_default() += 1;
         }
-        let mut groups = BTreeMap::<String, Vec<Option<Member>>>::new();
+        let mut groups = BTreeMap::<String, Vec<Option<GroupMember>>>::new();
         for (at, host) in dhcp.hosts.iter().enumerate() {
             for group in &host.owner.groups {
                 let subnet = match host.addresses.as_slice() {
                     [only] if owners.get(only) == Some(&1) => subnet_with(&dhcp.subnets, *only),
                     _ => None,
                 };
-                let member = subnet.map(|subnet| Member { host: at, subnet });
+                let member = subnet.map(|subnet| GroupMember { host: at, subnet });
                 groups.entry(group.clone()).or_default().push(member);
             }
         }
@@ -90,7 +92,7 @@ impl Groups {
     }
 
     /// The few hosts that a rule can be for. None if it must stay a class.
-    fn members_for(&self, rule: &Rule) -> Option<Vec<Member>> {
+    fn members_for(&self, rule: &ScopeRule) -> Option<Vec<GroupMember>> {
         if !fits_host(rule) {
             return None;
         }
@@ -99,7 +101,7 @@ impl Groups {
                 return None;
             };
             let groups = condition.groups.iter().filter_map(|name| self.0.get(name));
-            let members: Option<Vec<Member>> =
+            let members: Option<Vec<GroupMember>> =
                 groups.flatten().take(MEMBERS_MIN).copied().collect();
             members.filter(|members| (1..MEMBERS_MIN).contains(&members.len()))
         })
@@ -108,9 +110,9 @@ impl Groups {
     /// `stronger` gives None for a host for which these rules do not count.
     fn move_rules<'a>(
         &self,
-        rules: &mut Vec<Rule>,
-        hosts: &mut [Host],
-        stronger: &dyn Fn(Member) -> Option<Stronger<'a>>,
+        rules: &mut Vec<ScopeRule>,
+        hosts: &mut [ImportedHost],
+        stronger: &dyn Fn(GroupMember) -> Option<Stronger<'a>>,
     ) {
         for rule in std::mem::take(rules) {
             let Some(moved) = self.for_hosts(&rule, rules, stronger) else {
@@ -128,10 +130,10 @@ impl Groups {
     /// The rules that hosts need in the place of one that stands after `kept`. None if it must stay a class.
     fn for_hosts<'a>(
         &self,
-        rule: &Rule,
-        kept: &[Rule],
-        stronger: &dyn Fn(Member) -> Option<Stronger<'a>>,
-    ) -> Option<Vec<(Member, Rule)>> {
+        rule: &ScopeRule,
+        kept: &[ScopeRule],
+        stronger: &dyn Fn(GroupMember) -> Option<Stronger<'a>>,
+    ) -> Option<Vec<(GroupMember, ScopeRule)>> {
         let mut moved = Vec::new();
         for member in self.members_for(rule)? {
             let Some((lists, values)) = stronger(member) else {
@@ -139,7 +141,7 @@ impl Groups {
             };
             let mut own = rule.clone();
             own.values.retain(|key, _| !values.contains_key(key));
-            let mut earlier = Vec::<Rule>::new();
+            let mut earlier = Vec::<ScopeRule>::new();
             for list in lists {
                 earlier.extend(overriding(list, &own));
             }
@@ -160,9 +162,9 @@ fn subnet_with(subnets: &[Subnet], address: Ipv4Addr) -> Option<usize> {
         .position(|subnet| subnet.cidr.contains(&address))
 }
 
-fn fits_host(rule: &Rule) -> bool {
+fn fits_host(rule: &ScopeRule) -> bool {
     // Four zeros let later rules name the server, which no case of a host can say.
-    let server = rule.values.get(&Key::NextServer);
+    let server = rule.values.get(&ScopeKey::NextServer);
     server.is_none_or(|server| *server != [0; 4])
         && !ONLY_IN_CLASSES
             .iter()
@@ -170,7 +172,7 @@ fn fits_host(rule: &Rule) -> bool {
 }
 
 /// What earlier rules give to the clients of a later one in its place. It stops when they are too many.
-fn overriding(earlier: &[Rule], later: &Rule) -> Vec<Rule> {
+fn overriding(earlier: &[ScopeRule], later: &ScopeRule) -> Vec<ScopeRule> {
     let mut parts = Vec::new();
     for rule in earlier {
         let sets_the_same = rule.values.keys().any(|key| later.values.contains_key(key));
@@ -188,7 +190,7 @@ fn overriding(earlier: &[Rule], later: &Rule) -> Vec<Rule> {
 }
 
 /// Adds a rule that is weaker than all that the host has.
-fn give(host: &mut Host, mut rule: Rule) {
+fn give(host: &mut ImportedHost, mut rule: ScopeRule) {
     let for_this_host = |condition: &Condition| {
         let is_member = condition
             .groups

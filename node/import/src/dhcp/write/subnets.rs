@@ -11,40 +11,46 @@ use super::{MASK, pools};
 use crate::dhcp::classes::{Owner, SiteClasses};
 use crate::dhcp::clients::Clients;
 use crate::dhcp::{
-    DNS_SERVERS, DOMAIN_NAME, Key, ROUTERS, Rule, Scope, Service, Subnet, VENDOR_OPTIONS, Values,
+    DNS_SERVERS, DOMAIN_NAME, OldDhcpService, ROUTERS, Scope, ScopeKey, ScopeRule, Subnet,
+    VENDOR_OPTIONS, Values,
 };
-use crate::report::{Field, Report};
-use crate::site::{Site, plain_name};
+use crate::report::{Field, MigrationReport};
+use crate::site::{ImportedSite, plain_name};
 
-const BROADCAST: Key = Key::Option(28);
+const BROADCAST: ScopeKey = ScopeKey::Option(28);
 
 /// Firmware gets this option only from a class.
-const FOR_VENDORS: Key = Key::Option(VENDOR_OPTIONS);
+const FOR_VENDORS: ScopeKey = ScopeKey::Option(VENDOR_OPTIONS);
 
 /// What the settings do not have, or have for other subnets too.
-const NOT_IN_SETTINGS: [Key; 4] = [MASK, Key::File, Key::LeaseSecs, Key::NextServer];
+const NOT_IN_SETTINGS: [ScopeKey; 4] = [
+    MASK,
+    ScopeKey::File,
+    ScopeKey::LeaseSecs,
+    ScopeKey::NextServer,
+];
 
 /// What all subnets share.
-pub struct Shared {
+pub struct SubnetDefaults {
     pub classes: SiteClasses,
     /// The classes of the site that must override those of a subnet.
     pub overriding: Setters,
     /// The rules with which each subnet begins, because the site does not have them.
-    pub first_rules: Vec<Rule>,
+    pub first_rules: Vec<ScopeRule>,
     /// What a subnet overrides. The settings have it.
     pub global: Scope,
     pub boot: BootData,
 }
 
-impl Shared {
+impl SubnetDefaults {
     /// Returns whether the site has taken it.
     pub fn write_subnet(
         &mut self,
         old: &Subnet,
         has_hosts: bool,
         always_send: Vec<String>,
-        site: &mut Site,
-        report: &mut Report,
+        site: &mut ImportedSite,
+        report: &mut MigrationReport,
     ) -> bool {
         let boot = self.boot.with(&old.scope);
         boot.explain(old, site, report);
@@ -70,7 +76,7 @@ impl Shared {
             name: name.clone(),
             pools,
             classes: list.finish(),
-            boot_data_for_all: old.service == Service::Addresses && boot.is_set,
+            boot_data_for_all: old.service == OldDhcpService::Addresses && boot.is_set,
             keep_option_66: keeps_boot_data(old) && boot.has_server_name,
             exact_boot_data: keeps_boot_data(old) && boot.is_set,
             always_send,
@@ -85,12 +91,12 @@ impl Shared {
     }
 
     /// The rules of a subnet, and one for those of its values that only a class can give.
-    fn rules_of(&self, old: &Subnet) -> Vec<Rule> {
+    fn rules_of(&self, old: &Subnet) -> Vec<ScopeRule> {
         let mut rules = old.scope.rules.clone();
         // The classes of the site would override these fields of the subnet.
         let mut keys = rules::keys_of(&self.global.rules);
         let mut values = old.scope.values.clone();
-        if old.service == Service::Addresses {
+        if old.service == OldDhcpService::Addresses {
             keys.insert(FOR_VENDORS);
             if let Some(value) = self.global.values.get(&FOR_VENDORS)
                 && !values.contains_key(&FOR_VENDORS)
@@ -105,7 +111,7 @@ impl Shared {
             }
         }
         values.retain(|key, _| keys.contains(key));
-        rules.push(Rule {
+        rules.push(ScopeRule {
             name: Some("subnet".to_owned()),
             clients: Clients::EVERYONE,
             values,
@@ -115,10 +121,10 @@ impl Shared {
     }
 
     /// A rule of a subnet in parts, each of which leaves out the clients for which a class of the site must count.
-    fn yielding(&self, mut rule: Rule) -> Vec<Rule> {
+    fn yielding(&self, mut rule: ScopeRule) -> Vec<ScopeRule> {
         let mut parts = Vec::new();
         for (key, names) in &self.overriding {
-            if *key != Key::Ignore && rule.values.contains_key(key) {
+            if *key != ScopeKey::Ignore && rule.values.contains_key(key) {
                 let overridden = Clients::is(|it| it.classes = names.clone());
                 let mut part = part_of(&rule, *key);
                 part.clients = part.clients.and(overridden.negated());
@@ -159,7 +165,7 @@ impl Shared {
 }
 
 /// What a rule says about one key.
-fn part_of(rule: &Rule, key: Key) -> Rule {
+fn part_of(rule: &ScopeRule, key: ScopeKey) -> ScopeRule {
     let mut part = rule.clone();
     part.values = part.values.take(key);
     part
@@ -195,7 +201,7 @@ fn with_values(old: &Subnet, mut values: Values) -> model::Subnet {
 
 /// Takes out an option for which a subnet has a field. An empty one stays, because it takes that of the site away.
 fn take_field(values: &mut Values, code: u8) -> Vec<u8> {
-    let key = Key::Option(code);
+    let key = ScopeKey::Option(code);
     match values.get(&key).is_some_and(Vec::is_empty) {
         true => Vec::new(),
         false => values.remove(&key).unwrap_or_default(),
@@ -217,8 +223,10 @@ fn mode_at_switch(old: &Subnet, has_hosts: bool) -> Option<SubnetMode> {
     // In a shared network, one that is off would silence the others.
     let is_unused = old.pools.is_empty() && !has_hosts && old.shared_network.is_none();
     match old.service {
-        Service::Proxy => Some(SubnetMode::Proxy),
-        Service::None => None,
-        Service::Addresses | Service::Provisioning => (!is_unused).then_some(SubnetMode::Full),
+        OldDhcpService::Proxy => Some(SubnetMode::Proxy),
+        OldDhcpService::None => None,
+        OldDhcpService::Addresses | OldDhcpService::Provisioning => {
+            (!is_unused).then_some(SubnetMode::Full)
+        }
     }
 }

@@ -1,12 +1,12 @@
 //! Findings about health, second clusters and backups.
 
-use super::super::super::facts::{ForeignCaller, Site, Unhealthy};
+use super::super::super::facts::{ForeignCaller, SiteFacts, Unhealthy};
 use super::super::{Severity, judge};
 use super::site;
 use crate::backups::BackupFacts;
 
 /// The severity, check and whole text of each finding.
-fn findings(site: &Site) -> Vec<(Severity, String, String)> {
+fn findings(site: &SiteFacts) -> Vec<(Severity, String, String)> {
     let all = judge(site).into_iter();
     all.map(|finding| {
         (

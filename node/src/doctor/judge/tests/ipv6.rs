@@ -6,7 +6,7 @@ use muster_storage::model::RelayInterface;
 use muster_types::cluster::ServiceAddress;
 
 use super::*;
-use crate::dhcp6::{ServedLink, Status};
+use crate::dhcp6::{Dhcp6Status, ServedLink};
 use crate::doctor::ipv6::{NodeIpv6, ServedSubnet6};
 
 fn address(last: u16) -> Ipv6Addr {
@@ -14,7 +14,7 @@ fn address(last: u16) -> Ipv6Addr {
 }
 
 /// Three nodes without IPv4, and nothing wrong.
-fn ipv6_site() -> Site {
+fn ipv6_site() -> SiteFacts {
     let mut site = site();
     let mut servers = Vec::new();
     for (node, last) in site.nodes.iter_mut().zip(0x11..) {
@@ -23,9 +23,9 @@ fn ipv6_site() -> Site {
         node.ipv6 = Some(NodeIpv6 {
             addresses: addresses.clone(),
             interfaces: vec![name.clone()],
-            dhcp6: Status {
+            dhcp6: Dhcp6Status {
                 links: vec![ServedLink { name, addresses }],
-                ..Status::default()
+                ..Dhcp6Status::default()
             },
             routers: Vec::new(),
         });
@@ -48,22 +48,22 @@ fn ipv6_site() -> Site {
     site
 }
 
-pub(super) fn cluster_of(site: &mut Site) -> &mut ClusterFacts {
+pub(super) fn cluster_of(site: &mut SiteFacts) -> &mut ClusterFacts {
     site.cluster.as_mut().unwrap()
 }
 
-fn lab(site: &mut Site) -> &mut ServedSubnet6 {
+fn lab(site: &mut SiteFacts) -> &mut ServedSubnet6 {
     &mut cluster_of(site).subnets6[0]
 }
 
-fn first_node(site: &mut Site) -> &mut NodeIpv6 {
+fn first_node(site: &mut SiteFacts) -> &mut NodeIpv6 {
     site.nodes[0].ipv6.as_mut().unwrap()
 }
 
 /// What is changed, and a part of each line that is found then.
-type Ipv6Case = (fn(&mut Site), &'static [&'static str]);
+type Ipv6Case = (fn(&mut SiteFacts), &'static [&'static str]);
 
-fn check(base: fn() -> Site, cases: &[Ipv6Case]) {
+fn check(base: fn() -> SiteFacts, cases: &[Ipv6Case]) {
     for (number, (change, expected)) in cases.iter().enumerate() {
         let mut site = base();
         change(&mut site);
@@ -157,7 +157,7 @@ fn a_node_says_why_it_serves_no_dhcp6() {
             ),
             (
                 |site| {
-                    site.nodes[0] = Node {
+                    site.nodes[0] = ExaminedNode {
                         ipv6: Some(NodeIpv6::default()),
                         ..node("a")
                     }
@@ -166,7 +166,7 @@ fn a_node_says_why_it_serves_no_dhcp6() {
             ),
             (
                 |site| {
-                    site.nodes = vec![Node {
+                    site.nodes = vec![ExaminedNode {
                         ipv6: Some(NodeIpv6::default()),
                         ..node("a")
                     }]

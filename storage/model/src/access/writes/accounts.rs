@@ -2,7 +2,7 @@
 //! than he has, or takes over somebody who has more.
 
 use super::{Check, Denied};
-use crate::access::{Scope, Target, Verb};
+use crate::access::{AccessTarget, Scope, Verb};
 use crate::{Object, Role, Subnet6, Token, User, Zone};
 
 /// The settings that only administrators change: they decide who gets in, what is recorded, what BMCs are sent, or when
@@ -62,7 +62,7 @@ impl Check<'_> {
         };
         Err(Denied::because(
             verb,
-            &Target::object(self.state, object),
+            &AccessTarget::object(self.state, object),
             format!("{why}; ask an administrator"),
         ))
     }
@@ -128,7 +128,11 @@ impl Check<'_> {
             .map_err(|denied| match token.user == self.rights.user() {
                 true => {
                     let why = "this token cannot create others; log in, or ask an administrator";
-                    Denied::because(Verb::Admin, &Target::named(Scope::USERS, &token.user), why)
+                    Denied::because(
+                        Verb::Admin,
+                        &AccessTarget::named(Scope::USERS, &token.user),
+                        why,
+                    )
                 }
                 false => denied,
             })
@@ -149,7 +153,7 @@ impl Check<'_> {
 
     fn administer(&self, name: &str) -> Result<(), Denied> {
         self.rights
-            .require(Verb::Admin, &Target::named(Scope::USERS, name))?;
+            .require(Verb::Admin, &AccessTarget::named(Scope::USERS, name))?;
         let user = self.state.user(name).cloned();
         user.map_or(Ok(()), |user| {
             self.account(Verb::Admin, &Object::User(user))

@@ -3,7 +3,7 @@
 use uuid::Uuid;
 
 use super::{Check, Denied};
-use crate::access::{Scope, Target, Verb};
+use crate::access::{AccessTarget, Scope, Verb};
 use crate::command::{ClaimCommand, ClaimOrder, RebuildOrder};
 use crate::{Job, MachinePool, Object, Pooled, Reference, Revision, Run};
 
@@ -31,9 +31,10 @@ impl Check<'_> {
             ClaimCommand::Finish { holder, pool, .. } => {
                 let claim = self.state.claim(holder, pool);
                 match claim.is_none_or(|claim| claim.user.0 == self.rights.user()) {
-                    true => self
-                        .rights
-                        .require(Verb::Claim, &Target::named(Scope::POOLS, pool.as_str())),
+                    true => self.rights.require(
+                        Verb::Claim,
+                        &AccessTarget::named(Scope::POOLS, pool.as_str()),
+                    ),
                     false => self.manages(pool),
                 }
             }
@@ -45,7 +46,7 @@ impl Check<'_> {
             } => self.extension(holder, pool, *ttl_secs),
             ClaimCommand::Transfer { holder, .. } => {
                 self.rights
-                    .require(Verb::Write, &Target::any(Scope::POOLS))?;
+                    .require(Verb::Write, &AccessTarget::any(Scope::POOLS))?;
                 self.state.held_by(holder).try_for_each(|pooled| {
                     self.manages(&pooled.pool)?;
                     self.gives_away(pooled.machine)
@@ -55,7 +56,7 @@ impl Check<'_> {
             | ClaimCommand::Seal { .. }
             | ClaimCommand::Reseal { .. } => self
                 .rights
-                .require(Verb::Admin, &Target::all(Scope::Cluster)),
+                .require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
         }
     }
 
@@ -76,7 +77,7 @@ impl Check<'_> {
     }
 
     fn manages(&self, pool: &str) -> Result<(), Denied> {
-        let pool = Target::named(Scope::POOLS, pool);
+        let pool = AccessTarget::named(Scope::POOLS, pool);
         self.rights.require(Verb::Write, &pool)
     }
 
@@ -84,20 +85,22 @@ impl Check<'_> {
         self.machine(machine)?;
         match self.state.pooled(machine) {
             Some(pooled) => self.manages(&pooled.pool),
-            None => self.rights.require(Verb::Write, &Target::any(Scope::POOLS)),
+            None => self
+                .rights
+                .require(Verb::Write, &AccessTarget::any(Scope::POOLS)),
         }
     }
 
     /// Holders and releases install a machine, switch it and run scripts on it. Nobody hands on rights that they lack.
     fn gives_away(&self, machine: Uuid) -> Result<(), Denied> {
-        let machine = Target::machine(self.machine(machine)?);
+        let machine = AccessTarget::machine(self.machine(machine)?);
         [Verb::Install, Verb::Power, Verb::Run]
             .into_iter()
             .try_for_each(|verb| self.rights.require_by_rule(verb, &machine))
     }
 
     fn claim_order(&self, order: &ClaimOrder) -> Result<(), Denied> {
-        let pool = Target::named(Scope::POOLS, order.pool.as_str());
+        let pool = AccessTarget::named(Scope::POOLS, order.pool.as_str());
         self.rights.require(Verb::Claim, &pool)?;
         // Only the node knows the token of the request, so the order must carry its limit.
         let limit = self.rights.limit_on(&pool);
@@ -118,7 +121,7 @@ impl Check<'_> {
         if claim.is_some_and(|claim| claim.user.0 == self.rights.user()) {
             self.rights.require(
                 Verb::Claim,
-                &Target::named(Scope::POOLS, order.pool.as_str()),
+                &AccessTarget::named(Scope::POOLS, order.pool.as_str()),
             )?;
         } else {
             self.manages(&order.pool)?;
@@ -147,7 +150,7 @@ impl Check<'_> {
                 });
                 Err(Denied::because(
                     Verb::Write,
-                    &Target::named(Scope::POOLS, pooled.pool.as_str()),
+                    &AccessTarget::named(Scope::POOLS, pooled.pool.as_str()),
                     why,
                 ))
             }
@@ -157,7 +160,7 @@ impl Check<'_> {
 
     /// The user of a claim extends it within the limit of its pool. Whoever manages the pool has no limit.
     fn extension(&self, holder: &str, pool: &str, ttl_secs: Option<u64>) -> Result<(), Denied> {
-        let target = Target::named(Scope::POOLS, pool);
+        let target = AccessTarget::named(Scope::POOLS, pool);
         let claim = self.state.claim(holder, pool);
         let is_foreign = claim.is_some_and(|claim| claim.user.0 != self.rights.user());
         if is_foreign || self.rights.may(Verb::Write, &target) {
@@ -192,7 +195,7 @@ impl Check<'_> {
             "pool `{}` does not let holders set `{name}`; leave it out, or ask an operator to extend the pool's `claim_params`",
             pool.name
         );
-        let target = Target::named(Scope::POOLS, pool.name.as_str());
+        let target = AccessTarget::named(Scope::POOLS, pool.name.as_str());
         Some(Denied::because(Verb::Write, &target, why))
     }
 
@@ -202,7 +205,7 @@ impl Check<'_> {
         holder: Option<&str>,
         claim: Option<Revision>,
     ) -> Result<(), Denied> {
-        let any = Target::any(Scope::POOLS);
+        let any = AccessTarget::any(Scope::POOLS);
         if !self.rights.may(Verb::Write, &any) {
             self.rights.require(Verb::Claim, &any)?;
         }

@@ -6,9 +6,9 @@ use serde_json::Value;
 
 use super::{Check, Denied};
 use crate::access::texts::texts_in;
-use crate::access::{JOBS, Rights, Scope, Target, Verb};
+use crate::access::{AccessTarget, JOBS, Rights, Scope, Verb};
 use crate::command::{Actor, JobCommand, Steering};
-use crate::{Job, Object, ObjectKind, Profile, Reference, Run, State, Task, Work};
+use crate::{Job, Object, ObjectKind, Profile, Reference, Run, State, StepWork, Task};
 
 impl Rights {
     /// Decides whether a job may do its steps on these machines.
@@ -71,7 +71,7 @@ impl Check<'_> {
             JobCommand::Invite { machine, .. } | JobCommand::Dismiss { machine } => {
                 self.runs_on(*machine)
             }
-            _ => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
+            _ => rights.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
         }
     }
 
@@ -86,7 +86,8 @@ impl Check<'_> {
         }
         state.runs(job).try_for_each(|run| {
             let known = state.machine_with_uuid(run.machine);
-            let machine = known.map_or_else(|| Target::all(Scope::MACHINES), Target::machine);
+            let machine =
+                known.map_or_else(|| AccessTarget::all(Scope::MACHINES), AccessTarget::machine);
             rights.require(Verb::Run, &machine)?;
             rights.require(Verb::Delete, &machine.field(JOBS))
         })
@@ -94,7 +95,7 @@ impl Check<'_> {
 
     fn runs_on(&self, machine: uuid::Uuid) -> Result<(), Denied> {
         self.rights
-            .require(Verb::Run, &Target::machine(self.machine(machine)?))
+            .require(Verb::Run, &AccessTarget::machine(self.machine(machine)?))
     }
 
     fn steps<'r>(&self, job: &Job, runs: impl Iterator<Item = &'r Run>) -> Result<(), Denied> {
@@ -134,7 +135,7 @@ impl Check<'_> {
         if !keeps {
             return Ok(());
         }
-        let target = Target::named(ObjectKind::Profile, name).field("params");
+        let target = AccessTarget::named(ObjectKind::Profile, name).field("params");
         self.rights.require(Verb::Write, &target)?;
         let profile = Object::Profile(Profile::named(name));
         self.rights
@@ -145,13 +146,13 @@ impl Check<'_> {
     fn named_in(&self, job: &Job) -> Result<(), Denied> {
         for step in &job.steps {
             let named = match &step.work {
-                Work::Task(_) if job.is_inline => {
+                StepWork::Task(_) if job.is_inline => {
                     self.rights
-                        .require(Verb::Write, &Target::any(ObjectKind::Task))?;
+                        .require(Verb::Write, &AccessTarget::any(ObjectKind::Task))?;
                     None
                 }
-                Work::Task(name) => Some(Reference::needed(ObjectKind::Task, name)),
-                Work::Install(bootenv) | Work::Boot(bootenv) => {
+                StepWork::Task(name) => Some(Reference::needed(ObjectKind::Task, name)),
+                StepWork::Install(bootenv) | StepWork::Boot(bootenv) => {
                     Reference::to_bootenv(bootenv, true)
                 }
                 _ => None,
@@ -173,7 +174,7 @@ impl Check<'_> {
     }
 
     fn steps_of(&self, job: &Job, run: &Run) -> Result<(), Denied> {
-        let machine = Target::machine(self.machine(run.machine)?);
+        let machine = AccessTarget::machine(self.machine(run.machine)?);
         let mut verbs = BTreeSet::from([Verb::Run]);
         for (number, step) in job.steps_of(run) {
             let sets_bmc = job
@@ -184,12 +185,12 @@ impl Check<'_> {
                 self.rights.require_by_rule(Verb::Power, &machine)?;
             }
             verbs.extend((sets_bmc || job.needs_power(number)).then_some(Verb::Power));
-            verbs.extend(matches!(step.work, Work::Install(_)).then_some(Verb::Install));
+            verbs.extend(matches!(step.work, StepWork::Install(_)).then_some(Verb::Install));
             verbs.extend(job.power_action(number).map(Verb::of_action));
-            if let Work::Firmware(update) = &step.work {
+            if let StepWork::Firmware(update) = &step.work {
                 self.names(&Reference::needed(ObjectKind::Artifact, &update.artifact))?;
             }
-            if matches!(step.work, Work::Boot(_)) {
+            if matches!(step.work, StepWork::Boot(_)) {
                 self.rights
                     .require(Verb::Write, &machine.field("bootenv"))?;
             }
@@ -206,7 +207,7 @@ impl Check<'_> {
     }
 
     /// A param can decide what a script does.
-    fn writes_params(&self, job: &Job, machine: &Target<'_>) -> Result<(), Denied> {
+    fn writes_params(&self, job: &Job, machine: &AccessTarget<'_>) -> Result<(), Denied> {
         // An order may have thousands of params and of machines.
         if self.rights.may(Verb::Write, &machine.field("params")) {
             return Ok(());

@@ -2,7 +2,7 @@
 
 use super::{Check, Denied};
 use crate::ObjectKind;
-use crate::access::{Scope, Target, Verb};
+use crate::access::{AccessTarget, Scope, Verb};
 use crate::command::LifecycleCommand;
 
 impl Check<'_> {
@@ -10,7 +10,7 @@ impl Check<'_> {
         let writes = |machine, field| {
             self.rights.require(
                 Verb::Write,
-                &Target::machine(self.machine(machine)?).field(field),
+                &AccessTarget::machine(self.machine(machine)?).field(field),
             )
         };
         match command {
@@ -18,7 +18,7 @@ impl Check<'_> {
             LifecycleCommand::Retirement { machine, .. } => writes(*machine, "retired"),
             LifecycleCommand::RestoreDisk { machine } => self.rights.require(
                 Verb::Write,
-                &Target::machine(self.machine(*machine)?).any_field(),
+                &AccessTarget::machine(self.machine(*machine)?).any_field(),
             ),
             // It stands in for a deletion, so a prune needs no further permission.
             LifecycleCommand::KeepPruned { name, .. } => self
@@ -28,10 +28,10 @@ impl Check<'_> {
                 match self.state.deleted_machine(*machine, *revision) {
                     Some(deleted) => self
                         .rights
-                        .require(Verb::Delete, &Target::machine(&deleted.machine())),
+                        .require(Verb::Delete, &AccessTarget::machine(&deleted.machine())),
                     None => self
                         .rights
-                        .require(Verb::Delete, &Target::any(Scope::MACHINES)),
+                        .require(Verb::Delete, &AccessTarget::any(Scope::MACHINES)),
                 }
             }
             LifecycleCommand::ResealSecrets(_)
@@ -39,7 +39,7 @@ impl Check<'_> {
             | LifecycleCommand::ReportDisklessBoot { .. }
             | LifecycleCommand::KeepHostKey { .. } => self
                 .rights
-                .require(Verb::Admin, &Target::all(Scope::Cluster)),
+                .require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{Check, Denied, hidden};
 use crate::access::dependents::Dependents;
 use crate::access::texts::{computed_names, rendered, template_names};
-use crate::access::{Rights, Scope, Target, Verb};
+use crate::access::{AccessTarget, Rights, Scope, Verb};
 use crate::command::PutMode;
 use crate::{
     Agents, Content, Mac, Machine, Object, ObjectKind, Reference, Reservation, State, Task,
@@ -21,7 +21,7 @@ impl Rights {
         fields: &[String],
     ) -> Result<(), Denied> {
         Check::unless_administrator(self, state, |check| {
-            check.labels(&Target::object(state, object), fields)?;
+            check.labels(&AccessTarget::object(state, object), fields)?;
             check.account(verb, object)?;
             check.machines_of(object, fields)
         })
@@ -40,9 +40,9 @@ impl Check<'_> {
         if mode == PutMode::Replace && self.is_own_password(new, &fields) {
             return Ok(());
         }
-        rights.require(Verb::Write, &Target::any(kind))?;
+        rights.require(Verb::Write, &AccessTarget::any(kind))?;
         let after = self.target(new);
-        let old = stored.filter(|old| rights.sees(&Target::object(state, old)));
+        let old = stored.filter(|old| rights.sees(&AccessTarget::object(state, old)));
         match old.filter(|_| mode != PutMode::Create) {
             None if mode == PutMode::Replace => return Err(hidden(kind, &key)),
             // The same answer as for a name that is free but not allowed.
@@ -51,7 +51,7 @@ impl Check<'_> {
             }
             None => rights.require(Verb::Write, &after)?,
             Some(old) => {
-                let before = Target::object(state, old);
+                let before = AccessTarget::object(state, old);
                 rights.require(Verb::Write, &before.any_field())?;
                 if fields.is_empty() {
                     return Ok(());
@@ -90,7 +90,7 @@ impl Check<'_> {
             if expected.address.is_some() {
                 rights.require(
                     Verb::Write,
-                    &Target::all(ObjectKind::Reservation).labelled(Some(&expected.labels)),
+                    &AccessTarget::all(ObjectKind::Reservation).labelled(Some(&expected.labels)),
                 )?;
             }
         }
@@ -122,7 +122,7 @@ impl Check<'_> {
             if !kept.contains(&(kind, key)) {
                 // The content names it, so it need not seem to be missing.
                 self.rights
-                    .require(Verb::Delete, &Target::named(kind, key))?;
+                    .require(Verb::Delete, &AccessTarget::named(kind, key))?;
                 self.delete(kind, key)?;
             }
         }
@@ -152,7 +152,7 @@ impl Check<'_> {
         if new.other_macs.iter().all(is_stored) {
             return Ok(());
         }
-        let all = Target::all(ObjectKind::Reservation);
+        let all = AccessTarget::all(ObjectKind::Reservation);
         self.rights.require(Verb::Write, &all)
     }
 
@@ -175,13 +175,13 @@ impl Check<'_> {
     fn options_of(&self, machine: Option<&Machine>) -> Result<(), Denied> {
         // Any other client may be a machine, or become one.
         let machine = machine
-            .map(Target::machine)
+            .map(AccessTarget::machine)
             .filter(|it| self.rights.sees(it));
-        let target = machine.unwrap_or_else(|| Target::all(Scope::MACHINES));
+        let target = machine.unwrap_or_else(|| AccessTarget::all(Scope::MACHINES));
         self.rights.require(Verb::Write, &target.field("options"))
     }
 
-    fn labels(&self, machine: &Target<'_>, fields: &[String]) -> Result<(), Denied> {
+    fn labels(&self, machine: &AccessTarget<'_>, fields: &[String]) -> Result<(), Denied> {
         let mut labels = fields.iter().filter_map(|it| it.strip_prefix("labels."));
         labels
             .find(|it| self.rights.depends_on(it))
@@ -197,7 +197,7 @@ impl Check<'_> {
         {
             let mut others = machine.labels.clone();
             others.remove(label);
-            let without = Target::machine(machine).labelled(Some(&others));
+            let without = AccessTarget::machine(machine).labelled(Some(&others));
             if self.rights.may(Verb::Write, &without) {
                 return Err(decides_rights(&without, label));
             }
@@ -211,7 +211,7 @@ impl Check<'_> {
             && old.is_none_or(|old| rendered(old) != rendered(new))
         {
             self.rights
-                .require(Verb::Use, &Target::all(ObjectKind::Template))?;
+                .require(Verb::Use, &AccessTarget::all(ObjectKind::Template))?;
         }
         let known = old.map(|old| self.names_in(old)).unwrap_or_default();
         self.names_in(new)
@@ -235,15 +235,21 @@ impl Check<'_> {
         match reference.kind {
             // `account` compares them with the user's own rights.
             ObjectKind::Role => Ok(()),
-            ObjectKind::Machine if self.rights.sees(&Target::all(Scope::MACHINES)) => Ok(()),
+            ObjectKind::Machine if self.rights.sees(&AccessTarget::all(Scope::MACHINES)) => Ok(()),
             ObjectKind::Machine => self
                 .machine(reference.key.parse().unwrap_or_default())
                 .map(drop),
             kind => match self.state.covering_step(reference) {
-                Some(older) if self.rights.may(Verb::Use, &Target::named(kind, older)) => Ok(()),
+                Some(older)
+                    if self
+                        .rights
+                        .may(Verb::Use, &AccessTarget::named(kind, older)) =>
+                {
+                    Ok(())
+                }
                 _ => self
                     .rights
-                    .require(Verb::Use, &Target::named(kind, &*reference.key)),
+                    .require(Verb::Use, &AccessTarget::named(kind, &*reference.key)),
             },
         }
     }
@@ -253,7 +259,7 @@ impl Check<'_> {
         match object {
             Object::Artifact(it) if Agents::is_program(&it.path) => self
                 .rights
-                .require(Verb::Run, &Target::all(Scope::MACHINES)),
+                .require(Verb::Run, &AccessTarget::all(Scope::MACHINES)),
             Object::Template(it) if self.state.all::<Task>().next().is_some() => {
                 let tasks = self
                     .dependents
@@ -261,7 +267,7 @@ impl Check<'_> {
                     .tasks(&it.name);
                 tasks.into_iter().try_for_each(|task| {
                     self.rights
-                        .require(Verb::Write, &Target::object(self.state, task))
+                        .require(Verb::Write, &AccessTarget::object(self.state, task))
                 })
             }
             _ => Ok(()),
@@ -274,7 +280,7 @@ impl Check<'_> {
         let kind = object.kind();
         self.scripts_of(object)?;
         // A profile sets the same fields as a machine.
-        let may_write = |machine: &Target<'_>| match kind == Profile && !fields.is_empty() {
+        let may_write = |machine: &AccessTarget<'_>| match kind == Profile && !fields.is_empty() {
             true => fields
                 .iter()
                 .all(|it| self.rights.may(Verb::Write, &machine.field(it))),
@@ -283,7 +289,7 @@ impl Check<'_> {
         if !matches!(
             kind,
             Artifact | Bootenv | Content | Medium | Param | Profile | Template
-        ) || may_write(&Target::all(Scope::MACHINES))
+        ) || may_write(&AccessTarget::all(Scope::MACHINES))
         {
             return Ok(());
         }
@@ -291,7 +297,10 @@ impl Check<'_> {
             .dependents
             .get_or_init(|| Dependents::of(self.state))
             .machines(object);
-        if machines.is_some_and(|all| all.into_iter().all(|it| may_write(&Target::machine(it)))) {
+        if machines.is_some_and(|all| {
+            all.into_iter()
+                .all(|it| may_write(&AccessTarget::machine(it)))
+        }) {
             return Ok(());
         }
         let why = format!(
@@ -301,13 +310,13 @@ impl Check<'_> {
         );
         Err(Denied::because(
             Verb::Write,
-            &Target::object(self.state, object),
+            &AccessTarget::object(self.state, object),
             why,
         ))
     }
 }
 
-fn decides_rights(machine: &Target<'_>, label: &str) -> Denied {
+fn decides_rights(machine: &AccessTarget<'_>, label: &str) -> Denied {
     let why = format!(
         "the label `{label}` determines your own permissions, so you may not write it; ask an administrator"
     );

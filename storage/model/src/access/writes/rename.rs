@@ -1,7 +1,7 @@
 //! The permissions for renaming a machine. Rules can select machines by name, so a rename can move one between teams.
 
 use super::{Check, Denied};
-use crate::access::{Target, Verb};
+use crate::access::{AccessTarget, Verb};
 use crate::command::MachineRename;
 use crate::{Machine, Object};
 
@@ -13,13 +13,13 @@ impl Check<'_> {
             name: rename.name.clone(),
             ..old.clone()
         };
-        let before = Target::machine(old);
-        let after = Target::machine(&new);
+        let before = AccessTarget::machine(old);
+        let after = AccessTarget::machine(&new);
         rights.require(Verb::Write, &before)?;
         rights.require(Verb::Write, &after)?;
         // A hidden machine gets the same answer as a name that is free but not allowed.
         let namesake = self.state.get::<Machine>(&new.name);
-        if namesake.is_some_and(|other| !rights.sees(&Target::machine(other))) {
+        if namesake.is_some_and(|other| !rights.sees(&AccessTarget::machine(other))) {
             return Err(rights.lacks(Verb::Write, &after));
         }
         // A verb on only some fields counts as gained too, because the fields may differ between the names.

@@ -5,7 +5,7 @@
 use std::net::Ipv4Addr;
 
 use super::{Check, Denied};
-use crate::access::{Scope, Target, Verb};
+use crate::access::{AccessTarget, Scope, Verb};
 use crate::{
     Bmc, Expected, Listed as _, Mac, Machine, Mark, Object, ObjectKind, Reservation, Zone,
 };
@@ -157,7 +157,7 @@ impl Check<'_> {
     }
 
     fn is_own_reservation(&self, reservation: &Reservation, cards: &[Mac]) -> bool {
-        let named = Target::named(ObjectKind::Reservation, reservation.address.to_string());
+        let named = AccessTarget::named(ObjectKind::Reservation, reservation.address.to_string());
         let machine = reservation.machine.and_then(|it| self.known_machine(it));
         let labels = machine.map(|it| &it.labels);
         self.rights.may(Verb::Write, &named.labelled(labels))
@@ -175,32 +175,33 @@ impl Check<'_> {
     }
 
     fn writes_expected(&self, expected: &Expected) -> bool {
-        let machine = Target::named(Scope::MACHINES, expected.name.as_str());
+        let machine = AccessTarget::named(Scope::MACHINES, expected.name.as_str());
         self.rights
             .may(Verb::Write, &machine.labelled(Some(&expected.labels)))
     }
 
     fn writes(&self, machine: &Machine) -> bool {
-        self.rights.may(Verb::Write, &Target::machine(machine))
+        self.rights
+            .may(Verb::Write, &AccessTarget::machine(machine))
     }
 
     fn writes_all(&self, scope: Scope) -> bool {
-        self.rights.may(Verb::Write, &Target::all(scope))
+        self.rights.may(Verb::Write, &AccessTarget::all(scope))
     }
 }
 
 /// The parts of [`Bmc::key`].
 #[derive(PartialEq)]
-struct Place {
+struct BmcPlace {
     host: String,
     /// The port and the system. One host can have the controllers of several teams.
     rest: String,
 }
 
-fn place_of(bmc: &Bmc) -> Option<Place> {
+fn place_of(bmc: &Bmc) -> Option<BmcPlace> {
     let key = bmc.key()?;
     let (host, rest) = key.split_once(' ')?;
-    Some(Place {
+    Some(BmcPlace {
         host: host.to_owned(),
         rest: rest.to_owned(),
     })

@@ -7,13 +7,13 @@ const QUOTES: [char; 2] = ['"', '\''];
 
 /// Who reads the selector. What a workflow accepts means the same in a search.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Reader {
+pub(super) enum SelectorReader {
     Search,
     /// Nobody watches when it runs, so it refuses what is in doubt. It has no comparisons.
     Workflow,
 }
 
-pub(super) fn selector(text: &str, reader: Reader) -> Result<Selector, String> {
+pub(super) fn selector(text: &str, reader: SelectorReader) -> Result<Selector, String> {
     let terms = between_commas(text).into_iter().map(|part| {
         let part = part.trim();
         term(part, reader).map_err(|advice| format!("`{part}` is not understood; {advice}"))
@@ -45,7 +45,7 @@ fn between_commas(text: &str) -> Vec<&str> {
     parts.collect()
 }
 
-fn term(text: &str, reader: Reader) -> Result<Term, String> {
+fn term(text: &str, reader: SelectorReader) -> Result<Term, String> {
     let after_not = text
         .strip_prefix("not ")
         .filter(|rest| is_label_name(rest.trim()));
@@ -53,7 +53,7 @@ fn term(text: &str, reader: Reader) -> Result<Term, String> {
     let text = negated.unwrap_or(text).trim_start();
     let is_after_name = |character: char| character.is_whitespace() || "=!~<>".contains(character);
     let (label, rest) = text.split_at(text.find(is_after_name).unwrap_or(text.len()));
-    if label.is_empty() || reader == Reader::Workflow && !is_label_name(label) {
+    if label.is_empty() || reader == SelectorReader::Workflow && !is_label_name(label) {
         return Err(FORMS.to_owned());
     }
     let (test, is_negated) = label_test(rest.trim(), reader)?;
@@ -65,7 +65,7 @@ fn term(text: &str, reader: Reader) -> Result<Term, String> {
 }
 
 /// What follows the name of a label, and whether it is negated.
-fn label_test(text: &str, reader: Reader) -> Result<(LabelTest, bool), String> {
+fn label_test(text: &str, reader: SelectorReader) -> Result<(LabelTest, bool), String> {
     if text.is_empty() {
         return Ok((LabelTest::IsSet, false));
     }
@@ -89,8 +89,8 @@ fn label_test(text: &str, reader: Reader) -> Result<(LabelTest, bool), String> {
         ));
     }
     match reader {
-        Reader::Search => Ok((LabelTest::Comparison(text.to_owned()), false)),
-        Reader::Workflow => Err(FORMS.to_owned()),
+        SelectorReader::Search => Ok((LabelTest::Comparison(text.to_owned()), false)),
+        SelectorReader::Workflow => Err(FORMS.to_owned()),
     }
 }
 
@@ -112,10 +112,10 @@ fn list_in(text: &str) -> Option<(&str, bool)> {
     }
 }
 
-fn list_value(written: &str, reader: Reader) -> Result<LabelValue, String> {
+fn list_value(written: &str, reader: SelectorReader) -> Result<LabelValue, String> {
     let written = written.trim();
     let is_doubtful = written.is_empty() || written.contains(['*', ' ']);
-    if reader == Reader::Search && is_doubtful && !written.starts_with(QUOTES) {
+    if reader == SelectorReader::Search && is_doubtful && !written.starts_with(QUOTES) {
         return Err(
             "put commas between the values, and a value with a space or a `*` in quotes".to_owned(),
         );
@@ -123,7 +123,7 @@ fn list_value(written: &str, reader: Reader) -> Result<LabelValue, String> {
     value(written, reader)
 }
 
-fn value(written: &str, reader: Reader) -> Result<LabelValue, String> {
+fn value(written: &str, reader: SelectorReader) -> Result<LabelValue, String> {
     let written = written.trim();
     if let Some(quote) = written
         .chars()
@@ -140,8 +140,8 @@ fn value(written: &str, reader: Reader) -> Result<LabelValue, String> {
     }
     // With `!=`, two terms that are taken for one value would select every machine.
     let seems_to_go_on = match reader {
-        Reader::Search => written.contains('=') && written.contains([' ', ';', '&', '|']),
-        Reader::Workflow => [" and ", " or ", "="]
+        SelectorReader::Search => written.contains('=') && written.contains([' ', ';', '&', '|']),
+        SelectorReader::Workflow => [" and ", " or ", "="]
             .iter()
             .any(|word| written.contains(word)),
     };

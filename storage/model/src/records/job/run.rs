@@ -65,7 +65,7 @@ pub struct Run {
     pub former_bootenv: Option<String>,
     /// Set if it does the steps of `always` after a failure or a cancel, or has done them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub failure: Option<Failure>,
+    pub failure: Option<RunFailure>,
     /// The diskless bootenv that the machine was configured with before a step `boot`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diskless_bootenv: Option<String>,
@@ -74,7 +74,8 @@ pub struct Run {
 /// A failure or a cancel after which a machine does the steps of `always`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Failure {
+#[serde(rename = "Failure")]
+pub struct RunFailure {
     /// The step at which the machine has stopped.
     pub step: usize,
     /// The phase that it gets afterwards.
@@ -150,7 +151,7 @@ pub struct StepResult {
     /// What the script has said of that, or why.
     pub message: String,
     /// What the script has printed. None until its agent has reported.
-    pub log: Option<Log>,
+    pub log: Option<ScriptLog>,
     /// When it began.
     pub began_at: Timestamp,
     /// When it ended.
@@ -194,12 +195,13 @@ pub enum StepOutcome {
 /// What a script has printed. The bytes are a blob.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Log {
+#[serde(rename = "Log")]
+pub struct ScriptLog {
     /// The digest of the blob.
     pub sha256: Sha256,
     /// Its length.
     pub size: u64,
-    /// How many bytes are missing after the first [`Log::HEAD`].
+    /// How many bytes are missing after the first [`ScriptLog::HEAD`].
     pub left_out: u64,
 }
 
@@ -286,7 +288,7 @@ impl Run {
     }
 }
 
-impl Log {
+impl ScriptLog {
     /// How many bytes are kept of the beginning of a log.
     pub const HEAD: u64 = muster_agent_protocol::messages::LOG_HEAD;
 

@@ -5,11 +5,11 @@ use crate::journal::{Proof, Receiver, Stream};
 use crate::schema;
 use crate::state::audit::journal::TAIL_OCTETS_MAX;
 use crate::state::budgets::{Budget, row_cost};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
-    Command, Listed as _, Machine, Object, ObjectKind, Record, Rejection, Role, Session, Settings,
-    SiteDhcp, Token, User, Webhook,
+    Command, Listed as _, Machine, Object, ObjectKind, Rejection, Role, Settings, SignOnSession,
+    SiteDhcp, StoredRecord, Token, User, Webhook,
 };
 
 /// The schema that brought roles. Settings that need only an older one have none of the fields that came with it.
@@ -102,13 +102,13 @@ impl State {
         for role in Vec::from_iter(all.filter(|it| self.get::<Role>(&it.name).is_none())) {
             let key = RowKey::Object(ObjectKind::Role, role.name.clone());
             let (revision, at) = (context.revision, context.at);
-            let record = Record {
+            let record = StoredRecord {
                 revision,
                 created_at: at,
                 updated_at: at,
                 object: Object::Role(role),
             };
-            self.put(key, Some(Row::Object(Box::new(record))));
+            self.put(key, Some(StateRow::Object(Box::new(record))));
         }
     }
 
@@ -154,7 +154,7 @@ impl State {
                 && user.roles.iter().flatten().any(|it| it == ADMIN)
         };
         let changed = self.undo.iter().find_map(|(_, row)| match row {
-            Some(Row::Object(record)) => User::of(&record.object).filter(|it| is_one(it)),
+            Some(StateRow::Object(record)) => User::of(&record.object).filter(|it| is_one(it)),
             _ => None,
         });
         match changed {
@@ -208,7 +208,7 @@ impl State {
                 }
                 self.put(
                     RowKey::FormerSecret(key.to_owned()),
-                    Some(Row::FormerSecret(key.to_owned(), context.revision)),
+                    Some(StateRow::FormerSecret(key.to_owned(), context.revision)),
                 );
             }
             // A later role with this name must not widen them.
@@ -243,7 +243,7 @@ impl State {
         let ends = |token: &Token| match &new {
             Some(new) if !new.disabled => {
                 new.password_hash != old.password_hash
-                    && token.session == Some(Session::Password)
+                    && token.session == Some(SignOnSession::Password)
                     && acting != Some(&token.id())
             }
             _ => true,

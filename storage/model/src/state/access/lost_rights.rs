@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
-use crate::access::{ADMIN, Rights, Scope, Target, Verb};
-use crate::state::row::{Row, RowKey};
+use crate::access::{ADMIN, AccessTarget, Rights, Scope, Verb};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{Actor, InstallPhase, Job, Machine, Object, PowerPhase, Run, User};
 
@@ -62,7 +62,7 @@ impl State {
         }
         let rights = Rights::of_user(self, &actor.0);
         let may = |machine: &&Machine| {
-            let target = Target::machine(machine);
+            let target = AccessTarget::machine(machine);
             rights.as_ref().is_some_and(|it| it.may(Verb::Run, &target))
         };
         machines.filter(may).collect()
@@ -103,7 +103,7 @@ impl State {
     fn changed_rights(&self) -> Changed {
         let mut changed = Changed::default();
         for (_, before) in &self.undo {
-            if let Some(Row::Object(old)) = before {
+            if let Some(StateRow::Object(old)) = before {
                 self.note_change(&old.object, &mut changed);
             }
         }
@@ -172,7 +172,7 @@ impl State {
         let has_lost = |state: &Self, actor: &Actor, verb: Verb| {
             let may = |rights: &Rights| {
                 let found = state.machine_with_uuid(machine);
-                found.is_some_and(|it| rights.may(verb, &Target::machine(it)))
+                found.is_some_and(|it| rights.may(verb, &AccessTarget::machine(it)))
             };
             state.has_lost(actor, deleted, may)
         };
@@ -203,7 +203,7 @@ impl State {
     }
 
     fn end_join_tokens(&mut self, deleted: &Deleted) {
-        let may = |rights: &Rights| rights.may(Verb::Admin, &Target::all(Scope::Cluster));
+        let may = |rights: &Rights| rights.may(Verb::Admin, &AccessTarget::all(Scope::Cluster));
         let lost = self.join_tokens.values().filter(|token| {
             let maker = token.made_by.as_ref();
             maker.is_some_and(|it| self.has_lost(it, deleted, may))

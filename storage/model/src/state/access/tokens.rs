@@ -3,11 +3,11 @@
 use crate::access::Rights;
 use crate::rules::{invalid, not_found};
 use crate::state::budgets::{Budget, row_cost};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
     Effect, Identity, JoinToken, Object, ObjectKind, Provider, ProviderKeys, Rejection, Role,
-    Session, Sha256, Timestamp, Token, User,
+    Sha256, SignOnSession, Timestamp, Token, User,
 };
 
 /// The longest name of a token, in bytes.
@@ -64,7 +64,8 @@ impl State {
                 user.name
             )));
         }
-        if user.identity.is_some() && !matches!(token.session, Some(Session::Provider { .. })) {
+        if user.identity.is_some() && !matches!(token.session, Some(SignOnSession::Provider { .. }))
+        {
             let why = format!(
                 "user `{}` logs in with SSO; for a lasting token create a service account",
                 user.name
@@ -128,12 +129,15 @@ impl State {
             ..token.clone()
         };
         self.check_room(Budget::Tokens, 0, row_cost(&token))?;
-        self.put(RowKey::JoinToken(token.hash), Some(Row::JoinToken(token)));
+        self.put(
+            RowKey::JoinToken(token.hash),
+            Some(StateRow::JoinToken(token)),
+        );
         Ok(Effect::Done)
     }
 
     pub(in crate::state) fn put_token(&mut self, token: Token) {
-        self.put(RowKey::Token(token.hash), Some(Row::Token(token)));
+        self.put(RowKey::Token(token.hash), Some(StateRow::Token(token)));
     }
 
     pub(in crate::state) fn revoke(&mut self, which: impl Fn(&Self, &Token) -> bool) -> Effect {
@@ -237,7 +241,8 @@ impl State {
             let identity = state
                 .user(&token.user)
                 .and_then(|user| user.identity.as_ref());
-            let Some((identity, Session::Provider { id })) = identity.zip(token.session.as_ref())
+            let Some((identity, SignOnSession::Provider { id })) =
+                identity.zip(token.session.as_ref())
             else {
                 return false;
             };
@@ -257,7 +262,7 @@ impl State {
             .ok_or_else(|| not_found(ObjectKind::Provider, &keys.issuer))?;
         self.put(
             RowKey::ProviderKeys(keys.issuer.clone()),
-            Some(Row::ProviderKeys(keys.clone())),
+            Some(StateRow::ProviderKeys(keys.clone())),
         );
         Ok(Effect::Done)
     }

@@ -6,13 +6,13 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 use super::transitions::RowsBefore;
-use crate::access::Target;
+use crate::access::AccessTarget;
 use crate::command::KeyCommand;
 use crate::command::{DiscoveryCommand, JobCommand, PowerCommand, PutMode};
-use crate::event::{Action, Subject};
-use crate::journal::{Act, Body, Ending, LeasePeriod, Proof, Stream};
+use crate::event::{ChangeAction, Subject};
+use crate::journal::{Act, ActEnding, Body, LeasePeriod, Proof, Stream};
 use crate::state::NetworkSource;
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
     Command, Effect, JobPhase, Lease, LeaseState, Object, ObjectKind, Revision, RunChange, RunPhase,
@@ -55,9 +55,9 @@ impl State {
     pub(in crate::state) fn append_act(&mut self, context: Context<'_>, act: Act) {
         let stream = match (&act.subject, act.outcome) {
             (Some(subject), _) if matches!(**subject, Subject::Alert(_)) => Stream::Alerts,
-            (_, Ending::Done) if is_fetch(&act) => Stream::Machines,
-            (_, Ending::Done) => Stream::Audit,
-            (_, Ending::Refused | Ending::Failed) => Stream::Refusals,
+            (_, ActEnding::Done) if is_fetch(&act) => Stream::Machines,
+            (_, ActEnding::Done) => Stream::Audit,
+            (_, ActEnding::Refused | ActEnding::Failed) => Stream::Refusals,
         };
         self.append_entry(context, stream, Body::Act(Box::new(act)));
     }
@@ -93,7 +93,7 @@ impl State {
             }
         }
         let unmarked = before.values().filter_map(|row| match row {
-            Some(Row::TenantNetwork(source)) => Some(source.clone()),
+            Some(StateRow::TenantNetwork(source)) => Some(source.clone()),
             _ => None,
         });
         let unmarked = BTreeSet::from_iter(unmarked);
@@ -107,7 +107,7 @@ impl State {
                 _ if is_rename && matches!(key, RowKey::Object(ObjectKind::Machine, _)) => {
                     acts.extend(self.act_of_rename(context, row));
                 }
-                Some(Row::Lease(old)) => tenures.extend(self.ended_tenure(&old.object)),
+                Some(StateRow::Lease(old)) => tenures.extend(self.ended_tenure(&old.object)),
                 _ => acts.extend(self.act_of_row(context, key, row)),
             }
         }
@@ -214,7 +214,7 @@ impl State {
             Command::EndLease { address } => {
                 let labels = self
                     .lease(*address)
-                    .and_then(|it| Target::lease(self, &it.object).labels.cloned());
+                    .and_then(|it| AccessTarget::lease(self, &it.object).labels.cloned());
                 Act {
                     labels: labels.unwrap_or_default(),
                     ..context.act("deleted", "lease", &address.to_string())
@@ -256,11 +256,11 @@ impl State {
     pub(super) fn act_of_event(
         &self,
         context: Context<'_>,
-        action: Action,
+        action: ChangeAction,
         subject: &Subject,
     ) -> Option<Act> {
         match subject {
-            Subject::Job(status) if action == Action::Deleted => Some(Act {
+            Subject::Job(status) if action == ChangeAction::Deleted => Some(Act {
                 detail: status.name.clone(),
                 ..about(context, "deleted", &status.job.to_string(), subject.clone())
             }),

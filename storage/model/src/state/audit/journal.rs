@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::journal::{Act, Body, Delivery, JournalEntry, JournalFile, Receiver, Stream, TailEntry};
-use crate::state::row::{Digest, Row, RowKey};
+use crate::state::row::{Digest, RowKey, StateRow};
 use crate::state::table::{Context, Meta, State};
 use crate::{Effect, Octets, Rejection, Revision, Sha256, Timestamp};
 
@@ -34,13 +34,13 @@ pub(in crate::state) struct Journal {
 }
 
 impl Journal {
-    pub fn rows(&self) -> impl Iterator<Item = Row> + '_ {
+    pub fn rows(&self) -> impl Iterator<Item = StateRow> + '_ {
         let entries = self.tail.values().map(|(entry, _)| entry);
-        let tail = entries.cloned().map(Row::Tail);
+        let tail = entries.cloned().map(StateRow::Tail);
         let former = self.former_secrets.iter();
-        tail.chain(self.files.values().cloned().map(Row::JournalFile))
-            .chain(self.deliveries.values().cloned().map(Row::Delivery))
-            .chain(former.map(|(name, end)| Row::FormerSecret(name.clone(), *end)))
+        tail.chain(self.files.values().cloned().map(StateRow::JournalFile))
+            .chain(self.deliveries.values().cloned().map(StateRow::Delivery))
+            .chain(former.map(|(name, end)| StateRow::FormerSecret(name.clone(), *end)))
     }
 
     /// The digest of the row of an entry in the tail.
@@ -50,38 +50,48 @@ impl Journal {
     }
 
     /// Writes or deletes one of its rows. `of_row` is the digest of the new row. Returns the old row.
-    pub fn index(&mut self, key: &RowKey, row: Option<Row>, of_row: Digest) -> Option<Row> {
+    pub fn index(
+        &mut self,
+        key: &RowKey,
+        row: Option<StateRow>,
+        of_row: Digest,
+    ) -> Option<StateRow> {
         match (key, row) {
             (RowKey::Tail(stream, number), row) => {
                 let octets = self.tail_octets.entry(*stream).or_default();
                 let (old, _) = match row {
-                    Some(Row::Tail(entry)) => {
+                    Some(StateRow::Tail(entry)) => {
                         *octets = octets.saturating_add(entry.stored.0.len());
                         self.tail.insert((*stream, *number), (entry, of_row))
                     }
                     _ => self.tail.remove(&(*stream, *number)),
                 }?;
                 *octets = octets.saturating_sub(old.stored.0.len());
-                Some(Row::Tail(old))
+                Some(StateRow::Tail(old))
             }
-            (RowKey::JournalFile(stream, first), Some(Row::JournalFile(file))) => self
+            (RowKey::JournalFile(stream, first), Some(StateRow::JournalFile(file))) => self
                 .files
                 .insert((*stream, *first), file)
-                .map(Row::JournalFile),
-            (RowKey::JournalFile(stream, first), _) => {
-                self.files.remove(&(*stream, *first)).map(Row::JournalFile)
-            }
-            (RowKey::Delivery(receiver), Some(Row::Delivery(it))) => self
+                .map(StateRow::JournalFile),
+            (RowKey::JournalFile(stream, first), _) => self
+                .files
+                .remove(&(*stream, *first))
+                .map(StateRow::JournalFile),
+            (RowKey::Delivery(receiver), Some(StateRow::Delivery(it))) => self
                 .deliveries
                 .insert(receiver.clone(), it)
-                .map(Row::Delivery),
-            (RowKey::Delivery(receiver), _) => self.deliveries.remove(receiver).map(Row::Delivery),
+                .map(StateRow::Delivery),
+            (RowKey::Delivery(receiver), _) => {
+                self.deliveries.remove(receiver).map(StateRow::Delivery)
+            }
             (RowKey::FormerSecret(name), row) => {
                 let old = match row {
-                    Some(Row::FormerSecret(name, end)) => self.former_secrets.insert(name, end),
+                    Some(StateRow::FormerSecret(name, end)) => {
+                        self.former_secrets.insert(name, end)
+                    }
                     _ => self.former_secrets.remove(name),
                 }?;
-                Some(Row::FormerSecret(name.clone(), old))
+                Some(StateRow::FormerSecret(name.clone(), old))
             }
             _ => None,
         }
@@ -218,7 +228,7 @@ impl State {
         };
         self.put(
             RowKey::Tail(stream, number),
-            Some(Row::Tail(Arc::new(entry))),
+            Some(StateRow::Tail(Arc::new(entry))),
         );
         while stream != Stream::Audit && self.tail_octets(stream) > TAIL_OCTETS_MAX {
             let Some(oldest) = self.tail(stream, 0).next().map(|it| it.number) else {
@@ -251,7 +261,7 @@ impl State {
         }
         self.put(
             RowKey::JournalFile(file.stream, file.first),
-            Some(Row::JournalFile(file.clone())),
+            Some(StateRow::JournalFile(file.clone())),
         );
         Ok(Effect::Done)
     }
@@ -289,7 +299,7 @@ impl State {
             known.problem.clone_from(&delivery.problem);
             self.put(
                 RowKey::Delivery(known.receiver.clone()),
-                Some(Row::Delivery(known)),
+                Some(StateRow::Delivery(known)),
             );
         }
         Effect::Done
@@ -309,7 +319,7 @@ impl State {
             };
             self.put(
                 RowKey::Delivery(receiver),
-                exists.then_some(Row::Delivery(delivery)),
+                exists.then_some(StateRow::Delivery(delivery)),
             );
         }
     }

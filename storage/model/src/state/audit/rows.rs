@@ -5,29 +5,31 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::entries::about;
-use crate::access::Target;
+use crate::access::AccessTarget;
 use crate::event::Subject;
 use crate::journal::Act;
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
-use crate::{Job, Listed as _, Machine, Object, ObjectKind, Record, Token};
+use crate::{Job, Listed as _, Machine, Object, ObjectKind, StoredRecord, Token};
 
 impl State {
     pub(super) fn act_of_row(
         &self,
         context: Context<'_>,
         key: &RowKey,
-        before: Option<&Row>,
+        before: Option<&StateRow>,
     ) -> Option<Act> {
         match (key, before) {
-            (RowKey::Object(kind, key), Some(Row::Object(old))) => {
+            (RowKey::Object(kind, key), Some(StateRow::Object(old))) => {
                 self.act_on_object(context, *kind, key, Some(old))
             }
             (RowKey::Object(kind, key), _) => self.act_on_object(context, *kind, key, None),
             (RowKey::Member(id), before) => {
                 let (action, member) = match (before, self.member(*id)) {
-                    (Some(Row::Member(old)), None) => ("deleted", &old.object),
-                    (Some(Row::Member(old)), Some(new)) if old.object != *new => ("updated", new),
+                    (Some(StateRow::Member(old)), None) => ("deleted", &old.object),
+                    (Some(StateRow::Member(old)), Some(new)) if old.object != *new => {
+                        ("updated", new)
+                    }
                     (None, Some(new)) => ("created", new),
                     _ => return None,
                 };
@@ -45,7 +47,7 @@ impl State {
             (RowKey::Token(hash), before) => match (before, self.tokens.get(hash)) {
                 (None, Some(new)) if new.session.is_some() => on_token(context, "signed_on", new),
                 (None, Some(new)) => on_token(context, "created", new),
-                (Some(Row::Token(old)), None) if old.expires_at > context.at => {
+                (Some(StateRow::Token(old)), None) if old.expires_at > context.at => {
                     on_token(context, "revoked", old)
                 }
                 _ => None,
@@ -85,8 +87,12 @@ impl State {
     }
 
     /// A rename deletes one row and creates another. It gets one entry, which comes from the deleted row.
-    pub(super) fn act_of_rename(&self, context: Context<'_>, before: Option<&Row>) -> Option<Act> {
-        let Row::Object(record) = before? else {
+    pub(super) fn act_of_rename(
+        &self,
+        context: Context<'_>,
+        before: Option<&StateRow>,
+    ) -> Option<Act> {
+        let StateRow::Object(record) = before? else {
             return None;
         };
         let old = Machine::of(&record.object)?;
@@ -103,7 +109,7 @@ impl State {
         context: Context<'_>,
         kind: ObjectKind,
         key: &str,
-        old: Option<&Record<Object>>,
+        old: Option<&StoredRecord<Object>>,
     ) -> Option<Act> {
         let (action, subject, before) = match (old, self.object(kind, key).map(|it| &**it)) {
             (None, Some(new)) => ("created", new, None),
@@ -111,11 +117,11 @@ impl State {
             (Some(old), None) => ("deleted", old, None),
             _ => return None,
         };
-        let public = |record: &Record<Object>| {
+        let public = |record: &StoredRecord<Object>| {
             self.version_without_secrets(record.object.clone(), record.revision)
         };
         Some(Act {
-            labels: Target::object(self, &subject.object)
+            labels: AccessTarget::object(self, &subject.object)
                 .labels
                 .cloned()
                 .unwrap_or_default(),

@@ -6,17 +6,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use super::entries::about;
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::journal::Act;
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
     Install, InstallPhase, JobPhase, JobStatus, Lock, Machine, Object, PoolPhase, Pooled, Power,
-    RunPhase, Work,
+    RunPhase, StepWork,
 };
 
 /// The rows that a proposal has written, as they were before it.
-pub(super) type RowsBefore<'a> = BTreeMap<&'a RowKey, Option<&'a Row>>;
+pub(super) type RowsBefore<'a> = BTreeMap<&'a RowKey, Option<&'a StateRow>>;
 
 /// What has happened to the install, the power, the lock or the pool membership of a machine.
 struct Transition {
@@ -48,7 +48,7 @@ impl State {
                 continue;
             };
             let first = first.and_then(subject_of);
-            let new = (change.action != Action::Deleted).then_some(&change.subject);
+            let new = (change.action != ChangeAction::Deleted).then_some(&change.subject);
             let old = latest.insert(key, new).unwrap_or(first.as_ref());
             if let (Some(Subject::Job(old)), Some(Subject::Job(new))) = (old, new) {
                 let act = act_of_job_phase(context, old, new);
@@ -69,7 +69,9 @@ impl State {
             .changes
             .iter()
             .filter_map(|change| match &change.subject {
-                Subject::Object(Object::Machine(machine)) if change.action == Action::Deleted => {
+                Subject::Object(Object::Machine(machine))
+                    if change.action == ChangeAction::Deleted =>
+                {
                     Some((machine.uuid, machine))
                 }
                 _ => None,
@@ -103,7 +105,7 @@ impl State {
         arrived: &BTreeSet<Uuid>,
     ) -> Option<Act> {
         let (job, status) = self.job(id)?;
-        let Work::Approve(question) = job.work(step)? else {
+        let StepWork::Approve(question) = job.work(step)? else {
             return None;
         };
         let asking = self.runs_in(id, RunPhase::Asking);
@@ -227,13 +229,13 @@ fn row_key(subject: &Subject) -> Option<RowKey> {
 }
 
 /// Such a row as a subject.
-fn subject_of(row: &Row) -> Option<Subject> {
+fn subject_of(row: &StateRow) -> Option<Subject> {
     match row {
-        Row::Install(install) => Some(Subject::Install(Install::clone(install))),
-        Row::Lock(lock) => Some(Subject::Lock(Lock::clone(lock))),
-        Row::Power(power) => Some(Subject::Power(Box::new(Power::clone(power)))),
-        Row::Pooled(pooled) => Some(Subject::Pooled(Box::new(Pooled::clone(pooled)))),
-        Row::JobStatus(status) => Some(Subject::Job(status.clone())),
+        StateRow::Install(install) => Some(Subject::Install(Install::clone(install))),
+        StateRow::Lock(lock) => Some(Subject::Lock(Lock::clone(lock))),
+        StateRow::Power(power) => Some(Subject::Power(Box::new(Power::clone(power)))),
+        StateRow::Pooled(pooled) => Some(Subject::Pooled(Box::new(Pooled::clone(pooled)))),
+        StateRow::JobStatus(status) => Some(Subject::Job(status.clone())),
         _ => None,
     }
 }

@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::plan::{BootPlan, BootTarget};
 use super::timeline::empty;
 use crate::command::{Command, Effect};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::State;
 use crate::{Arch, Machine};
 
@@ -63,7 +63,7 @@ impl State {
             timeline.arch = Some(arch);
             self.put(
                 RowKey::Timeline(machine),
-                Some(Row::Timeline(Arc::new(timeline))),
+                Some(StateRow::Timeline(Arc::new(timeline))),
             );
         }
         Effect::Done

@@ -10,13 +10,14 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use crate::command::{Effect, Rejection, TokenUse};
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::rules::{check_attempts, check_reason, invalid, not_found};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, Attempt, Bootenv, Content, Ended, Install, InstallPhase, LOCAL, Lock,
-    Machine, MachineClaim, NodeId, Object, ObjectKind, Served, Status, Step, Timestamp, Verdict,
+    Alert, AlertKind, Attempt, Bootenv, Content, Ended, Install, InstallPhase, InstallStatus,
+    InstallVerdict, LOCAL, Lock, Machine, MachineClaim, NodeId, Object, ObjectKind, Served,
+    TimelineStep, Timestamp,
 };
 
 /// How long after its last script an attempt can continue, if no node reported that it sent the kernel. After this time
@@ -218,7 +219,7 @@ impl State {
         };
         self.note_reuse(uuid);
         self.set_bootenv(context, uuid, bootenv);
-        self.write_install(context, Action::Created, install.clone());
+        self.write_install(context, ChangeAction::Created, install.clone());
         Ok(Effect::Install(Box::new(install)))
     }
 
@@ -292,7 +293,7 @@ impl State {
             install.started = false;
             install.phase = InstallPhase::Open;
             self.dismiss(uuid);
-            Some(Action::Updated)
+            Some(ChangeAction::Updated)
         };
         install.medium = self
             .next_medium(self.named_machine(uuid)?)
@@ -303,7 +304,7 @@ impl State {
             at: context.at,
             node,
         });
-        let step = Step::Script {
+        let step = TimelineStep::Script {
             boots: install.bootenv.clone(),
             revision: context.revision,
             attempt: Some(install.attempt),
@@ -338,13 +339,13 @@ impl State {
         &mut self,
         context: Context<'_>,
         machine: Uuid,
-        verdict: Verdict,
+        verdict: InstallVerdict,
         node: Option<NodeId>,
     ) -> Result<Effect, Rejection> {
         let (phase, reason) = match verdict.status {
-            Status::Done => (InstallPhase::Installed, "the machine said so"),
-            Status::Failed => (InstallPhase::Failed, "the machine said so"),
-            Status::Unconfirmed => (
+            InstallStatus::Done => (InstallPhase::Installed, "the machine said so"),
+            InstallStatus::Failed => (InstallPhase::Failed, "the machine said so"),
+            InstallStatus::Unconfirmed => (
                 InstallPhase::Unconfirmed,
                 "the installer cannot report its result; it fetched its final file",
             ),
@@ -412,8 +413,8 @@ impl State {
             return Ok(Effect::Done);
         }
         let action = match known {
-            Some(_) => Action::Updated,
-            None => Action::Created,
+            Some(_) => ChangeAction::Updated,
+            None => ChangeAction::Created,
         };
         let lock = Lock {
             machine: uuid,
@@ -421,7 +422,10 @@ impl State {
             at: context.at,
             by: context.actor.clone(),
         };
-        self.put(RowKey::Lock(uuid), Some(Row::Lock(Arc::new(lock.clone()))));
+        self.put(
+            RowKey::Lock(uuid),
+            Some(StateRow::Lock(Arc::new(lock.clone()))),
+        );
         self.changed(context, action, Subject::Lock(lock));
         self.cancel_power(context, uuid, "the machine was locked");
         Ok(Effect::Done)
@@ -451,7 +455,7 @@ impl State {
         self.named_machine(uuid)?;
         if let Some(lock) = self.lock(uuid).cloned() {
             self.put(RowKey::Lock(uuid), None);
-            self.changed(context, Action::Deleted, Subject::Lock(lock));
+            self.changed(context, ChangeAction::Deleted, Subject::Lock(lock));
         }
         Ok(Effect::Done)
     }
@@ -512,10 +516,10 @@ impl State {
             }),
             ..install
         };
-        self.write_install(context, Action::Updated, install.clone());
+        self.write_install(context, ChangeAction::Updated, install.clone());
         self.cancel_netboot(context, install.machine);
         let why = why.to_owned();
-        let step = Step::Install { phase, why };
+        let step = TimelineStep::Install { phase, why };
         self.note(context, install.machine, node, step);
         if phase == InstallPhase::Failed {
             self.note_install_failure(&install);
@@ -528,7 +532,7 @@ impl State {
                     why: install.ended.clone().map_or_else(String::new, |it| it.why),
                 },
             };
-            self.changed(context, Action::Created, Subject::Alert(alert));
+            self.changed(context, ChangeAction::Created, Subject::Alert(alert));
         }
         self.follow_order(context, install.machine);
         install
@@ -550,7 +554,7 @@ impl State {
         }
     }
 
-    fn write_install(&mut self, context: Context<'_>, action: Action, install: Install) {
+    fn write_install(&mut self, context: Context<'_>, action: ChangeAction, install: Install) {
         self.put_install(install.clone());
         self.changed(context, action, Subject::Install(install));
     }
@@ -558,7 +562,7 @@ impl State {
     pub(in crate::state) fn put_install(&mut self, install: Install) {
         self.put(
             RowKey::Install(install.machine),
-            Some(Row::Install(Arc::new(install))),
+            Some(StateRow::Install(Arc::new(install))),
         );
     }
 }

@@ -7,7 +7,7 @@ use crate::rules::invalid;
 use crate::state::DISCOVERY;
 use crate::state::table::State;
 use crate::{
-    Arch, Artifact, Bootenv, InstallPhase, Kind as _, Machine, Medium, ObjectKind, Template,
+    Arch, Artifact, Bootenv, InstallPhase, KindOfObject as _, Machine, Medium, ObjectKind, Template,
 };
 
 /// The param that chooses among several media of a system.

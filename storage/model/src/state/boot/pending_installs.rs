@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::records::listed_serials;
 use crate::state::objects::params::{ParamValue, values_of_claim};
 use crate::state::table::State;
-use crate::{InstallDisks, Machine, MachineClaim, RunPhase, Work};
+use crate::{InstallDisks, Machine, MachineClaim, RunPhase, StepWork};
 
 /// An install that has been requested, and has not ended.
 pub struct PendingInstall<'a> {
@@ -42,7 +42,7 @@ impl State {
         for run in self.open_runs_of(machine.uuid) {
             for (number, step) in self.steps_left(run) {
                 let is_active = active.is_some() && number == run.step;
-                if let Work::Install(bootenv) = &step.work
+                if let StepWork::Install(bootenv) = &step.work
                     && !is_active
                 {
                     stages.push((bootenv, InstallStage::InJob(run.job)));

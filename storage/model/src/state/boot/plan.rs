@@ -6,8 +6,8 @@ use super::subnet::BootSubnet;
 use crate::state::table::State;
 use crate::state::{DISCOVERY, no_medium};
 use crate::{
-    Bootenv, ClientKey, InitrdSource, Install, Kind as _, LOCAL, Mac, Machine, Object, ObjectKind,
-    Reference, Settings,
+    Bootenv, ClientKey, InitrdSource, Install, KindOfObject as _, LOCAL, Mac, Machine, Object,
+    ObjectKind, Reference, Settings,
 };
 
 /// A machine that asks what to boot.

@@ -7,18 +7,18 @@ use uuid::Uuid;
 use super::install::SKEW_SECS;
 use super::plan::{BootClient, BootTarget};
 use crate::command::{Command, Effect, Rejection};
-use crate::event::{Action, Subject};
-use crate::state::row::{Row, RowKey};
+use crate::event::{ChangeAction, Subject};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, BootStep, FACTS_MAX, Fact, LOCAL, NodeId, Seen, Settings, Step, Timeline,
-    Timestamp, UnderWay,
+    Alert, AlertKind, BootStep, FACTS_MAX, Fact, LOCAL, NodeId, Seen, Settings, Timeline,
+    TimelineStep, Timestamp, UnderWay,
 };
 
 /// The most characters of the reason for which a script tells its machine to wait.
 const REASON_MAX: usize = 300;
 
-impl Step {
+impl TimelineStep {
     /// The step as a timeline stores it, with a reason of limited length.
     pub fn shortened(mut self) -> Self {
         if let Self::Script { why, .. } = &mut self {
@@ -36,7 +36,9 @@ impl State {
         let decisive = facts.filter(|fact| {
             matches!(
                 fact.step,
-                Step::Script { .. } | Step::Kernel { .. } | Step::Install { .. }
+                TimelineStep::Script { .. }
+                    | TimelineStep::Kernel { .. }
+                    | TimelineStep::Install { .. }
             )
         });
         let last = decisive.max_by_key(|fact| seen(fact))?;
@@ -73,8 +75,8 @@ impl State {
         for Seen { machine, at, step } in seen {
             if self.machine_with_uuid(*machine).is_some() {
                 match step {
-                    Step::Kernel { .. } => self.start_attempt(*machine, *at),
-                    Step::File { path } => self.note_fetched_file(*machine, path, *at),
+                    TimelineStep::Kernel { .. } => self.start_attempt(*machine, *at),
+                    TimelineStep::File { path } => self.note_fetched_file(*machine, path, *at),
                     _ => {}
                 }
                 self.append(context, *machine, *at, Some(node), step.clone());
@@ -102,14 +104,14 @@ impl State {
             self.forget_boot(machine);
             return Ok(Effect::Done);
         }
-        self.note(context, machine, None, Step::Stalled);
+        self.note(context, machine, None, TimelineStep::Stalled);
         let trouble = AlertKind::BootStalled {
             machine,
             bootenv: boot.bootenv,
             since: boot.progress_at,
         };
         let subject = Subject::Alert(Alert { node, trouble });
-        self.changed(context, Action::Created, subject);
+        self.changed(context, ChangeAction::Created, subject);
         self.netboot_again(context, machine);
         Ok(Effect::Done)
     }
@@ -136,7 +138,7 @@ impl State {
         timeline.under_way = Some(known.map_or(begun, |it| it.goes_on(context.at)));
         self.put(
             RowKey::Timeline(machine),
-            Some(Row::Timeline(Arc::new(timeline))),
+            Some(StateRow::Timeline(Arc::new(timeline))),
         );
     }
 
@@ -147,7 +149,7 @@ impl State {
                 under_way: None,
                 ..(**known).clone()
             };
-            let row = Row::Timeline(Arc::new(timeline));
+            let row = StateRow::Timeline(Arc::new(timeline));
             self.put(RowKey::Timeline(machine), Some(row));
         }
     }
@@ -158,7 +160,7 @@ impl State {
         context: Context<'_>,
         machine: Uuid,
         node: Option<NodeId>,
-        step: Step,
+        step: TimelineStep,
     ) {
         self.append(context, machine, context.at, node, step);
     }
@@ -169,11 +171,11 @@ impl State {
         machine: Uuid,
         at: Timestamp,
         node: Option<NodeId>,
-        step: Step,
+        step: TimelineStep,
     ) {
         // If a node's clock is ahead, its fact must not make all later facts look late.
         let at = at.min(context.at);
-        if let Step::Script { boots, .. } = &step {
+        if let TimelineStep::Script { boots, .. } = &step {
             self.end_diskless_boot(context, machine, boots, at);
         }
         let known = self.timelines.get(&machine);
@@ -205,25 +207,25 @@ impl State {
                 };
                 timeline.facts.push(fact.clone());
                 let subject = Subject::Step(BootStep { machine, fact });
-                self.changed(context, Action::Created, subject);
+                self.changed(context, ChangeAction::Created, subject);
             }
         }
         self.put(
             RowKey::Timeline(machine),
-            Some(Row::Timeline(Arc::new(timeline))),
+            Some(StateRow::Timeline(Arc::new(timeline))),
         );
     }
 
     /// Whether a step was reported late, so that it says nothing about the present boot: it belongs to an earlier
     /// boot, or a later step of this boot is already known.
-    fn is_overtaken(&self, timeline: &Timeline, at: Timestamp, step: &Step) -> bool {
-        let is_script = |step: &Step| matches!(step, Step::Script { .. });
-        let is_kernel = |step: &Step| matches!(step, Step::Kernel { .. });
+    fn is_overtaken(&self, timeline: &Timeline, at: Timestamp, step: &TimelineStep) -> bool {
+        let is_script = |step: &TimelineStep| matches!(step, TimelineStep::Script { .. });
+        let is_kernel = |step: &TimelineStep| matches!(step, TimelineStep::Kernel { .. });
         timeline.facts.iter().any(|fact| {
             let seen = fact.until.unwrap_or(fact.at);
             let begins = is_script(&fact.step) || is_kernel(&fact.step);
             match step {
-                Step::Script { .. } => begins && seen > at,
+                TimelineStep::Script { .. } => begins && seen > at,
                 // The clock of another node may be a little behind. No machine restarts within this time.
                 _ if is_of_firmware(step) => begins && seen.plus_secs(SKEW_SECS) > at,
                 // The clock of another node may be a little ahead.
@@ -240,7 +242,7 @@ impl State {
         timeline: &Timeline,
         before: Option<UnderWay>,
         at: Timestamp,
-        step: &Step,
+        step: &TimelineStep,
         now: Timestamp,
     ) -> Option<UnderWay> {
         let awaited = || self.awaited(timeline.machine);
@@ -262,21 +264,21 @@ impl State {
                     Some(boot) if boot.stalled => Some(boot.goes_on(now)),
                     Some(boot) => Some(boot),
                     // A loader does not begin a boot, because it may belong to another machine.
-                    None if is_late || matches!(step, Step::Loader { .. }) => None,
+                    None if is_late || matches!(step, TimelineStep::Loader { .. }) => None,
                     None => Some(begun(bootenv)),
                 }
             }
-            Step::Script { boots, .. } if is_hold(boots) => {
+            TimelineStep::Script { boots, .. } if is_hold(boots) => {
                 let bootenv = awaited()?;
                 before.or_else(|| (!is_late).then(|| begun(bootenv)))
             }
-            Step::Script { .. } => {
+            TimelineStep::Script { .. } => {
                 let last = timeline
                     .facts
                     .iter()
                     .rev()
                     .find_map(|fact| match &fact.step {
-                        Step::Script { boots, .. } => Some(is_hold(boots)),
+                        TimelineStep::Script { boots, .. } => Some(is_hold(boots)),
                         _ => None,
                     });
                 // The machine was held until now. That wait has ended.
@@ -346,24 +348,24 @@ pub(in crate::state) fn empty(machine: Uuid) -> Timeline {
 }
 
 /// Whether this is a step of the firmware, before the boot script.
-fn is_of_firmware(step: &Step) -> bool {
-    step.is_dhcp_answer() || matches!(step, Step::Loader { .. })
+fn is_of_firmware(step: &TimelineStep) -> bool {
+    step.is_dhcp_answer() || matches!(step, TimelineStep::Loader { .. })
 }
 
 /// Why a script told its machine to wait.
-fn reason(step: &Step) -> Option<&str> {
+fn reason(step: &TimelineStep) -> Option<&str> {
     match step {
-        Step::Script { why, .. } if !why.is_empty() => Some(why),
+        TimelineStep::Script { why, .. } if !why.is_empty() => Some(why),
         _ => None,
     }
 }
 
 /// Whether a step repeats the last one. A script that is read again can have a newer revision.
-fn is_same(last: &Step, step: &Step) -> bool {
+fn is_same(last: &TimelineStep, step: &TimelineStep) -> bool {
     match (last, step) {
         (
-            Step::Script { boots, attempt, .. },
-            Step::Script {
+            TimelineStep::Script { boots, attempt, .. },
+            TimelineStep::Script {
                 boots: now,
                 attempt: present,
                 ..
@@ -378,10 +380,10 @@ fn is_same(last: &Step, step: &Step) -> bool {
 
 /// The boot that is running after a step, counted from its script. It is running until its
 /// kernel was sent, because nodes cannot see more of it. An install is running until it has ended.
-fn under_way(before: Option<UnderWay>, step: &Step, now: Timestamp) -> Option<UnderWay> {
+fn under_way(before: Option<UnderWay>, step: &TimelineStep, now: Timestamp) -> Option<UnderWay> {
     match step {
-        Step::Script { boots, .. } if *boots == LOCAL || *boots == Settings::hold() => None,
-        Step::Script { boots, attempt, .. } => {
+        TimelineStep::Script { boots, .. } if *boots == LOCAL || *boots == Settings::hold() => None,
+        TimelineStep::Script { boots, attempt, .. } => {
             // Reading the same script again is no progress.
             let same = |boot: &UnderWay| boot.bootenv == *boots && boot.attempt == *attempt;
             Some(before.filter(same).unwrap_or_else(|| UnderWay {
@@ -391,24 +393,26 @@ fn under_way(before: Option<UnderWay>, step: &Step, now: Timestamp) -> Option<Un
                 stalled: false,
             }))
         }
-        Step::Install { .. } => None,
+        TimelineStep::Install { .. } => None,
         // A running OS takes addresses too.
-        Step::ExternallyBound { .. } | Step::OsBound6 { .. } | Step::Used6 { .. } => before,
-        Step::Stalled => before.map(|boot| UnderWay {
+        TimelineStep::ExternallyBound { .. }
+        | TimelineStep::OsBound6 { .. }
+        | TimelineStep::Used6 { .. } => before,
+        TimelineStep::Stalled => before.map(|boot| UnderWay {
             stalled: true,
             ..boot
         }),
-        Step::Kernel { .. } | Step::Reported => before
+        TimelineStep::Kernel { .. } | TimelineStep::Reported => before
             .filter(|boot| boot.attempt.is_some())
             .map(|boot| boot.goes_on(now)),
-        Step::Offered { .. }
-        | Step::Bound { .. }
-        | Step::Offered6 { .. }
-        | Step::Bound6 { .. }
-        | Step::Loader { .. }
-        | Step::ProxyOffered
-        | Step::Initrd { .. }
-        | Step::File { .. } => before.map(|boot| boot.goes_on(now)),
+        TimelineStep::Offered { .. }
+        | TimelineStep::Bound { .. }
+        | TimelineStep::Offered6 { .. }
+        | TimelineStep::Bound6 { .. }
+        | TimelineStep::Loader { .. }
+        | TimelineStep::ProxyOffered
+        | TimelineStep::Initrd { .. }
+        | TimelineStep::File { .. } => before.map(|boot| boot.goes_on(now)),
     }
 }
 

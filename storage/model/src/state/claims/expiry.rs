@@ -2,7 +2,7 @@
 //! (invariant 19). In any doubt about that, the holder is warned again and gets the whole warning period.
 
 use crate::command::{ClaimOrder, Rejection};
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::rules::invalid;
 use crate::state::table::{Context, State};
 use crate::state::uses::MachineUse;
@@ -149,7 +149,7 @@ impl State {
         };
         self.changed(
             context,
-            Action::Created,
+            ChangeAction::Created,
             Subject::Alert(Alert { node, trouble }),
         );
         self.write_expiry(context, claim, Some(announced));
@@ -163,7 +163,11 @@ impl State {
         expiry: Option<ClaimExpiry>,
     ) {
         for pooled in self.rows_of_claim(&claim) {
-            self.changed(context, Action::Updated, Subject::Pooled(Box::new(pooled)));
+            self.changed(
+                context,
+                ChangeAction::Updated,
+                Subject::Pooled(Box::new(pooled)),
+            );
         }
         self.put_claim(MachineClaim { expiry, ..claim });
     }

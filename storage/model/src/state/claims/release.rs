@@ -6,13 +6,13 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 use crate::command::{JobCommand, JobOrder, Rejection, Steering};
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::state::PAUSED;
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
     Actor, Alert, AlertKind, InstallPhase, LOCAL, Machine, MachineClaim, MachinePool, NodeId,
-    Object, PoolPhase, Pooled, Revision, Run, RunPhase, Work,
+    Object, PoolPhase, Pooled, Revision, Run, RunPhase, StepWork,
 };
 
 impl State {
@@ -135,7 +135,7 @@ impl State {
         let report = self.reports.get(&machine).cloned();
         self.stop_work(context, machine)?;
         if let Some(report) = report.filter(|_| failed_install.is_some()) {
-            self.put(RowKey::Report(machine), Some(Row::Report(report)));
+            self.put(RowKey::Report(machine), Some(StateRow::Report(report)));
         }
         self.take_from_claim(context, &pooled)?;
         let (phase, job, why) = self.start_or_defer_release(context, &pooled);
@@ -337,10 +337,13 @@ impl State {
             return false;
         };
         let works = Vec::from_iter(job.steps_of(run).map(|(_, step)| &step.work));
-        let restarts = matches!(works.first(), Some(Work::Boot(_) | Work::Install(_)));
+        let restarts = matches!(
+            works.first(),
+            Some(StepWork::Boot(_) | StepWork::Install(_))
+        );
         let comes_back = works
             .iter()
-            .any(|work| matches!(work, Work::Boot(name) if name == LOCAL));
+            .any(|work| matches!(work, StepWork::Boot(name) if name == LOCAL));
         job.power && restarts && !comes_back
     }
 
@@ -416,7 +419,7 @@ impl State {
                     why: pooled.why,
                 },
             };
-            self.changed(context, Action::Created, Subject::Alert(alert));
+            self.changed(context, ChangeAction::Created, Subject::Alert(alert));
         }
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use crate::state::indexes::update;
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::{Mac, MachineClaim, PoolExit, Pooled, UnerasedMachine};
 
 /// Machines by a name.
@@ -28,34 +28,34 @@ pub(in crate::state) struct ClaimTables {
 
 impl ClaimTables {
     /// Writes or deletes a row. Returns the old one.
-    pub fn index(&mut self, key: &RowKey, row: Option<Row>) -> Option<Row> {
+    pub fn index(&mut self, key: &RowKey, row: Option<StateRow>) -> Option<StateRow> {
         match key {
             RowKey::Pooled(machine) => self.index_pooled(*machine, row),
             RowKey::Unerased(machine) => self.index_unerased(*machine, row),
             RowKey::Claim(holder, pool) => {
                 let key = (holder.clone(), pool.clone());
                 let old = match row {
-                    Some(Row::Claim(new)) => self.claims.insert(key, new),
+                    Some(StateRow::Claim(new)) => self.claims.insert(key, new),
                     _ => self.claims.remove(&key),
                 };
-                old.map(Row::Claim)
+                old.map(StateRow::Claim)
             }
             RowKey::PoolExit(machine) => {
                 let old = match row {
-                    Some(Row::PoolExit(new)) => self.exits.insert(*machine, new),
+                    Some(StateRow::PoolExit(new)) => self.exits.insert(*machine, new),
                     _ => self.exits.remove(machine),
                 };
-                old.map(Row::PoolExit)
+                old.map(StateRow::PoolExit)
             }
             _ => None,
         }
     }
 
-    pub fn rows(&self) -> impl Iterator<Item = Row> {
-        let pooled = self.pooled.values().cloned().map(Row::Pooled);
-        let claims = self.claims.values().cloned().map(Row::Claim);
-        let unerased = self.unerased.values().cloned().map(Row::Unerased);
-        let exits = self.exits.values().copied().map(Row::PoolExit);
+    pub fn rows(&self) -> impl Iterator<Item = StateRow> {
+        let pooled = self.pooled.values().cloned().map(StateRow::Pooled);
+        let claims = self.claims.values().cloned().map(StateRow::Claim);
+        let unerased = self.unerased.values().cloned().map(StateRow::Unerased);
+        let exits = self.exits.values().copied().map(StateRow::PoolExit);
         pooled.chain(claims).chain(unerased).chain(exits)
     }
 
@@ -67,7 +67,7 @@ impl ClaimTables {
         found.next().map(|(_, machine)| *machine)
     }
 
-    fn index_unerased(&mut self, machine: Uuid, row: Option<Row>) -> Option<Row> {
+    fn index_unerased(&mut self, machine: Uuid, row: Option<StateRow>) -> Option<StateRow> {
         let entries = |unerased: &UnerasedMachine| {
             Vec::from_iter(unerased.macs.iter().map(|mac| (*mac, machine)))
         };
@@ -75,23 +75,23 @@ impl ClaimTables {
         if let Some(old) = &old {
             update(&mut self.unerased_by_mac, entries(old), false);
         }
-        if let Some(Row::Unerased(new)) = row {
+        if let Some(StateRow::Unerased(new)) = row {
             update(&mut self.unerased_by_mac, entries(&new), true);
             self.unerased.insert(machine, new);
         }
-        old.map(Row::Unerased)
+        old.map(StateRow::Unerased)
     }
 
-    fn index_pooled(&mut self, machine: Uuid, row: Option<Row>) -> Option<Row> {
+    fn index_pooled(&mut self, machine: Uuid, row: Option<StateRow>) -> Option<StateRow> {
         let old = self.pooled.remove(&machine);
         if let Some(old) = &old {
             self.list(old, false);
         }
-        if let Some(Row::Pooled(new)) = row {
+        if let Some(StateRow::Pooled(new)) = row {
             self.list(&new, true);
             self.pooled.insert(machine, new);
         }
-        old.map(Row::Pooled)
+        old.map(StateRow::Pooled)
     }
 
     fn list(&mut self, pooled: &Pooled, comes: bool) {

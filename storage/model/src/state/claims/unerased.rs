@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{Machine, PoolPhase, Pooled, UnerasedMachine};
 
@@ -16,7 +16,7 @@ impl State {
         let unclean = self.pooled(machine.uuid).filter(is_unclean).cloned();
         if let Some(pooled) = unclean {
             let macs = machine.macs.clone();
-            let row = Row::Unerased(Arc::new(UnerasedMachine { pooled, macs }));
+            let row = StateRow::Unerased(Arc::new(UnerasedMachine { pooled, macs }));
             self.put(RowKey::Unerased(machine.uuid), Some(row));
         }
         // Its exit outlives it, because `undelete` brings its UUID back.
@@ -44,7 +44,7 @@ impl State {
             unerased.pooled.is_restored = true;
             self.put(
                 RowKey::Unerased(known.pooled.machine),
-                Some(Row::Unerased(Arc::new(unerased))),
+                Some(StateRow::Unerased(Arc::new(unerased))),
             );
         }
     }

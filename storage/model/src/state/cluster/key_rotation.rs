@@ -4,7 +4,7 @@
 //! leave a key that nobody can decrypt, or bring back one that was deleted.
 
 use crate::command::{Effect, KeyCommand, Rejection};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{ClusterIdentity, Context, KeyChange, NextAuthority, State};
 use crate::{SealedKey, Sha256, Timestamp};
 
@@ -69,7 +69,7 @@ impl State {
             && let Some(next) = &mut cluster.next_ca
         {
             next.is_exposed = true;
-            self.put(RowKey::Cluster, Some(Row::Cluster(cluster)));
+            self.put(RowKey::Cluster, Some(StateRow::Cluster(cluster)));
         }
     }
 
@@ -88,7 +88,7 @@ impl State {
         if changes_trust && *command != KeyCommand::CancelCaRotation {
             self.revoke_join_tokens();
         }
-        self.put(RowKey::Cluster, Some(Row::Cluster(changed)));
+        self.put(RowKey::Cluster, Some(StateRow::Cluster(changed)));
         Ok(Effect::Done)
     }
 }

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use crate::command::{Effect, Rejection};
 use crate::state::JobSecret;
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{ClusterIdentity, Context, KeyChange, State};
-use crate::{Object, Record, SealedKey};
+use crate::{Object, SealedKey, StoredRecord};
 
 impl State {
     pub(in crate::state) fn add_key(&mut self, key: &SealedKey) -> Result<Effect, Rejection> {
@@ -72,7 +72,7 @@ impl State {
     }
 
     /// The objects with secrets that are encrypted with a key older than this one.
-    pub fn sealed_below(&self, key: u32) -> impl Iterator<Item = &Arc<Record<Object>>> {
+    pub fn sealed_below(&self, key: u32) -> impl Iterator<Item = &Arc<StoredRecord<Object>>> {
         let records = self.objects.values().flat_map(BTreeMap::values);
         records.filter(move |record| {
             let mut sealed = record.object.sealed();
@@ -91,7 +91,7 @@ impl State {
         keyring: Vec<SealedKey>,
     ) -> Result<Effect, Rejection> {
         let cluster = ClusterIdentity { keyring, ..cluster };
-        self.put(RowKey::Cluster, Some(Row::Cluster(cluster)));
+        self.put(RowKey::Cluster, Some(StateRow::Cluster(cluster)));
         Ok(Effect::Done)
     }
 }

@@ -4,11 +4,11 @@ use std::net::Ipv4Addr;
 
 use crate::access::ADMIN;
 use crate::command::{Effect, Founding, Refounding, Rejection};
-use crate::event::{Action, Subject};
-use crate::state::row::{Row, RowKey};
+use crate::event::{ChangeAction, Subject};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{ClusterIdentity, Context, Meta, NextAuthority, State};
 use crate::{
-    Identifier, JoinToken, Member, NodeId, Object, Record, Settings, Sha256, Timestamp, User,
+    Identifier, JoinToken, Member, NodeId, Object, Settings, Sha256, StoredRecord, Timestamp, User,
 };
 
 impl State {
@@ -22,7 +22,7 @@ impl State {
         }
         self.put(
             RowKey::Cluster,
-            Some(Row::Cluster(ClusterIdentity {
+            Some(StateRow::Cluster(ClusterIdentity {
                 id: founding.cluster_id,
                 ca_pem: founding.ca_pem.clone(),
                 ca_key_sealed: founding.ca_key_sealed.clone(),
@@ -44,8 +44,8 @@ impl State {
             schema: member.max_schema,
             ..self.meta.clone()
         };
-        self.put(RowKey::Meta, Some(Row::Meta(meta)));
-        self.write_member(context, member, Action::Created);
+        self.put(RowKey::Meta, Some(StateRow::Meta(meta)));
+        self.write_member(context, member, ChangeAction::Created);
         self.store_built_in_roles(context);
         for object in [
             Object::Settings(Box::new(Settings::with_roles())),
@@ -111,7 +111,7 @@ impl State {
         context: Context<'_>,
         identity: ClusterIdentity,
     ) -> Result<(), Rejection> {
-        self.put(RowKey::Cluster, Some(Row::Cluster(identity)));
+        self.put(RowKey::Cluster, Some(StateRow::Cluster(identity)));
         for node in self.members.keys().copied().collect::<Vec<_>>() {
             self.remove_member(context, node)?;
         }
@@ -129,7 +129,7 @@ impl State {
             id,
             ..member.clone()
         };
-        self.write_member(context, member, Action::Created);
+        self.write_member(context, member, ChangeAction::Created);
         id
     }
 
@@ -169,7 +169,7 @@ impl State {
         }
         self.check_member_name(member, Some(member.id))?;
         self.check_member_schema(member)?;
-        self.write_member(context, member.clone(), Action::Updated);
+        self.write_member(context, member.clone(), ChangeAction::Updated);
         Ok(Effect::Done)
     }
 
@@ -206,11 +206,11 @@ impl State {
                 .max(self.longest_hold(context.at)),
             ..self.meta.clone()
         };
-        self.put(RowKey::Meta, Some(Row::Meta(meta)));
+        self.put(RowKey::Meta, Some(StateRow::Meta(meta)));
         self.put(RowKey::Member(node), None);
         self.expose_next_ca();
         self.note_raisable(context.at);
-        self.changed(context, Action::Deleted, Subject::Member(member));
+        self.changed(context, ChangeAction::Deleted, Subject::Member(member));
         Ok(Effect::Done)
     }
 
@@ -240,7 +240,7 @@ impl State {
             };
             self.put(
                 RowKey::Identifier(identifier.address),
-                Some(Row::Identifier(identifier)),
+                Some(StateRow::Identifier(identifier)),
             );
         }
     }
@@ -249,13 +249,13 @@ impl State {
         &mut self,
         context: Context<'_>,
         member: Member,
-        action: Action,
+        action: ChangeAction,
     ) {
         self.retire_identifiers(context, member.id, &member.identifiers);
         for address in &member.identifiers {
             self.put(
                 RowKey::Identifier(*address),
-                Some(Row::Identifier(Identifier {
+                Some(StateRow::Identifier(Identifier {
                     address: *address,
                     node: member.id,
                     until: None,
@@ -266,13 +266,13 @@ impl State {
             .members
             .get(&member.id)
             .map_or(context.at, |record| record.created_at);
-        let record = Record {
+        let record = StoredRecord {
             revision: context.revision,
             created_at,
             updated_at: context.at,
             object: member.clone(),
         };
-        self.put(RowKey::Member(member.id), Some(Row::Member(record)));
+        self.put(RowKey::Member(member.id), Some(StateRow::Member(record)));
         self.note_raisable(context.at);
         self.changed(context, action, Subject::Member(member));
     }

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use crate::command::Effect;
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, Meta, State};
-use crate::{Lease, Record, Timestamp};
+use crate::{Lease, StoredRecord, Timestamp};
 
 /// For so long after the time is set back, released addresses are not freed early. What members have said about them
 /// may be in the old time.
@@ -27,17 +27,17 @@ impl State {
         if meta.no_reclaim_until > context.at {
             later(&mut meta.no_reclaim_until);
         }
-        self.put(RowKey::Meta, Some(Row::Meta(meta)));
+        self.put(RowKey::Meta, Some(StateRow::Meta(meta)));
         self.shift_expiries(later);
         let held = self.leases.values().filter(|record| !record.object.free);
         for record in held.cloned().collect::<Vec<_>>() {
             let mut record = Arc::unwrap_or_clone(record);
             ends(&mut record.object).into_iter().for_each(later);
-            self.put_row(Row::Lease(Arc::new(record)));
+            self.put_row(StateRow::Lease(Arc::new(record)));
         }
         for mut power in Vec::from_iter(self.powers().filter(|it| it.turn.is_some()).cloned()) {
             power.turn.iter_mut().for_each(|it| later(&mut it.at));
-            self.put_row(Row::Power(Arc::new(power)));
+            self.put_row(StateRow::Power(Arc::new(power)));
         }
         let waiting = self
             .jobs
@@ -46,7 +46,7 @@ impl State {
             .filter_map(|(_, machine)| self.open_run(*machine));
         for mut run in Vec::from_iter(waiting.cloned()) {
             run.deadline.iter_mut().for_each(later);
-            self.put_row(Row::Run(Arc::new(run)));
+            self.put_row(StateRow::Run(Arc::new(run)));
         }
         Effect::Done
     }
@@ -70,17 +70,22 @@ impl State {
         let since = meta.raisable_since.iter_mut().chain(&mut meta.jumped_at);
         since.chain([&mut meta.no_reclaim_until]).for_each(earlier);
         meta.no_reclaim_until = meta.no_reclaim_until.max(to.plus_secs(NO_RECLAIM_SECS));
-        self.put(RowKey::Meta, Some(Row::Meta(meta)));
+        self.put(RowKey::Meta, Some(StateRow::Meta(meta)));
         self.shift_expiries(earlier);
-        let rows: Vec<Row> = (self.leases.values().cloned().map(Row::Lease))
-            .chain(self.tokens.values().cloned().map(Row::Token))
-            .chain(self.join_tokens.values().cloned().map(Row::JoinToken))
-            .chain(self.identifiers.values().cloned().map(Row::Identifier))
-            .chain(self.installs.values().cloned().map(Row::Install))
-            .chain(self.timelines.values().cloned().map(Row::Timeline))
-            .chain(self.provider_keys.values().cloned().map(Row::ProviderKeys))
+        let rows: Vec<StateRow> = (self.leases.values().cloned().map(StateRow::Lease))
+            .chain(self.tokens.values().cloned().map(StateRow::Token))
+            .chain(self.join_tokens.values().cloned().map(StateRow::JoinToken))
+            .chain(self.identifiers.values().cloned().map(StateRow::Identifier))
+            .chain(self.installs.values().cloned().map(StateRow::Install))
+            .chain(self.timelines.values().cloned().map(StateRow::Timeline))
+            .chain(
+                self.provider_keys
+                    .values()
+                    .cloned()
+                    .map(StateRow::ProviderKeys),
+            )
             .chain(self.remembered.rows())
-            .chain(self.power.rows.values().cloned().map(Row::Power))
+            .chain(self.power.rows.values().cloned().map(StateRow::Power))
             .chain(self.discovery.timed_rows())
             .chain(self.jobs.timed_rows())
             .collect();
@@ -91,7 +96,7 @@ impl State {
         Effect::Done
     }
 
-    fn put_row(&mut self, row: Row) {
+    fn put_row(&mut self, row: StateRow) {
         self.put(row.key(0), Some(row));
     }
 }
@@ -104,10 +109,10 @@ fn ends(lease: &mut Lease) -> [&mut Timestamp; 3] {
     ]
 }
 
-fn times(row: &mut Row) -> Vec<&mut Timestamp> {
+fn times(row: &mut StateRow) -> Vec<&mut Timestamp> {
     match row {
-        Row::Lease(record) => {
-            let Record {
+        StateRow::Lease(record) => {
+            let StoredRecord {
                 created_at,
                 updated_at,
                 object,
@@ -134,13 +139,13 @@ fn times(row: &mut Row) -> Vec<&mut Timestamp> {
             times.extend(came_back_at.as_deref_mut());
             times
         }
-        Row::Token(token) => {
+        StateRow::Token(token) => {
             let uses = token.created_at.iter_mut().chain(&mut token.last_used_at);
             uses.chain([&mut token.expires_at]).collect()
         }
-        Row::JoinToken(token) => vec![&mut token.expires_at],
-        Row::Identifier(identifier) => identifier.until.iter_mut().collect(),
-        Row::Install(install) => {
+        StateRow::JoinToken(token) => vec![&mut token.expires_at],
+        StateRow::Identifier(identifier) => identifier.until.iter_mut().collect(),
+        StateRow::Install(install) => {
             let install = Arc::make_mut(install);
             let served = install
                 .served
@@ -152,7 +157,7 @@ fn times(row: &mut Row) -> Vec<&mut Timestamp> {
                 .chain([&mut install.ordered_at])
                 .collect()
         }
-        Row::Timeline(timeline) => {
+        StateRow::Timeline(timeline) => {
             let timeline = Arc::make_mut(timeline);
             let facts = timeline
                 .facts
@@ -162,7 +167,7 @@ fn times(row: &mut Row) -> Vec<&mut Timestamp> {
                 .chain(timeline.under_way.iter_mut().map(|it| &mut it.progress_at))
                 .collect()
         }
-        Row::Power(power) => {
+        StateRow::Power(power) => {
             let power = Arc::make_mut(power);
             power
                 .turn
@@ -171,12 +176,12 @@ fn times(row: &mut Row) -> Vec<&mut Timestamp> {
                 .chain(&mut power.seen_at)
                 .collect()
         }
-        Row::JobStatus(status) => vec![&mut status.since],
-        Row::Run(run) => {
+        StateRow::JobStatus(status) => vec![&mut status.since],
+        StateRow::Run(run) => {
             let run = Arc::make_mut(run);
             run.deadline.iter_mut().chain([&mut run.since]).collect()
         }
-        Row::Agents(agents) => {
+        StateRow::Agents(agents) => {
             let agents = Arc::make_mut(agents);
             agents
                 .invitation
@@ -185,10 +190,10 @@ fn times(row: &mut Row) -> Vec<&mut Timestamp> {
                 .chain(&mut agents.booted_at)
                 .collect()
         }
-        Row::Discovered(found) => vec![&mut Arc::make_mut(found).seen_at],
-        Row::Tally(tally) => tally.counts.iter_mut().map(|(at, _)| at).collect(),
-        Row::ProviderKeys(keys) => vec![&mut keys.fetched_at],
-        Row::Remembered(remembered) => vec![&mut remembered.at],
+        StateRow::Discovered(found) => vec![&mut Arc::make_mut(found).seen_at],
+        StateRow::Tally(tally) => tally.counts.iter_mut().map(|(at, _)| at).collect(),
+        StateRow::ProviderKeys(keys) => vec![&mut keys.fetched_at],
+        StateRow::Remembered(remembered) => vec![&mut remembered.at],
         _ => Vec::new(),
     }
 }

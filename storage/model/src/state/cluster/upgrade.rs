@@ -4,9 +4,9 @@
 //! only if all members support it. It can never go back.
 
 use crate::command::{Command, Effect, Rejection};
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::schema::{self, Corrupt};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, Meta, State};
 use crate::{Member, Timestamp};
 
@@ -85,9 +85,9 @@ impl State {
             schema: to,
             ..self.meta.clone()
         };
-        self.put(RowKey::Meta, Some(Row::Meta(meta)));
+        self.put(RowKey::Meta, Some(StateRow::Meta(meta)));
         self.note_raisable(context.at);
-        self.changed(context, Action::Updated, Subject::Schema(to));
+        self.changed(context, ChangeAction::Updated, Subject::Schema(to));
         Ok(Effect::Done)
     }
 
@@ -121,7 +121,7 @@ impl State {
                 raisable_since: now,
                 ..self.meta.clone()
             };
-            self.put(RowKey::Meta, Some(Row::Meta(meta)));
+            self.put(RowKey::Meta, Some(StateRow::Meta(meta)));
         }
     }
 }

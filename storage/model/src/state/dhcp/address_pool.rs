@@ -9,7 +9,7 @@ use ipnet::Ipv4Net;
 use super::fixed::{named, named_in};
 use super::offer::Claim;
 use crate::state::indexes::update;
-use crate::{Lease, Mac, Octets, Pool, Record, Reservation, SiteDhcp, Subnet, TextOctets};
+use crate::{Lease, Mac, Octets, Pool, Reservation, SiteDhcp, StoredRecord, Subnet, TextOctets};
 use uuid::Uuid;
 
 /// The number of bits in a word of the bitmap.
@@ -19,7 +19,7 @@ const WORD: u32 = 64;
 #[derive(Clone, Debug, Default)]
 pub(in crate::state) struct Pools {
     /// The networks of all subnets, by network address. They do not overlap.
-    networks: BTreeMap<Ipv4Addr, Network>,
+    networks: BTreeMap<Ipv4Addr, PoolNetwork>,
     /// The networks with the same `shared_network`, by this name.
     shared: BTreeMap<String, BTreeSet<Ipv4Addr>>,
     /// The addresses of routers and servers that are listed in any subnet or in the settings.
@@ -34,7 +34,7 @@ pub(in crate::state) struct Pools {
 }
 
 #[derive(Clone, Debug)]
-struct Network {
+struct PoolNetwork {
     cidr: Ipv4Net,
     subnet: String,
     shared: Option<String>,
@@ -44,7 +44,7 @@ struct Network {
     named: Vec<Ipv4Addr>,
 }
 
-impl Network {
+impl PoolNetwork {
     fn all_pools(&self) -> impl Iterator<Item = &Bitmap> {
         self.pools.iter().flatten()
     }
@@ -208,7 +208,7 @@ impl Pools {
         self.networks
             .values()
             .filter(|network| network.subnet == subnet)
-            .flat_map(Network::all_pools)
+            .flat_map(PoolNetwork::all_pools)
             .fold((0, 0), |(taken, all), map| {
                 (
                     taken + u64::from(map.taken),
@@ -265,7 +265,7 @@ impl Pools {
         &mut self,
         name: &str,
         subnet: Option<&Subnet>,
-        leases: &BTreeMap<Ipv4Addr, Arc<Record<Lease>>>,
+        leases: &BTreeMap<Ipv4Addr, Arc<StoredRecord<Lease>>>,
     ) {
         self.networks.retain(|_, network| network.subnet != name);
         self.index();
@@ -290,7 +290,7 @@ impl Pools {
         }
         self.networks.insert(
             subnet.cidr.network(),
-            Network {
+            PoolNetwork {
                 cidr: subnet.cidr,
                 subnet: name.to_owned(),
                 shared: subnet.shared_network.clone(),
@@ -333,7 +333,7 @@ impl Pools {
     pub fn unreserve(
         &mut self,
         address: Ipv4Addr,
-        leases: &BTreeMap<Ipv4Addr, Arc<Record<Lease>>>,
+        leases: &BTreeMap<Ipv4Addr, Arc<StoredRecord<Lease>>>,
     ) {
         self.reserved.remove(&address);
         self.refresh(address, leases);
@@ -343,7 +343,7 @@ impl Pools {
         &mut self,
         address: Ipv4Addr,
         is_blocked: bool,
-        leases: &BTreeMap<Ipv4Addr, Arc<Record<Lease>>>,
+        leases: &BTreeMap<Ipv4Addr, Arc<StoredRecord<Lease>>>,
     ) {
         update(&mut self.blocked, [address], is_blocked);
         self.refresh(address, leases);
@@ -353,13 +353,17 @@ impl Pools {
         &mut self,
         address: Ipv4Addr,
         is_static: bool,
-        leases: &BTreeMap<Ipv4Addr, Arc<Record<Lease>>>,
+        leases: &BTreeMap<Ipv4Addr, Arc<StoredRecord<Lease>>>,
     ) {
         update(&mut self.statics, [address], is_static);
         self.refresh(address, leases);
     }
 
-    fn refresh(&mut self, address: Ipv4Addr, leases: &BTreeMap<Ipv4Addr, Arc<Record<Lease>>>) {
+    fn refresh(
+        &mut self,
+        address: Ipv4Addr,
+        leases: &BTreeMap<Ipv4Addr, Arc<StoredRecord<Lease>>>,
+    ) {
         let leased = leases
             .get(&address)
             .is_some_and(|record| !record.object.free);
@@ -375,7 +379,7 @@ impl Pools {
         }
     }
 
-    fn network(&self, address: Ipv4Addr) -> Option<&Network> {
+    fn network(&self, address: Ipv4Addr) -> Option<&PoolNetwork> {
         let (_, network) = self.networks.range(..=address).next_back()?;
         network.cidr.contains(&address).then_some(network)
     }
@@ -395,13 +399,13 @@ pub(in crate::state) struct Reservations {
     by_client_id: BTreeMap<Octets, BTreeSet<Ipv4Addr>>,
     by_machine: BTreeMap<Uuid, BTreeSet<Ipv4Addr>>,
     by_uuid: BTreeMap<Uuid, BTreeSet<Ipv4Addr>>,
-    by_place: BTreeMap<Place, BTreeSet<Ipv4Addr>>,
+    by_place: BTreeMap<RelayPort, BTreeSet<Ipv4Addr>>,
     /// Those that have classes of their own.
     with_classes: BTreeSet<Ipv4Addr>,
 }
 
 /// The port of a client: the circuit id and the remote id that a relay adds.
-type Place = (Option<TextOctets>, Option<TextOctets>);
+type RelayPort = (Option<TextOctets>, Option<TextOctets>);
 
 impl Reservations {
     pub fn has_classes(&self) -> bool {
@@ -507,7 +511,7 @@ impl Reservations {
     }
 }
 
-fn place(reservation: &Reservation) -> Option<Place> {
+fn place(reservation: &Reservation) -> Option<RelayPort> {
     let place = (
         reservation.circuit_id.clone(),
         reservation.remote_id.clone(),

@@ -10,10 +10,12 @@ use std::sync::Arc;
 use super::classified::Classified;
 use super::offer::{Grant, Holder};
 use crate::command::{Bind, Command, DhcpClient, Effect, Rejection};
-use crate::event::{Action, Subject};
-use crate::state::row::{Row, RowKey};
+use crate::event::{ChangeAction, Subject};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
-use crate::{ClientKey, Lease, LeaseRule, LeaseState, NodeId, Record, Revision, Subnet, Timestamp};
+use crate::{
+    ClientKey, Lease, LeaseRule, LeaseState, NodeId, Revision, StoredRecord, Subnet, Timestamp,
+};
 
 /// The most leases that one `Expire` or `Reclaim` ends, so that no entry takes long to apply.
 const EXPIRE_MAX: usize = 1000;
@@ -136,8 +138,8 @@ impl State {
             self.give_back(context, other);
         }
         let action = match running {
-            Some(_) => Action::Updated,
-            None => Action::Created,
+            Some(_) => ChangeAction::Updated,
+            None => ChangeAction::Created,
         };
         let created_at = old.as_ref().map_or(at, |record| record.created_at);
         self.write_lease(context, lease.clone(), created_at, action);
@@ -190,7 +192,7 @@ impl State {
         if record.object.free {
             let lease = record.object.clone();
             self.put(RowKey::Lease(address), None);
-            self.changed(context, Action::Deleted, Subject::Lease(lease));
+            self.changed(context, ChangeAction::Deleted, Subject::Lease(lease));
         } else if record.object.state == LeaseState::Bound
             // An import holds the earlier addresses of a client in this way.
             || record.object.state == LeaseState::Expired && record.object.rule == LeaseRule::Imported
@@ -207,7 +209,7 @@ impl State {
                 state: LeaseState::Released,
                 ..record.object.clone()
             };
-            self.write_lease(context, lease, record.created_at, Action::Updated);
+            self.write_lease(context, lease, record.created_at, ChangeAction::Updated);
         }
     }
 
@@ -226,7 +228,7 @@ impl State {
             held_until: record.object.held_until.max(quarantine),
             ..record.object.clone()
         };
-        self.write_lease(context, lease, record.created_at, Action::Updated);
+        self.write_lease(context, lease, record.created_at, ChangeAction::Updated);
         Ok(Effect::Ended(1))
     }
 
@@ -281,7 +283,7 @@ impl State {
             sole_member: false,
         };
         let created_at = old.as_ref().map_or(at, |record| record.created_at);
-        self.write_lease(context, lease, created_at, Action::Updated);
+        self.write_lease(context, lease, created_at, ChangeAction::Updated);
         Ok(Effect::Ended(1))
     }
 
@@ -290,7 +292,7 @@ impl State {
         &self,
         client: &DhcpClient,
         address: Ipv4Addr,
-    ) -> Result<Arc<Record<Lease>>, Rejection> {
+    ) -> Result<Arc<StoredRecord<Lease>>, Rejection> {
         let foreign = Rejection::NotForClient { address };
         let record = self.leases.get(&address).ok_or(foreign.clone())?;
         let bound = record.object.state == LeaseState::Bound;
@@ -316,7 +318,7 @@ impl State {
 
     /// The leases that were released before their end and whose addresses are
     /// not free yet, in the order of their revisions.
-    pub fn returned(&self) -> impl Iterator<Item = &Record<Lease>> {
+    pub fn returned(&self) -> impl Iterator<Item = &StoredRecord<Lease>> {
         let rows = self.leases_released.iter();
         rows.filter_map(|(_, address)| self.leases.get(address).map(|record| &**record))
     }
@@ -333,7 +335,7 @@ impl State {
     pub fn reclaim_of(
         &self,
         applied_by_all: Revision,
-        vouched: impl Fn(&Record<Lease>) -> bool,
+        vouched: impl Fn(&StoredRecord<Lease>) -> bool,
     ) -> Option<Command> {
         if self.no_reclaim_until().is_some() {
             return None;
@@ -400,7 +402,7 @@ impl State {
                 self.put(RowKey::Lease(address), None);
                 self.changed(
                     context,
-                    Action::Deleted,
+                    ChangeAction::Deleted,
                     Subject::Lease(record.object.clone()),
                 );
                 return;
@@ -412,7 +414,7 @@ impl State {
             free: true,
             ..record.object.clone()
         };
-        self.write_lease(context, lease, record.created_at, Action::Updated);
+        self.write_lease(context, lease, record.created_at, ChangeAction::Updated);
     }
 
     pub(in crate::state) fn write_lease(
@@ -420,9 +422,9 @@ impl State {
         context: Context<'_>,
         lease: Lease,
         created_at: Timestamp,
-        action: Action,
+        action: ChangeAction,
     ) {
-        let record = Record {
+        let record = StoredRecord {
             revision: context.revision,
             created_at,
             updated_at: context.at,
@@ -430,7 +432,7 @@ impl State {
         };
         self.put(
             RowKey::Lease(lease.address),
-            Some(Row::Lease(Arc::new(record))),
+            Some(StateRow::Lease(Arc::new(record))),
         );
         self.changed(context, action, Subject::Lease(lease));
     }

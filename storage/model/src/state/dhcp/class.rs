@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use uuid::Uuid;
 
-use super::classified::{Classified, Place};
+use super::classified::{ClassPlace, Classified};
 use crate::command::DhcpClient;
 use crate::state::table::State;
 use crate::{
@@ -63,26 +63,26 @@ impl State {
         }
         let places = client.places_in(subnet, || self.find_classes(client, subnet));
         let classes = places.iter().filter_map(|place| match *place {
-            Place::Reservation(at) => {
+            ClassPlace::Reservation(at) => {
                 let reservation = self.reservation_of(client, subnet)?;
                 Some((None, reservation.classes.get(at)?))
             }
-            Place::Subnet(at) => Some((Some(at), subnet.classes.get(at)?)),
-            Place::Site(at) => Some((None, of_site.get(at)?)),
+            ClassPlace::Subnet(at) => Some((Some(at), subnet.classes.get(at)?)),
+            ClassPlace::Site(at) => Some((None, of_site.get(at)?)),
         });
         classes.collect()
     }
 
     /// Tries the condition of each class.
-    fn find_classes(&self, client: &Classified<'_>, subnet: &Subnet) -> Vec<Place> {
+    fn find_classes(&self, client: &Classified<'_>, subnet: &Subnet) -> Vec<ClassPlace> {
         // Those of the site are decided first, because the others may name them.
-        let of_site = (0..).map(Place::Site).zip(&self.site_dhcp().classes);
-        let of_subnet = (0..).map(Place::Subnet).zip(&subnet.classes);
+        let of_site = (0..).map(ClassPlace::Site).zip(&self.site_dhcp().classes);
+        let of_subnet = (0..).map(ClassPlace::Subnet).zip(&subnet.classes);
         let reservation = self.reservation_of(client, subnet);
         let own = reservation.into_iter().flat_map(|it| &it.classes);
-        let of_reservation = (0..).map(Place::Reservation).zip(own);
+        let of_reservation = (0..).map(ClassPlace::Reservation).zip(own);
         let is_member = |group: &String| reservation.is_some_and(|it| it.groups.contains(group));
-        let mut found: Vec<(Place, &Class)> = Vec::new();
+        let mut found: Vec<(ClassPlace, &Class)> = Vec::new();
         for (place, class) in of_site.chain(of_subnet).chain(of_reservation) {
             let is_in = |name: &String| found.iter().any(|(_, it)| it.name == *name);
             let condition = &class.condition;

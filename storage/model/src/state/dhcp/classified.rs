@@ -9,7 +9,7 @@ use crate::command::DhcpClient;
 
 /// Where a class stands. Places are sorted in the order in which classes count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::state) enum Place {
+pub(in crate::state) enum ClassPlace {
     Reservation(usize),
     Subnet(usize),
     Site(usize),
@@ -17,9 +17,9 @@ pub(in crate::state) enum Place {
 
 /// The classes of a client in one subnet.
 #[derive(Debug)]
-struct Found {
+struct FoundClasses {
     subnet: String,
-    places: Vec<Place>,
+    places: Vec<ClassPlace>,
 }
 
 /// A client whose classes are found when a rule first asks, once for each subnet. Copies share what is found.
@@ -30,7 +30,7 @@ pub struct Classified<'a> {
     client: &'a DhcpClient,
     /// The bootenv that counts in place of the one that its machine has now.
     pub(super) bootenv: Option<&'a str>,
-    found: Rc<RefCell<Vec<Found>>>,
+    found: Rc<RefCell<Vec<FoundClasses>>>,
 }
 
 impl<'a> Classified<'a> {
@@ -59,8 +59,8 @@ impl<'a> Classified<'a> {
     pub(in crate::state) fn places_in(
         &self,
         subnet: &Subnet,
-        find: impl FnOnce() -> Vec<Place>,
-    ) -> Vec<Place> {
+        find: impl FnOnce() -> Vec<ClassPlace>,
+    ) -> Vec<ClassPlace> {
         if let Some(found) = self
             .found
             .borrow()
@@ -70,7 +70,7 @@ impl<'a> Classified<'a> {
             return found.places.clone();
         }
         let places = find();
-        self.found.borrow_mut().push(Found {
+        self.found.borrow_mut().push(FoundClasses {
             subnet: subnet.name.clone(),
             places: places.clone(),
         });

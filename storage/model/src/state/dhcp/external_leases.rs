@@ -8,9 +8,9 @@ use uuid::Uuid;
 
 use crate::command::{Command, Effect};
 use crate::state::boot::timeline::empty;
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
-use crate::{ExternalLease, Mac, Machine, NodeId, Step, SubnetMode};
+use crate::{ExternalLease, Mac, Machine, NodeId, SubnetMode, TimelineStep};
 
 impl State {
     /// Whether an address is in a subnet in proxy mode. Any lease of this cluster there is from an earlier mode.
@@ -76,7 +76,12 @@ impl State {
                 leases.retain(|old| old.mac != lease.mac && macs.contains(&old.mac));
                 leases.push(lease);
             });
-            self.note(context, uuid, Some(node), Step::ExternallyBound { address });
+            self.note(
+                context,
+                uuid,
+                Some(node),
+                TimelineStep::ExternallyBound { address },
+            );
         }
         Effect::Done
     }
@@ -93,7 +98,7 @@ impl State {
         change(&mut timeline.external_leases);
         self.put(
             RowKey::Timeline(machine),
-            Some(Row::Timeline(Arc::new(timeline))),
+            Some(StateRow::Timeline(Arc::new(timeline))),
         );
     }
 }

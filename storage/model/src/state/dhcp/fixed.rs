@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::command::DhcpClient;
 use crate::state::table::State;
-use crate::{Class, Lease, LeaseState, Mac, Member, Record, Reservation, Subnet};
+use crate::{Class, Lease, LeaseState, Mac, Member, Reservation, StoredRecord, Subnet};
 
 /// Why an address is fixed.
 #[derive(Clone, Copy, Debug)]
@@ -149,7 +149,7 @@ impl State {
         client: &DhcpClient,
         subnet: &Subnet,
         address: Ipv4Addr,
-        own: Option<&Arc<Record<Lease>>>,
+        own: Option<&Arc<StoredRecord<Lease>>>,
         reserved: bool,
     ) -> bool {
         // The lease may have ended: a server may have been off for long, or released the address at a restart.

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::netplan::{DeclaredInterface, InterfaceKind};
 use crate::state::table::State;
-use crate::{Mac, Machine, Member, RelayInterface, Step, Subnet6, Timeline};
+use crate::{Mac, Machine, Member, RelayInterface, Subnet6, Timeline, TimelineStep};
 
 /// The most IPv6 addresses that are noted for one machine.
 const ADDRESSES_MAX: usize = 16;
@@ -80,8 +80,12 @@ impl State {
     /// The timeline counts too, because an OS with a static address lets the lease of its firmware expire.
     fn uses_dhcp4(&self, machine: &Machine, timeline: &Timeline) -> bool {
         let mut steps = timeline.facts.iter().map(|fact| &fact.step);
-        steps.any(|step| matches!(step, Step::Bound { .. } | Step::ProxyOffered))
-            || self.leases_on_cards(machine).next().is_some()
+        steps.any(|step| {
+            matches!(
+                step,
+                TimelineStep::Bound { .. } | TimelineStep::ProxyOffered
+            )
+        }) || self.leases_on_cards(machine).next().is_some()
             || self.kept_for(machine).next().is_some()
             || self.external_leases(machine).next().is_some()
     }
@@ -147,7 +151,7 @@ impl State {
     }
 
     /// Notes what a step says about the IPv6 addresses of a machine.
-    pub(in crate::state) fn note_address6(&self, timeline: &mut Timeline, step: &Step) {
+    pub(in crate::state) fn note_address6(&self, timeline: &mut Timeline, step: &TimelineStep) {
         note_confirmation(timeline, step);
         self.note_taken(timeline, step);
         let taken = &timeline.addresses6;
@@ -156,8 +160,8 @@ impl State {
 
     /// Firmware shows where a NIC is plugged in, so its address replaces the others of that NIC. An OS only adds addresses,
     /// because it may use one MAC in several VLANs.
-    fn note_taken(&self, timeline: &mut Timeline, step: &Step) {
-        let (Step::Bound6 { address } | Step::OsBound6 { address }) = *step else {
+    fn note_taken(&self, timeline: &mut Timeline, step: &TimelineStep) {
+        let (TimelineStep::Bound6 { address } | TimelineStep::OsBound6 { address }) = *step else {
             return;
         };
         let (machine, addresses) = (timeline.machine, &mut timeline.addresses6);
@@ -165,7 +169,7 @@ impl State {
             self.machine_at6(*noted)
                 .is_some_and(|owner| owner.uuid == machine)
         });
-        if matches!(step, Step::Bound6 { .. }) {
+        if matches!(step, TimelineStep::Bound6 { .. }) {
             addresses.retain(|noted| Mac::in_address(*noted) != Mac::in_address(address));
             addresses.insert(0, address);
         } else if !addresses.contains(&address) {
@@ -220,19 +224,19 @@ fn is_installing(timeline: &Timeline) -> bool {
 ///
 /// An installer that runs over IPv4 may obey the flag M as iPXE does, and install an OS that does not. So its request
 /// confirms nothing. One that runs over IPv6 uses the address for its files.
-fn note_confirmation(timeline: &mut Timeline, step: &Step) {
+fn note_confirmation(timeline: &mut Timeline, step: &TimelineStep) {
     let is_installing = is_installing(timeline);
     match step {
-        Step::OsBound6 { address } if !is_installing => {
+        TimelineStep::OsBound6 { address } if !is_installing => {
             timeline.unconfirmed6.retain(|noted| noted != address);
         }
-        Step::Used6 { address } => timeline.unconfirmed6.retain(|noted| noted != address),
-        Step::Bound6 { address } | Step::OsBound6 { address }
+        TimelineStep::Used6 { address } => timeline.unconfirmed6.retain(|noted| noted != address),
+        TimelineStep::Bound6 { address } | TimelineStep::OsBound6 { address }
             if !timeline.addresses6.contains(address) =>
         {
             timeline.unconfirmed6.push(*address);
         }
-        Step::Kernel { .. } if is_installing => {
+        TimelineStep::Kernel { .. } if is_installing => {
             timeline.unconfirmed6.clone_from(&timeline.addresses6);
         }
         _ => {}

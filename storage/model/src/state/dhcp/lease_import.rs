@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 use crate::command::{DhcpClient, Effect, OldLease, Traits};
-use crate::event::Action;
+use crate::event::ChangeAction;
 use crate::state::dns::host_names::{first_label, label_of};
 use crate::state::table::{Context, State};
 use crate::{ClientKey, Lease, LeaseRule, LeaseState, NodeId, Subnet, SubnetMode, Timestamp};
@@ -124,7 +124,7 @@ impl State {
     }
 
     /// The leases to write for an old one.
-    fn imported(&self, old: &OldLease, node: NodeId, now: Timestamp) -> Vec<(Lease, Action)> {
+    fn imported(&self, old: &OldLease, node: NodeId, now: Timestamp) -> Vec<(Lease, ChangeAction)> {
         let Ok(candidate) = self.candidate(old, now) else {
             return Vec::new();
         };
@@ -137,7 +137,7 @@ impl State {
                         held_until,
                         ..held.clone()
                     },
-                    Action::Updated,
+                    ChangeAction::Updated,
                 )];
             }
             (Adoption::Changed, Some(held)) if held.rule != LeaseRule::Imported => {
@@ -147,7 +147,7 @@ impl State {
                     named_at: Some(Box::new(now)),
                     ..held.clone()
                 };
-                return vec![(lease, Action::Updated)];
+                return vec![(lease, ChangeAction::Updated)];
             }
             (Adoption::New | Adoption::Changed, _) => {}
             _ => return Vec::new(),
@@ -161,7 +161,7 @@ impl State {
                     state: LeaseState::Expired,
                     ..it.clone()
                 },
-                Action::Updated,
+                ChangeAction::Updated,
             )
         });
         let lease = Lease {
@@ -196,8 +196,8 @@ impl State {
             sole_member: false,
         };
         let action = match held.is_some_and(|it| it.client == lease.client) {
-            true => Action::Updated,
-            false => Action::Created,
+            true => ChangeAction::Updated,
+            false => ChangeAction::Created,
         };
         earlier.chain([(lease, action)]).collect()
     }

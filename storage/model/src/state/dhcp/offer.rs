@@ -10,8 +10,8 @@ use super::classified::Classified;
 use crate::command::{DhcpClient, Rejection};
 use crate::state::table::State;
 use crate::{
-    ClientKey, Lease, LeaseRule, LeaseState, Mac, Machine, Match, Octets, Pool, Record, Subnet,
-    SubnetMode, Timestamp,
+    ClientKey, Lease, LeaseRule, LeaseState, Mac, Machine, Match, Octets, Pool, StoredRecord,
+    Subnet, SubnetMode, Timestamp,
 };
 
 /// The shortest lease that a client can ask for, in seconds. Shorter ones would cause too many writes.
@@ -21,7 +21,7 @@ const ASKED_SECS_MIN: u32 = 60;
 const INFINIBAND_ID_MIN: usize = 9;
 
 /// The subnet of a lease, if the lease is bound.
-fn bound_in(record: &Record<Lease>) -> Option<&str> {
+fn bound_in(record: &StoredRecord<Lease>) -> Option<&str> {
     let lease = &record.object;
     (lease.state == LeaseState::Bound).then_some(lease.subnet.as_str())
 }
@@ -153,8 +153,8 @@ impl State {
     /// Updates the number of bound leases after a lease has changed from `old` to `new`.
     pub(in crate::state) fn count_bound(
         &mut self,
-        old: Option<&Record<Lease>>,
-        new: Option<&Record<Lease>>,
+        old: Option<&StoredRecord<Lease>>,
+        new: Option<&StoredRecord<Lease>>,
     ) {
         let (old, new) = (old.and_then(bound_in), new.and_then(bound_in));
         if old == new {
@@ -229,7 +229,7 @@ impl State {
     pub fn leases_of<'a>(
         &'a self,
         key: &ClientKey,
-    ) -> impl Iterator<Item = &'a Arc<Record<Lease>>> + use<'a> {
+    ) -> impl Iterator<Item = &'a Arc<StoredRecord<Lease>>> + use<'a> {
         let addresses = self.leases_by_client.addresses(key);
         addresses.filter_map(|address| self.leases.get(&address))
     }

@@ -6,7 +6,7 @@ use super::classified::Classified;
 use super::offer::Grant;
 use crate::command::Rejection;
 use crate::state::table::State;
-use crate::{Lease, Record, Subnet, SubnetMode, Timestamp};
+use crate::{Lease, StoredRecord, Subnet, SubnetMode, Timestamp};
 
 /// The reserved address of a client's switch port, which the client cannot get now.
 #[derive(Clone, Copy, Debug)]
@@ -14,7 +14,7 @@ pub struct TakenPort<'a> {
     /// The subnet of the address.
     pub subnet: &'a Subnet,
     /// The lease that is in the way.
-    pub lease: &'a Record<Lease>,
+    pub lease: &'a StoredRecord<Lease>,
     /// Whether the subnet has `port_takeover`, and the lease was granted on the very port of this client.
     pub allows_takeover: bool,
 }

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use crate::command::DhcpClient;
 use crate::state::table::State;
-use crate::{ClientKey, Lease, LeaseState, Mac, Record, Reservation, Timestamp};
+use crate::{ClientKey, Lease, LeaseState, Mac, Reservation, StoredRecord, Timestamp};
 
 impl State {
     /// The leases of a client, also those that have ended, and then those of the other members of its bond.
     pub(super) fn leases_with_bond<'a>(
         &'a self,
         key: &ClientKey,
-    ) -> impl Iterator<Item = &'a Arc<Record<Lease>>> + use<'a> {
+    ) -> impl Iterator<Item = &'a Arc<StoredRecord<Lease>>> + use<'a> {
         let partners = match key {
             ClientKey::Mac(mac) => self.bond_partners(*mac),
             ClientKey::Id(_) => Vec::new(),

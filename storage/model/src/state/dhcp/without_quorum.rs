@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::classified::Classified;
 use super::offer::Grant;
 use crate::command::{DhcpClient, Effect, Rejection};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, Meta, State};
 use crate::{Mac, NodeId, Object, ObjectKind, Reservation, Revision};
 
@@ -162,7 +162,7 @@ impl State {
         };
         self.put(
             RowKey::BlockedAddress(address),
-            Some(Row::BlockedAddress(blocked)),
+            Some(StateRow::BlockedAddress(blocked)),
         );
     }
 
@@ -219,20 +219,22 @@ impl State {
     fn change_meta(&mut self, change: impl FnOnce(&mut Meta)) {
         let mut meta = self.meta.clone();
         change(&mut meta);
-        self.put(RowKey::Meta, Some(Row::Meta(meta)));
+        self.put(RowKey::Meta, Some(StateRow::Meta(meta)));
     }
 
     /// Writes the row into its table and the pools, or deletes it there. Returns the old row.
     pub(in crate::state) fn index_blocked_address(
         &mut self,
         address: Ipv4Addr,
-        row: Option<Row>,
-    ) -> Option<Row> {
+        row: Option<StateRow>,
+    ) -> Option<StateRow> {
         self.pools.set_blocked(address, row.is_some(), &self.leases);
         let old = match row {
-            Some(Row::BlockedAddress(blocked)) => self.blocked_addresses.insert(address, blocked),
+            Some(StateRow::BlockedAddress(blocked)) => {
+                self.blocked_addresses.insert(address, blocked)
+            }
             _ => self.blocked_addresses.remove(&address),
         };
-        old.map(Row::BlockedAddress)
+        old.map(StateRow::BlockedAddress)
     }
 }

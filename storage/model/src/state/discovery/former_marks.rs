@@ -5,7 +5,7 @@
 use crate::command::Rejection;
 use crate::records::HardwareMarks as _;
 use crate::state::table::State;
-use crate::state::{Budget, Row, RowKey};
+use crate::state::{Budget, RowKey, StateRow};
 use crate::{FormerMark, Mac, Machine, Mark, MarkSelection};
 
 /// How many marks one writer may have once the budget is half full: those of about 2,000 servers.
@@ -97,7 +97,7 @@ impl State {
                 removed_by,
                 is_shared,
             };
-            self.put(RowKey::FormerMark(mark), Some(Row::FormerMark(former)));
+            self.put(RowKey::FormerMark(mark), Some(StateRow::FormerMark(former)));
         }
         Ok(())
     }

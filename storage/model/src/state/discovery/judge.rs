@@ -6,13 +6,13 @@ use uuid::Uuid;
 
 use super::DISCOVERY;
 use crate::command::{Actor, JobOrder, PutMode, Rejection};
-use crate::event::Action;
+use crate::event::ChangeAction;
 use crate::state::table::{Context, State};
 use crate::state::{Budget, MachineUse, PAUSED};
 use crate::{
     Command, Discovered, DiscoveryReport, DiscoveryRule, DiskChoice, Expected, INSTALL_DISK,
-    Kind as _, Mac, Machine, Mark, Object, ObjectKind, Reservation, Revision, Timestamp, Work,
-    parse_uuid,
+    KindOfObject as _, Mac, Machine, Mark, Object, ObjectKind, Reservation, Revision, StepWork,
+    Timestamp, parse_uuid,
 };
 
 /// The time that the limit of a rule is for, in seconds.
@@ -297,7 +297,7 @@ impl State {
             plan.refusal()
                 .map_or(Ok(()), |why| Err(of_rule(why.replace("\n ", ""))))?;
             bootenvs.extend(plan.job.steps.into_iter().filter_map(|it| match it.work {
-                Work::Install(bootenv) => Some(bootenv),
+                StepWork::Install(bootenv) => Some(bootenv),
                 _ => None,
             }));
         }
@@ -352,7 +352,7 @@ impl State {
                 let over_limit_of = Some(self.revision_of_rule(rule));
                 self.write_discovered(
                     context,
-                    Action::Updated,
+                    ChangeAction::Updated,
                     Discovered {
                         over_limit_of,
                         ..found

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::records::HardwareMarks as _;
 use crate::state::indexes::update;
-use crate::state::{Row, RowKey};
+use crate::state::{RowKey, StateRow};
 use crate::{Discovered, FormerMark, Inventory, Mac, Machine, Mark, Tally, Timestamp};
 
 #[derive(Clone, Debug, Default)]
@@ -35,16 +35,16 @@ pub(in crate::state) struct DiscoveryTables {
 }
 
 impl DiscoveryTables {
-    pub fn rows(&self) -> impl Iterator<Item = Row> {
+    pub fn rows(&self) -> impl Iterator<Item = StateRow> {
         self.timed_rows()
-            .chain(self.inventories.values().cloned().map(Row::Inventory))
-            .chain(self.former.values().cloned().map(Row::FormerMark))
+            .chain(self.inventories.values().cloned().map(StateRow::Inventory))
+            .chain(self.former.values().cloned().map(StateRow::FormerMark))
     }
 
     /// The rows with times that rules compare with the present.
-    pub fn timed_rows(&self) -> impl Iterator<Item = Row> {
-        let discovered = self.discovered.values().cloned().map(Row::Discovered);
-        discovered.chain(self.tallies.values().cloned().map(Row::Tally))
+    pub fn timed_rows(&self) -> impl Iterator<Item = StateRow> {
+        let discovered = self.discovered.values().cloned().map(StateRow::Discovered);
+        discovered.chain(self.tallies.values().cloned().map(StateRow::Tally))
     }
 
     /// A copy for a rehearsal. It lacks the former marks, so each that a write removes counts as new.
@@ -62,21 +62,23 @@ impl DiscoveryTables {
     }
 
     /// Writes or deletes a row. Returns the old one.
-    pub fn index(&mut self, key: &RowKey, row: Option<Row>) -> Option<Row> {
+    pub fn index(&mut self, key: &RowKey, row: Option<StateRow>) -> Option<StateRow> {
         let old = match key {
-            RowKey::Discovered(mac) => self.discovered.remove(mac).map(Row::Discovered),
-            RowKey::Inventory(machine) => self.inventories.remove(machine).map(Row::Inventory),
-            RowKey::Tally(rule) => self.tallies.remove(rule).map(Row::Tally),
-            RowKey::FormerMark(mark) => self.former.remove(mark).map(Row::FormerMark),
+            RowKey::Discovered(mac) => self.discovered.remove(mac).map(StateRow::Discovered),
+            RowKey::Inventory(machine) => self.inventories.remove(machine).map(StateRow::Inventory),
+            RowKey::Tally(rule) => self.tallies.remove(rule).map(StateRow::Tally),
+            RowKey::FormerMark(mark) => self.former.remove(mark).map(StateRow::FormerMark),
             _ => None,
         };
         self.derive(old.as_ref(), false);
         self.derive(row.as_ref(), true);
         match row {
-            Some(Row::Discovered(it)) => drop(self.discovered.insert(it.sighting.mac, it)),
-            Some(Row::Inventory(it)) => drop(self.inventories.insert(it.machine, it)),
-            Some(Row::Tally(it)) => drop(self.tallies.insert(it.rule.clone(), it)),
-            Some(Row::FormerMark(former)) => drop(self.former.insert(former.mark.clone(), former)),
+            Some(StateRow::Discovered(it)) => drop(self.discovered.insert(it.sighting.mac, it)),
+            Some(StateRow::Inventory(it)) => drop(self.inventories.insert(it.machine, it)),
+            Some(StateRow::Tally(it)) => drop(self.tallies.insert(it.rule.clone(), it)),
+            Some(StateRow::FormerMark(former)) => {
+                drop(self.former.insert(former.mark.clone(), former))
+            }
             _ => {}
         }
         old
@@ -91,9 +93,9 @@ impl DiscoveryTables {
         );
     }
 
-    fn derive(&mut self, row: Option<&Row>, comes: bool) {
+    fn derive(&mut self, row: Option<&StateRow>, comes: bool) {
         match row {
-            Some(Row::Discovered(it)) => {
+            Some(StateRow::Discovered(it)) => {
                 let key = it.sighting.mac;
                 let marks = it.sighting.hardware.marks().filter(|_| it.ignored);
                 update(&mut self.ignored, marks.map(|mark| (mark, key)), comes);
@@ -108,11 +110,11 @@ impl DiscoveryTables {
                     comes,
                 );
             }
-            Some(Row::Inventory(it)) => {
+            Some(StateRow::Inventory(it)) => {
                 let marks = it.sighting.hardware.marks();
                 update(&mut self.marks, marks.map(|mark| (mark, it.machine)), comes);
             }
-            Some(Row::FormerMark(FormerMark {
+            Some(StateRow::FormerMark(FormerMark {
                 removed_by: Some(user),
                 ..
             })) => self.count_removed(user, comes),

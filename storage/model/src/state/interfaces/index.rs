@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::access::{Scope, Target, Verb};
+use crate::access::{AccessTarget, Scope, Verb};
 use crate::netplan::{self, DeclaredNetwork, InterfaceKind, NetworkOmission};
 use crate::state::objects::params::GLOBAL;
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{Machine, MachineClaim, Object, ObjectKind};
 
@@ -116,8 +116,8 @@ impl NetworkIndex {
             .any(|source| !self.is_of_tenant(source))
     }
 
-    pub(in crate::state) fn rows(&self) -> impl Iterator<Item = Row> {
-        self.of_tenants.iter().cloned().map(Row::TenantNetwork)
+    pub(in crate::state) fn rows(&self) -> impl Iterator<Item = StateRow> {
+        self.of_tenants.iter().cloned().map(StateRow::TenantNetwork)
     }
 
     fn addresses(&self, source: &NetworkSource) -> BTreeSet<IpAddr> {
@@ -218,14 +218,14 @@ impl State {
     pub(in crate::state) fn index_tenant_network(
         &mut self,
         source: &NetworkSource,
-        row: Option<Row>,
-    ) -> Option<Row> {
+        row: Option<StateRow>,
+    ) -> Option<StateRow> {
         let existed = match row {
             Some(_) => !self.networks.of_tenants.insert(source.clone()),
             None => self.networks.of_tenants.remove(source),
         };
         self.refresh_pools(self.networks.addresses(source));
-        existed.then(|| Row::TenantNetwork(source.clone()))
+        existed.then(|| StateRow::TenantNetwork(source.clone()))
     }
 
     fn set_network(&mut self, source: &NetworkSource, value: Option<&Value>) {
@@ -336,7 +336,7 @@ impl State {
 
     fn mark_network(&mut self, source: NetworkSource, is_of_tenant: bool) {
         if self.networks.of_tenants.contains(&source) != is_of_tenant {
-            let row = is_of_tenant.then(|| Row::TenantNetwork(source.clone()));
+            let row = is_of_tenant.then(|| StateRow::TenantNetwork(source.clone()));
             self.put(RowKey::TenantNetwork(source), row);
         }
     }
@@ -354,7 +354,7 @@ impl State {
             self.rights_of_actor(user).is_none_or(|rights| {
                 [Scope::MACHINES, ObjectKind::Reservation.into()]
                     .into_iter()
-                    .any(|scope| rights.may(Verb::Write, &Target::all(scope)))
+                    .any(|scope| rights.may(Verb::Write, &AccessTarget::all(scope)))
             })
         })
     }

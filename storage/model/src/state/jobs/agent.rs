@@ -12,7 +12,7 @@ use crate::command::{JobCommand, Rejection};
 use crate::state::table::{Context, State};
 use crate::{
     AgentProcess, Environment, InstallPhase, Job, LOCAL, NextAction, Revision, Run, RunPhase,
-    Start, StepOutcome, Work,
+    Start, StepOutcome, StepWork,
 };
 
 /// How long after the time-out of a script its result may still be on its way, in seconds.
@@ -69,7 +69,10 @@ impl State {
         let is_on_disk = self
             .machine_with_uuid(run.worker())
             .is_some_and(|it| it.bootenv == LOCAL);
-        let leaves_memory = matches!(job.work(run.step), Some(Work::Boot(_) | Work::Install(_)));
+        let leaves_memory = matches!(
+            job.work(run.step),
+            Some(StepWork::Boot(_) | StepWork::Install(_))
+        );
         let is_in_memory = by.environment == Environment::Memory || by.is_diskless;
         if is_in_memory && is_on_disk && !leaves_memory {
             return AgentAction::Wait;
@@ -155,7 +158,7 @@ impl State {
     /// An install that has begun needs no restart, and an agent that calls then is not that of the new system.
     fn may_start(&self, job: &Job, run: &Run) -> bool {
         self.lets_steps_begin(job.id)
-            && (!matches!(job.work(run.step), Some(Work::Install(_)))
+            && (!matches!(job.work(run.step), Some(StepWork::Install(_)))
                 || self
                     .active_install(run.machine)
                     .is_some_and(|it| it.phase == InstallPhase::Armed))
@@ -172,12 +175,12 @@ impl State {
         match (work, run.after_reboot) {
             (_, Some(sequel)) if has_rebooted => Sign::Rebooted(sequel),
             (_, Some(_)) => Sign::Nothing,
-            (Work::Reboot, _) if has_rebooted => Sign::Done("it is back"),
-            (Work::Boot(bootenv), _) if run.order.is_some() && self.has_booted(run, bootenv, by) => Sign::Done("it is up"),
-            (Work::Boot(_) | Work::Install(_), _) if has_rebooted && is_open => {
+            (StepWork::Reboot, _) if has_rebooted => Sign::Done("it is back"),
+            (StepWork::Boot(bootenv), _) if run.order.is_some() && self.has_booted(run, bootenv, by) => Sign::Done("it is up"),
+            (StepWork::Boot(_) | StepWork::Install(_), _) if has_rebooted && is_open => {
                 Sign::Failed("the machine has come back in another system; put the network first in its boot order".to_owned())
             }
-            (Work::Task(_), _) if is_open => match (run.start, job.task(run.step)) {
+            (StepWork::Task(_), _) if is_open => match (run.start, job.task(run.step)) {
                 (Some(_), _) if has_rebooted => Sign::Lost("the machine has restarted while the script ran"),
                 (Some(start), _) if start.by != *by => Sign::Lost("the agent knows nothing of the script"),
                 (None, Some(task)) if task.runs_in.is_some_and(|it| it != by.environment) => Sign::Failed(task.is_misplaced()),
@@ -213,7 +216,10 @@ impl State {
             return;
         };
         let restarts = run.after_reboot.is_some()
-            || matches!(job.work(run.step), Some(Work::Reboot | Work::Boot(_)));
+            || matches!(
+                job.work(run.step),
+                Some(StepWork::Reboot | StepWork::Boot(_))
+            );
         if restarts && run.phase == RunPhase::Running {
             self.fail_step(context, &job, run, why);
             self.settle_job(context, &job);
@@ -258,7 +264,7 @@ impl State {
 
     /// Fails a step. If it is an install, the machine must not be erased at some later restart.
     pub(super) fn fail_and_disarm(&mut self, context: Context<'_>, job: &Job, run: Run, why: &str) {
-        let is_install = matches!(job.work(run.step), Some(Work::Install(_)));
+        let is_install = matches!(job.work(run.step), Some(StepWork::Install(_)));
         let machine = run.machine;
         let order = run.order;
         self.fail_step(context, job, run, why);

@@ -5,10 +5,10 @@ use uuid::Uuid;
 use super::variables::Variables;
 use crate::expression::When;
 use crate::state::table::{Context, State};
-use crate::{Block, Choice, Job, Run, RunPhase, StepOutcome};
+use crate::{Block, ChosenMachine, Job, Run, RunPhase, StepOutcome};
 
 /// What a machine does at a step that it comes to.
-pub(super) enum Entry {
+pub(super) enum StepEntry {
     /// It leaves out all steps before this one.
     Skips { until: usize },
     /// It begins the step. If it was chosen just now and does not answer, another machine may be chosen.
@@ -17,7 +17,7 @@ pub(super) enum Entry {
 
 impl State {
     /// The machine that does the steps of a block with `one`.
-    pub(super) fn choice(&self, job: u64, block: usize) -> Option<Choice> {
+    pub(super) fn choice(&self, job: u64, block: usize) -> Option<ChosenMachine> {
         let (_, status) = self.job(job)?;
         status.chosen.iter().find(|it| it.block == block).copied()
     }
@@ -48,14 +48,14 @@ impl State {
         context: Context<'_>,
         job: &Job,
         run: &mut Run,
-    ) -> Result<Entry, String> {
+    ) -> Result<StepEntry, String> {
         let around = Vec::from_iter(job.blocks_of(run.step));
         for (number, block) in &around {
             if self
                 .choice(job.id, *number)
                 .is_some_and(|it| it.machine != run.machine)
             {
-                return Ok(Entry::Skips { until: block.until });
+                return Ok(StepEntry::Skips { until: block.until });
             }
         }
         for (number, block) in &around {
@@ -63,14 +63,14 @@ impl State {
                 let when = block.when.as_deref().unwrap_or_default();
                 let why = format!("its condition is false: {when}");
                 run.note(context, StepOutcome::Skipped, &why, None);
-                return Ok(Entry::Skips { until: block.until });
+                return Ok(StepEntry::Skips { until: block.until });
             }
             run.entered.insert(*number);
         }
         let mut may_pass_on = false;
         for (number, block) in around.into_iter().filter(|(_, it)| it.one) {
             if self.choice(job.id, number).is_none() {
-                let choice = Choice {
+                let choice = ChosenMachine {
                     block: number,
                     machine: run.machine,
                     is_done: false,
@@ -80,7 +80,7 @@ impl State {
                     self.has_other_candidates(job, run) && !self.continues(job, run, block);
             }
         }
-        Ok(Entry::Begins { may_pass_on })
+        Ok(StepEntry::Begins { may_pass_on })
     }
 
     fn holds(&self, job: &Job, run: &Run, block: &Block) -> Result<bool, String> {
@@ -128,7 +128,7 @@ impl State {
 
     /// Lets other machines do the blocks that a machine was chosen for and has not finished.
     pub(super) fn give_up_choices(&mut self, job: u64, machine: Uuid) {
-        let stays = |it: &Choice| it.is_done || it.machine != machine;
+        let stays = |it: &ChosenMachine| it.is_done || it.machine != machine;
         self.change_status(job, |status| status.chosen.retain(stays));
     }
 
@@ -139,7 +139,7 @@ impl State {
             .failure
             .as_ref()
             .is_some_and(|it| it.phase == RunPhase::Failed);
-        let stays = |choice: &mut Choice| {
+        let stays = |choice: &mut ChosenMachine| {
             let own = job
                 .blocks
                 .get(choice.block)

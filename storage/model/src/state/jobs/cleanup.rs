@@ -1,7 +1,7 @@
 //! `always`: the steps that a machine does after a failure or a cancel, before it has failed or leaves its job.
 
 use crate::state::table::{Context, State};
-use crate::{Block, Failure, Job, Run, RunPhase, StepOutcome, StepResult};
+use crate::{Block, Job, Run, RunFailure, RunPhase, StepOutcome, StepResult};
 
 impl State {
     pub(super) fn is_cancelled(&self, job: u64) -> bool {
@@ -39,7 +39,7 @@ impl State {
     /// What a machine does on its way to this phase. None if it has no step of `always` to do.
     ///
     /// One that has failed keeps its place, and a person may retry it. So it cleans up only within its group.
-    pub(super) fn failure_of(&self, job: &Job, run: &Run, phase: RunPhase) -> Option<Failure> {
+    pub(super) fn failure_of(&self, job: &Job, run: &Run, phase: RunPhase) -> Option<RunFailure> {
         let group = self.job(job.id).map(|(_, status)| status.group);
         let is_due = |(number, block): &(usize, &Block)| match job.has_groups_in(block) {
             true => phase != RunPhase::Failed && job.group_of(block.from) <= group,
@@ -54,7 +54,7 @@ impl State {
         let is_in_always = |block: &Block| block.always.is_some_and(|always| run.step >= always);
         // The `always` of a nested workflow is a part of each workflow around it.
         let cleans_up_inside = around.iter().any(|(_, block)| is_in_always(block));
-        let mut failure: Option<Failure> = None;
+        let mut failure: Option<RunFailure> = None;
         for (number, block) in around {
             // After a failure in `always` itself, a person may retry that very step.
             let is_retried = phase == RunPhase::Failed && is_in_always(block) && failure.is_none();
@@ -66,7 +66,7 @@ impl State {
                 run.entered.contains(&number) || is_in_always(block) || cleans_up_inside;
             let is_its =
                 |step: &usize| job.is_step_of(run, *step) && (has_begun || job.is_one(*step));
-            let outermost = failure.get_or_insert_with(|| Failure {
+            let outermost = failure.get_or_insert_with(|| RunFailure {
                 step: run.failure.as_ref().map_or(run.step, |it| it.step),
                 phase,
                 cleanup: Vec::new(),

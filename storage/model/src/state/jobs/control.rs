@@ -11,7 +11,7 @@ use crate::command::{Rejection, Steering};
 use crate::state::PAUSED;
 use crate::state::access::lost_rights::can_lose_rights;
 use crate::state::table::{Context, State};
-use crate::{Job, JobPhase, Run, RunPhase, StepOutcome, Work};
+use crate::{Job, JobPhase, Run, RunPhase, StepOutcome, StepWork};
 
 impl Steering {
     /// Whether it can be said about a machine in this phase.
@@ -227,7 +227,8 @@ impl State {
         let is_at_one = failure
             .as_ref()
             .is_some_and(|it| it.cleanup.contains(&run.step));
-        let is_rebooting = run.after_reboot.is_some() || job.work(run.step) == Some(&Work::Reboot);
+        let is_rebooting =
+            run.after_reboot.is_some() || job.work(run.step) == Some(&StepWork::Reboot);
         let is_unstoppable = self.may_flash(run.machine)
             || is_rebooting
             || job.task(run.step).is_some_and(|it| it.unstoppable);

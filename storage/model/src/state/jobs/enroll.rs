@@ -5,10 +5,10 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use crate::command::{Admission, Rejection};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
-    AgentHost, Agents, Credential, InstallPhase, Machine, Revision, Sha256, Step, Timestamp,
+    AgentHost, Agents, Credential, InstallPhase, Machine, Revision, Sha256, TimelineStep, Timestamp,
 };
 
 /// The param that gives an installed system the agent.
@@ -53,7 +53,7 @@ impl State {
                     .filter(|it| !self.is_own_os(it));
                 let mut facts = self.timeline(machine).into_iter().flat_map(|it| &it.facts);
                 facts.any(|fact| {
-                    matches!(&fact.step, Step::Script { boots, attempt: None, .. } if Some(boots) == bootenv)
+                    matches!(&fact.step, TimelineStep::Script { boots, attempt: None, .. } if Some(boots) == bootenv)
                         && agents.booted_at < fact.until.or(Some(fact.at))
 && now < fact.until.unwrap_or(fact.at).plus_secs(Agents::TOKEN_SECS)
                 })
@@ -250,7 +250,7 @@ impl State {
     fn put_agents(&mut self, agents: Agents) {
         self.put(
             RowKey::Agents(agents.machine),
-            Some(Row::Agents(Arc::new(agents))),
+            Some(StateRow::Agents(Arc::new(agents))),
         );
     }
 }

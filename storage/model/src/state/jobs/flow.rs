@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::blocks::Entry;
+use super::blocks::StepEntry;
 use super::plan::BOOT_SECS;
 use crate::state::DISCOVERY;
 use crate::state::table::{Context, State};
-use crate::{Job, Log, Run, RunPhase, StepOutcome, StepResult, Work};
+use crate::{Job, Run, RunPhase, ScriptLog, StepOutcome, StepResult, StepWork};
 
 /// How long an agent that should be running may take to ask for its step, in seconds.
 pub(super) const AGENT_SECS: u32 = 180;
@@ -30,7 +30,7 @@ impl Run {
         context: Context<'_>,
         outcome: StepOutcome,
         message: &str,
-        log: Option<Log>,
+        log: Option<ScriptLog>,
     ) {
         if self.results.len() >= RESULTS_MAX {
             self.results.remove(0);
@@ -117,8 +117,10 @@ impl State {
             return self.set_phase(context, run, RunPhase::Waiting, None);
         }
         let may_pass_on = match self.enter_blocks(context, job, &mut run) {
-            Ok(Entry::Skips { until }) => return self.advance_run_from(context, job, run, until),
-            Ok(Entry::Begins { may_pass_on }) => may_pass_on,
+            Ok(StepEntry::Skips { until }) => {
+                return self.advance_run_from(context, job, run, until);
+            }
+            Ok(StepEntry::Begins { may_pass_on }) => may_pass_on,
             Err(why) => return self.fail_step(context, job, run, &why),
         };
         if run.delegates.contains_key(&run.step) {
@@ -126,14 +128,16 @@ impl State {
         }
         let timeout = job.steps.get(run.step).map(|it| it.timeout_secs);
         let (phase, secs) = match job.work(run.step) {
-            Some(Work::Approve(_)) => (RunPhase::Asking, None),
-            Some(Work::Task(_) | Work::Reboot) => match self.is_up(job, &run) {
+            Some(StepWork::Approve(_)) => (RunPhase::Asking, None),
+            Some(StepWork::Task(_) | StepWork::Reboot) => match self.is_up(job, &run) {
                 true if may_pass_on => (RunPhase::Ready, Some(PASS_ON_SECS)),
                 true => (RunPhase::Ready, Some(AGENT_SECS)),
                 false => (RunPhase::Ready, Some(BOOT_SECS)),
             },
             // These wait for a restart, which the agent does if it calls.
-            Some(Work::Install(_) | Work::Boot(_)) if !job.power => (RunPhase::Ready, timeout),
+            Some(StepWork::Install(_) | StepWork::Boot(_)) if !job.power => {
+                (RunPhase::Ready, timeout)
+            }
             _ => (RunPhase::Running, timeout),
         };
         // Orders are given in the name of the job's user, and not of the machine that has freed the place.
@@ -155,10 +159,9 @@ impl State {
     fn is_up(&self, job: &Job, run: &Run) -> bool {
         let says_nothing = |result: &StepResult| {
             result.outcome == StepOutcome::Skipped
-                || job
-                    .steps
-                    .get(result.step)
-                    .is_some_and(|it| it.delegate.is_some() || matches!(it.work, Work::Approve(_)))
+                || job.steps.get(result.step).is_some_and(|it| {
+                    it.delegate.is_some() || matches!(it.work, StepWork::Approve(_))
+                })
         };
         let mut newest_first = run.results.iter().rev();
         let last = newest_first.find(|it| !says_nothing(it));
@@ -234,12 +237,12 @@ impl State {
         mut run: Run,
         outcome: StepOutcome,
         why: &str,
-        log: Option<Log>,
+        log: Option<ScriptLog>,
     ) {
         // A script, an installer or a flash may still be at work, so only a person gives those up.
         let may_be_at_work = matches!(
             job.work(run.step),
-            Some(Work::Task(_) | Work::Install(_) | Work::Firmware(_))
+            Some(StepWork::Task(_) | StepWork::Install(_) | StepWork::Firmware(_))
         );
         let outcome = match job.is_independent && !may_be_at_work {
             true => StepOutcome::Failed,
@@ -310,15 +313,15 @@ impl State {
             _ if run.phase == RunPhase::Ready && run.order.is_none() => {
                 (StepOutcome::Failed, format!("{agent} has not called"))
             }
-            Some(Work::Task(_)) if run.after_reboot.is_none() => (
+            Some(StepWork::Task(_)) if run.after_reboot.is_none() => (
                 StepOutcome::Interrupted,
                 format!("{agent} has sent no result"),
             ),
-            Some(work) if work.is_power_action() || matches!(work, Work::Install(_)) => (
+            Some(work) if work.is_power_action() || matches!(work, StepWork::Install(_)) => (
                 StepOutcome::Interrupted,
                 "the order has not ended".to_owned(),
             ),
-            Some(Work::Boot(bootenv)) if bootenv == DISCOVERY => {
+            Some(StepWork::Boot(bootenv)) if bootenv == DISCOVERY => {
                 let why = format!(
                     "the machine has not reported its hardware for {minutes} min; check PXE with `muster machines bmc check {}`, and that its subnet has `discovery: true`",
                     run.name

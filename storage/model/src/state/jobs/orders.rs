@@ -7,7 +7,7 @@ use crate::state::DISCOVERY;
 use crate::state::table::{Context, State};
 use crate::{
     BmcChange, Bootenv, InstallPhase, Job, LOCAL, Machine, PoolPhase, PowerPhase, Run, RunPhase,
-    StepOutcome, Work,
+    StepOutcome, StepWork,
 };
 
 impl State {
@@ -34,7 +34,7 @@ impl State {
         };
         let mut steps = job.steps_of(run);
         steps.any(|(number, step)| {
-            matches!(&step.work, Work::Boot(bootenv) if *bootenv == machine.bootenv)
+            matches!(&step.work, StepWork::Boot(bootenv) if *bootenv == machine.bootenv)
                 && has_begun(number)
         })
     }
@@ -88,34 +88,34 @@ impl State {
         }
         if matches!(
             job.work(run.step),
-            Some(Work::Task(_) | Work::Reboot | Work::Approve(_))
+            Some(StepWork::Task(_) | StepWork::Reboot | StepWork::Approve(_))
         ) {
             return Ok(false);
         }
         // The row must no longer wait for the order of the step before.
         self.put_run(run.clone());
         let action = match job.work(run.step) {
-            Some(Work::Power(action)) => Some(*action),
-            Some(Work::Bios) => {
+            Some(StepWork::Power(action)) => Some(*action),
+            Some(StepWork::Bios) => {
                 let wanted = self.wanted_bios(self.named_machine(run.machine)?)?;
                 self.order_change(context, run.machine, BmcChange::Bios(wanted), None)?;
                 None
             }
-            Some(Work::Firmware(update)) => {
+            Some(StepWork::Firmware(update)) => {
                 let change = BmcChange::Firmware(update.as_ref().clone());
                 self.order_change(context, run.machine, change, None)?;
                 None
             }
-            Some(Work::BmcPassword) => {
+            Some(StepWork::BmcPassword) => {
                 self.order_change(context, run.machine, BmcChange::OwnPassword, None)?;
                 None
             }
-            Some(Work::Raid) => {
+            Some(StepWork::Raid) => {
                 let change = self.raid_change(self.named_machine(run.machine)?, false)?;
                 self.order_change(context, run.machine, BmcChange::Raid(change), None)?;
                 None
             }
-            Some(Work::Install(bootenv)) => {
+            Some(StepWork::Install(bootenv)) => {
                 // One that a person has left open while the step was stuck.
                 if self.active_install(run.machine).is_some() {
                     self.cancel_install(context, run.machine)?;
@@ -123,7 +123,7 @@ impl State {
                 self.arm_install(context, run.machine, bootenv, None)?;
                 job.power_action(run.step)
             }
-            Some(Work::Boot(bootenv)) => {
+            Some(StepWork::Boot(bootenv)) => {
                 self.remember_bootenv(run);
                 self.set_bootenv(context, run.machine, bootenv);
                 job.power_action(run.step)
@@ -165,7 +165,7 @@ impl State {
             (Some(work), _, Some((PowerPhase::Done, why))) if work.is_power_action() => {
                 (StepOutcome::Done, why)
             }
-            (Some(Work::Boot(bootenv)), ..)
+            (Some(StepWork::Boot(bootenv)), ..)
                 if bootenv == DISCOVERY && self.has_reported_for(&run) =>
             {
                 (StepOutcome::Done, "it has reported its hardware".to_owned())
@@ -179,10 +179,10 @@ impl State {
             }
             (_, Some((_, why)), _) => (StepOutcome::Failed, why),
             // The install is still ordered, and begins if somebody restarts the machine.
-            (Some(Work::Install(_)), _, Some((PowerPhase::Failed, why)))
+            (Some(StepWork::Install(_)), _, Some((PowerPhase::Failed, why)))
             | (_, _, Some((PowerPhase::Unknown, why))) => (StepOutcome::Interrupted, why),
             (Some(work), _, Some((PowerPhase::Failed | PowerPhase::Cancelled, why)))
-                if work.is_power_action() || matches!(work, Work::Boot(_)) =>
+                if work.is_power_action() || matches!(work, StepWork::Boot(_)) =>
             {
                 (StepOutcome::Failed, why)
             }
@@ -218,7 +218,7 @@ impl State {
             self.put_run(run.clone());
         }
         // After a restore the step no longer knows its order, but a machine in a job has no other install.
-        if matches!(job.work(run.step), Some(Work::Install(_))) {
+        if matches!(job.work(run.step), Some(StepWork::Install(_))) {
             let _ = self.cancel_install(context, run.machine);
         }
         if self
@@ -232,7 +232,7 @@ impl State {
 
     /// Gives a machine back the bootenv that it had before its step `boot`, unless somebody has chosen a third.
     pub(super) fn restore_bootenv(&mut self, context: Context<'_>, job: &Job, run: &mut Run) {
-        let (Some(former), Some(Work::Boot(ordered))) =
+        let (Some(former), Some(StepWork::Boot(ordered))) =
             (run.former_bootenv.take(), job.work(run.step))
         else {
             return;

@@ -28,7 +28,7 @@ pub(in crate::state) const ERASE_DISKS: &str = "erase-disks";
 
 /// A job that is not stored yet.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Plan {
+pub struct JobPlan {
     /// The job.
     pub job: Job,
     /// Its machines, in the order of their names.
@@ -46,11 +46,11 @@ pub struct Plan {
 }
 
 /// A machine of a job, with what it is made of.
-type Member<'a> = (&'a Machine, Option<&'a Hardware>);
+type JobMember<'a> = (&'a Machine, Option<&'a Hardware>);
 
 impl State {
     /// What an order would become now.
-    pub fn plan(&self, order: &JobOrder, by: &Actor, at: Timestamp) -> Plan {
+    pub fn plan(&self, order: &JobOrder, by: &Actor, at: Timestamp) -> JobPlan {
         let found = order.machines.iter().filter_map(|uuid| {
             Some((
                 self.machine_with_uuid(*uuid)?,
@@ -72,8 +72,8 @@ impl State {
         &self,
         order: &JobOrder,
         (by, at): (&Actor, Timestamp),
-        machines: Vec<Member<'_>>,
-    ) -> Plan {
+        machines: Vec<JobMember<'_>>,
+    ) -> JobPlan {
         let workflow = self
             .get::<Workflow>(&order.name)
             .filter(|_| order.task.is_none());
@@ -101,7 +101,7 @@ impl State {
             skipped: order.skipped.clone(),
             schema: Some(self.schema()),
         };
-        let mut plan = Plan {
+        let mut plan = JobPlan {
             job,
             runs: Vec::new(),
             workflows: BTreeSet::new(),
@@ -134,7 +134,7 @@ impl State {
     }
 }
 
-impl Plan {
+impl JobPlan {
     fn refuse(&mut self, why: impl Into<String>) {
         self.obstacles.entry(why.into()).or_default();
     }
@@ -165,7 +165,7 @@ impl Plan {
 
     /// A report or a param can change the disks while a person reads the question.
     fn check_disks(&mut self, agreed: &BTreeMap<String, Vec<String>>) {
-        let Plan {
+        let JobPlan {
             runs, obstacles, ..
         } = self;
         let has_changed = |run: &&Run| agreed.get(&run.name).is_some_and(|it| *it != run.disks);

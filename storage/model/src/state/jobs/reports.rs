@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::flow::one_line;
 use crate::command::{PutMode, Rejection, StepReport};
 use crate::state::budgets::{Budget, row_cost};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
     Job, NextAction, Object, Output, ParamsMut, Profile, Revision, Run, RunPhase, StepOutcome,
@@ -145,7 +145,7 @@ impl State {
         self.keep_params(context, job, run, report)?;
         for output in outputs {
             let key = RowKey::Output(output.job, output.machine, output.name.clone());
-            self.put(key, Some(Row::Output(Arc::new(output))));
+            self.put(key, Some(StateRow::Output(Arc::new(output))));
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::state::table::{Context, State};
 use crate::stored_texts::IN_CLEANUP;
 use crate::{Alert, AlertKind, Job, JobPhase, NodeId, Run, RunPhase, StepOutcome};
@@ -157,7 +157,7 @@ impl State {
             node: NodeId::default(),
             trouble: AlertKind::JobPaused { job, machine, why },
         };
-        self.changed(context, Action::Created, Subject::Alert(alert));
+        self.changed(context, ChangeAction::Created, Subject::Alert(alert));
     }
 
     /// Pauses a job that nobody has asked to pause, until somebody resumes it. Says so, once.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::command::ResealedJobSecret;
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::State;
 use crate::{Job, Output, OutputValue, Sealed, Sha256};
 
@@ -78,7 +78,7 @@ impl State {
             if let Some(job) = job.filter(|job| job.sealed.get(&name).is_some_and(is_unchanged)) {
                 let mut job = Job::clone(job);
                 job.sealed.insert(name, secret.sealed.clone());
-                self.put(RowKey::Job(job.id), Some(Row::Job(Arc::new(job))));
+                self.put(RowKey::Job(job.id), Some(StateRow::Job(Arc::new(job))));
             }
             return;
         };
@@ -91,7 +91,7 @@ impl State {
                 ..Output::clone(output)
             };
             let key = RowKey::Output(secret.job, machine, name);
-            self.put(key, Some(Row::Output(Arc::new(output))));
+            self.put(key, Some(StateRow::Output(Arc::new(output))));
         }
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use crate::state::indexes::update;
-use crate::state::{Row, RowKey};
+use crate::state::{RowKey, StateRow};
 use crate::{Agents, Job, JobStatus, Output, Revision, Run, RunPhase, Sha256, Timestamp};
 
 static NOBODY: BTreeSet<Uuid> = BTreeSet::new();
@@ -42,50 +42,52 @@ pub(in crate::state) struct JobTables {
 }
 
 impl JobTables {
-    pub fn rows(&self) -> impl Iterator<Item = Row> + '_ {
-        (self.jobs.values().cloned().map(Row::Job))
-            .chain(self.outputs.values().cloned().map(Row::Output))
+    pub fn rows(&self) -> impl Iterator<Item = StateRow> + '_ {
+        (self.jobs.values().cloned().map(StateRow::Job))
+            .chain(self.outputs.values().cloned().map(StateRow::Output))
             .chain(self.timed_rows())
     }
 
     /// The rows with times that rules compare with the present.
-    pub fn timed_rows(&self) -> impl Iterator<Item = Row> + '_ {
-        (self.statuses.values().cloned().map(Row::JobStatus))
-            .chain(self.runs.values().cloned().map(Row::Run))
-            .chain(self.agents.values().cloned().map(Row::Agents))
+    pub fn timed_rows(&self) -> impl Iterator<Item = StateRow> + '_ {
+        (self.statuses.values().cloned().map(StateRow::JobStatus))
+            .chain(self.runs.values().cloned().map(StateRow::Run))
+            .chain(self.agents.values().cloned().map(StateRow::Agents))
     }
 
     /// Writes or deletes one of its rows. Returns the old row.
-    pub fn index(&mut self, key: &RowKey, row: Option<Row>) -> Option<Row> {
+    pub fn index(&mut self, key: &RowKey, row: Option<StateRow>) -> Option<StateRow> {
         match (key, row) {
-            (RowKey::Job(id), Some(Row::Job(it))) => self.jobs.insert(*id, it).map(Row::Job),
-            (RowKey::Job(id), _) => self.jobs.remove(id).map(Row::Job),
-            (RowKey::JobStatus(id), Some(Row::JobStatus(it))) => {
-                self.statuses.insert(*id, it).map(Row::JobStatus)
+            (RowKey::Job(id), Some(StateRow::Job(it))) => {
+                self.jobs.insert(*id, it).map(StateRow::Job)
             }
-            (RowKey::JobStatus(id), _) => self.statuses.remove(id).map(Row::JobStatus),
-            (RowKey::Agents(machine), Some(Row::Agents(it))) => {
-                self.agents.insert(*machine, it).map(Row::Agents)
+            (RowKey::Job(id), _) => self.jobs.remove(id).map(StateRow::Job),
+            (RowKey::JobStatus(id), Some(StateRow::JobStatus(it))) => {
+                self.statuses.insert(*id, it).map(StateRow::JobStatus)
             }
-            (RowKey::Agents(machine), _) => self.agents.remove(machine).map(Row::Agents),
+            (RowKey::JobStatus(id), _) => self.statuses.remove(id).map(StateRow::JobStatus),
+            (RowKey::Agents(machine), Some(StateRow::Agents(it))) => {
+                self.agents.insert(*machine, it).map(StateRow::Agents)
+            }
+            (RowKey::Agents(machine), _) => self.agents.remove(machine).map(StateRow::Agents),
             (RowKey::Output(job, machine, name), row) => {
                 let key = (*job, *machine, name.clone());
                 match row {
-                    Some(Row::Output(it)) => self.outputs.insert(key, it),
+                    Some(StateRow::Output(it)) => self.outputs.insert(key, it),
                     _ => self.outputs.remove(&key),
                 }
-                .map(Row::Output)
+                .map(StateRow::Output)
             }
             (RowKey::Run(job, machine), row) => {
                 let old = self.runs.remove(&(*job, *machine));
                 if let Some(old) = &old {
                     self.count(old, false);
                 }
-                if let Some(Row::Run(new)) = row {
+                if let Some(StateRow::Run(new)) = row {
                     self.count(&new, true);
                     self.runs.insert((*job, *machine), new);
                 }
-                old.map(Row::Run)
+                old.map(StateRow::Run)
             }
             _ => None,
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::expression::{self, Known, Variable, When};
+use crate::expression::{self, KnownVariable, Variable, When};
 use crate::state::State;
 use crate::{Block, Job, LOCAL, Machine, Output, OutputValue, PowerAction, Run};
 
@@ -75,18 +75,20 @@ impl<'a> Variables<'a> {
         expression::fill_in(text, &|it| self.get(it))
     }
 
-    fn get(&self, variable: &Variable) -> Known {
+    fn get(&self, variable: &Variable) -> KnownVariable {
         let label = |name| self.machine.labels.get(name);
         match variable {
             Variable::Param(name) => self.param(name),
             Variable::Output(name) => self.output(name),
-            Variable::Label(name) => label(name).map_or(Known::Undefined, |it| Known::text(it)),
-            Variable::MachineName => Known::text(&self.machine.name),
-            Variable::HasAgent => Known::Value(self.state.has_agent(self.machine).into()),
-            Variable::HasController => Known::Value(self.has_controller().into()),
-            Variable::HasOs => Known::Value(self.state.has_os(self.machine.uuid).into()),
+            Variable::Label(name) => {
+                label(name).map_or(KnownVariable::Undefined, |it| KnownVariable::text(it))
+            }
+            Variable::MachineName => KnownVariable::text(&self.machine.name),
+            Variable::HasAgent => KnownVariable::Value(self.state.has_agent(self.machine).into()),
+            Variable::HasController => KnownVariable::Value(self.has_controller().into()),
+            Variable::HasOs => KnownVariable::Value(self.state.has_os(self.machine.uuid).into()),
             Variable::JobFailed => {
-                Known::Value(self.run.is_some_and(|it| it.failure.is_some()).into())
+                KnownVariable::Value(self.run.is_some_and(|it| it.failure.is_some()).into())
             }
         }
     }
@@ -101,7 +103,7 @@ impl<'a> Variables<'a> {
         machine.bmc.is_some() && !is_beyond_waking
     }
 
-    fn param(&self, name: &str) -> Known {
+    fn param(&self, name: &str) -> KnownVariable {
         let (state, job) = (self.state, self.job);
         let profile = self.profile.and_then(|it| state.profile(it));
         let is_secret = job.sealed.contains_key(name)
@@ -111,24 +113,26 @@ impl<'a> Variables<'a> {
                     .params_in_job(job, Some(self.machine))
                     .contains_key(name);
         if is_secret {
-            return Known::Secret;
+            return KnownVariable::Secret;
         }
         let value = (self.params.get(name))
             .or(job.params.get(name))
             .or_else(|| profile?.params.get(name))
             .or_else(|| state.plain_param_in_job(job, Some(self.machine), name));
-        value.cloned().map_or(Known::Undefined, Known::Value)
+        value
+            .cloned()
+            .map_or(KnownVariable::Undefined, KnownVariable::Value)
     }
 
-    fn output(&self, name: &str) -> Known {
+    fn output(&self, name: &str) -> KnownVariable {
         let seen = match self.run {
             Some(run) => self.state.outputs_seen(self.job, run),
             None => Vec::from_iter(self.state.outputs(self.job.id, self.machine.uuid)),
         };
         match seen.iter().find(|it| it.name == name).map(|it| &it.value) {
-            Some(OutputValue::Plain(text)) => Known::text(text),
-            Some(OutputValue::Sealed(_)) => Known::Secret,
-            None => Known::Undefined,
+            Some(OutputValue::Plain(text)) => KnownVariable::text(text),
+            Some(OutputValue::Sealed(_)) => KnownVariable::Secret,
+            None => KnownVariable::Undefined,
         }
     }
 }

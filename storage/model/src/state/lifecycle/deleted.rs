@@ -9,7 +9,7 @@ use uuid::Uuid;
 use crate::command::Rejection;
 use crate::journal::Act;
 use crate::rules::invalid;
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{DeletedMachine, DiskContents, Lifecycle, Machine, Object, Revision, Timestamp};
 
@@ -185,6 +185,6 @@ impl State {
 
     fn put_deleted(&mut self, deleted: DeletedMachine) {
         let key = RowKey::DeletedMachine(deleted.lifecycle.machine, deleted.revision);
-        self.put(key, Some(Row::DeletedMachine(Arc::new(deleted))));
+        self.put(key, Some(StateRow::DeletedMachine(Arc::new(deleted))));
     }
 }

@@ -4,11 +4,11 @@ use uuid::Uuid;
 
 use super::host_keys::check_size;
 use crate::command::Rejection;
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::state::table::{Context, State};
 use crate::{
     Content, DISKLESS_HOST_KEY, DisklessBoot, DisklessReport, InstalledMedium, LOCAL, Lifecycle,
-    Machine, Medium, NodeId, Object, Sealed, Step, Timestamp,
+    Machine, Medium, NodeId, Object, Sealed, TimelineStep, Timestamp,
 };
 
 impl State {
@@ -120,7 +120,7 @@ impl State {
             is_outdated: false,
         };
         self.write_diskless_boot(context, uuid, Some(boot));
-        self.note(context, uuid, Some(node), Step::Reported);
+        self.note(context, uuid, Some(node), TimelineStep::Reported);
         if let Some(why) = &report.failure {
             self.fail_restart(context, uuid, why);
         }
@@ -244,7 +244,7 @@ impl State {
         let mut lifecycle = self.lifecycle(machine).into_owned();
         lifecycle.diskless = boot.map(Box::new);
         let subject = Subject::Lifecycle(Box::new(lifecycle.clone()));
-        self.changed(context, Action::Updated, subject);
+        self.changed(context, ChangeAction::Updated, subject);
         self.put_lifecycle(lifecycle);
     }
 }

@@ -8,8 +8,8 @@ use crate::records::ChooseDisks as _;
 use crate::state::table::State;
 use crate::{
     BmcChange, Bootenv, CONFIRM_INSTALL, Disk, DiskChoice, DiskContents, DiskState, Hardware,
-    INSTALL_DISK, Install, InstallDisks, InstallPhase, InstalledMedium, Job, Lifecycle, Machine,
-    Medium, ObjectKind, PowerAction, Run, Status, Timestamp,
+    INSTALL_DISK, Install, InstallDisks, InstallPhase, InstallStatus, InstalledMedium, Job,
+    Lifecycle, Machine, Medium, ObjectKind, PowerAction, Run, Timestamp,
 };
 
 impl State {
@@ -234,12 +234,12 @@ impl State {
     }
 
     /// An installer has reported its end.
-    pub(in crate::state) fn note_install_end(&mut self, install: &Install, status: Status) {
+    pub(in crate::state) fn note_install_end(&mut self, install: &Install, status: InstallStatus) {
         // The node that has sent the kernel may have died before it could say so.
         if !install.started {
             self.note_install_start(install);
         }
-        if status == Status::Failed {
+        if status == InstallStatus::Failed {
             return;
         }
         let mut lifecycle = self.lifecycle(install.machine).into_owned();

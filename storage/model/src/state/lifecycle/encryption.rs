@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::state::Kept;
 use crate::state::table::State;
-use crate::{DiskUnlock, Job, LOCAL, Machine, PowerAction, Run, Work};
+use crate::{DiskUnlock, Job, LOCAL, Machine, PowerAction, Run, StepWork};
 
 const INSTALL_PASSPHRASE: &str = "install-passphrase";
 
@@ -65,21 +65,23 @@ impl State {
             (machine.bootenv == LOCAL, self.os_needs_passphrase(machine));
         job.steps_of(run).any(|(number, step)| {
             let restarts = match &step.work {
-                Work::Install(bootenv) => {
+                StepWork::Install(bootenv) => {
                     let unlock = self.unlock_after_install(machine, bootenv);
                     (boots_disk, asks) = (true, unlock == Some(DiskUnlock::Passphrase));
                     true
                 }
-                Work::Boot(bootenv) => {
+                StepWork::Boot(bootenv) => {
                     boots_disk = bootenv == LOCAL;
                     true
                 }
-                Work::Task(_) => {
+                StepWork::Task(_) => {
                     step.delegate.is_none() && job.task(number).is_some_and(|task| task.reboots)
                 }
-                Work::Power(action) => !matches!(action, PowerAction::Off | PowerAction::Shutdown),
-                Work::Reboot | Work::Bios | Work::Firmware(_) | Work::Raid => true,
-                Work::Approve(_) | Work::BmcPassword => false,
+                StepWork::Power(action) => {
+                    !matches!(action, PowerAction::Off | PowerAction::Shutdown)
+                }
+                StepWork::Reboot | StepWork::Bios | StepWork::Firmware(_) | StepWork::Raid => true,
+                StepWork::Approve(_) | StepWork::BmcPassword => false,
             };
             restarts && boots_disk && asks
         })

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use crate::state::indexes::update;
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::{DeletedMachine, Lifecycle, Mac, Revision, Timestamp};
 
 #[derive(Clone, Debug, Default)]
@@ -19,22 +19,24 @@ pub(in crate::state) struct LifecycleTables {
 
 impl LifecycleTables {
     /// Writes or deletes a row. Returns the old one.
-    pub fn index(&mut self, key: &RowKey, row: Option<Row>) -> Option<Row> {
+    pub fn index(&mut self, key: &RowKey, row: Option<StateRow>) -> Option<StateRow> {
         match (key, row) {
-            (RowKey::Lifecycle(machine), Some(Row::Lifecycle(new))) => {
-                self.present.insert(*machine, new).map(Row::Lifecycle)
+            (RowKey::Lifecycle(machine), Some(StateRow::Lifecycle(new))) => {
+                self.present.insert(*machine, new).map(StateRow::Lifecycle)
             }
-            (RowKey::Lifecycle(machine), _) => self.present.remove(machine).map(Row::Lifecycle),
+            (RowKey::Lifecycle(machine), _) => {
+                self.present.remove(machine).map(StateRow::Lifecycle)
+            }
             (RowKey::DeletedMachine(machine, revision), row) => {
                 let old = self.deleted.remove(&(*machine, *revision));
                 if let Some(old) = &old {
                     self.list(key, old, false);
                 }
-                if let Some(Row::DeletedMachine(new)) = row {
+                if let Some(StateRow::DeletedMachine(new)) = row {
                     self.list(key, &new, true);
                     self.deleted.insert((*machine, *revision), new);
                 }
-                old.map(Row::DeletedMachine)
+                old.map(StateRow::DeletedMachine)
             }
             _ => None,
         }
@@ -54,8 +56,8 @@ impl LifecycleTables {
         );
     }
 
-    pub fn rows(&self) -> impl Iterator<Item = Row> {
-        let present = self.present.values().cloned().map(Row::Lifecycle);
-        present.chain(self.deleted.values().cloned().map(Row::DeletedMachine))
+    pub fn rows(&self) -> impl Iterator<Item = StateRow> {
+        let present = self.present.values().cloned().map(StateRow::Lifecycle);
+        present.chain(self.deleted.values().cloned().map(StateRow::DeletedMachine))
     }
 }

@@ -4,9 +4,9 @@
 //! schema 9 the permission to use an older step also covers the new one, which only checks or repeats it. The switch to
 //! schema 10 writes that into the roles.
 
-use crate::access::{Rule, Target, Verb};
+use crate::access::{AccessRule, AccessTarget, Verb};
 use crate::state::table::{Context, State};
-use crate::{Feature, Kind as _, Object, ObjectKind, Reference, Role, Task, Workflow};
+use crate::{Feature, KindOfObject as _, Object, ObjectKind, Reference, Role, Task, Workflow};
 
 /// The content pack, the new task or workflow, and the older one of the same kind.
 const ADDED_STEPS: [(&str, &str, &str); 6] = [
@@ -55,9 +55,9 @@ impl State {
             ];
             let rules = kinds.into_iter().filter_map(|(kind, word)| {
                 let names = self.covered_steps(&role, kind);
-                (!names.is_empty()).then(|| Rule {
+                (!names.is_empty()).then(|| AccessRule {
                     names: Some(names),
-                    ..Rule::new(&[Verb::Use], word)
+                    ..AccessRule::new(&[Verb::Use], word)
                 })
             });
             let rules = Vec::from_iter(rules);
@@ -71,7 +71,7 @@ impl State {
     /// The added steps that a role may use only through the older ones, now or after the upgrade of their pack.
     fn covered_steps(&self, role: &Role, kind: ObjectKind) -> Vec<String> {
         let may_use = |name: &str| {
-            let target = Target::named(kind, name);
+            let target = AccessTarget::named(kind, name);
             role.rules
                 .iter()
                 .any(|rule| rule.allows(Verb::Use, &target))

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::State;
 use crate::{
-    DiskContents, DiskState, Environment, InstallPhase, Job, Lifecycle, Run, Step, StepOutcome,
+    DiskContents, DiskState, Environment, InstallPhase, Job, Lifecycle, Run, StepOutcome,
+    TimelineStep,
 };
 
 impl State {
@@ -30,7 +31,7 @@ impl State {
             .filter(|(job, _)| self.runs(job.id).any(|run| run.phase.is_open()));
         for mut job in Vec::from_iter(open.map(|(job, _)| Job::clone(job))) {
             self.settle_erasing_tasks(&mut job);
-            self.put(RowKey::Job(job.id), Some(Row::Job(Arc::new(job))));
+            self.put(RowKey::Job(job.id), Some(StateRow::Job(Arc::new(job))));
         }
     }
 
@@ -144,16 +145,16 @@ impl State {
         let (mut installer, mut disk) = (None, None);
         for fact in &self.timeline(machine)?.facts {
             let contents = match &fact.step {
-                Step::Script { boots, attempt, .. } => {
+                TimelineStep::Script { boots, attempt, .. } => {
                     installer = attempt.map(|_| boots.as_str());
                     continue;
                 }
-                Step::Install {
+                TimelineStep::Install {
                     phase: InstallPhase::Installed | InstallPhase::Unconfirmed,
                     ..
                 } => DiskContents::Os,
-                Step::Kernel { .. }
-                | Step::Install {
+                TimelineStep::Kernel { .. }
+                | TimelineStep::Install {
                     phase: InstallPhase::Failed,
                     ..
                 } => DiskContents::PartlyWritten,

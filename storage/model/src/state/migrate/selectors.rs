@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use crate::expression::{FORMS, is_label_name};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::State;
 use crate::{Feature, Job, LabelTest, LabelValue, Rejection, Selector, Term};
 
@@ -31,7 +31,7 @@ impl State {
                 }
             }
             if job.tasks != known.tasks {
-                self.put(RowKey::Job(job.id), Some(Row::Job(Arc::new(job))));
+                self.put(RowKey::Job(job.id), Some(StateRow::Job(Arc::new(job))));
             }
         }
         Ok(())

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::command::{Effect, PutMode, Rejection};
 use crate::rules::is_at;
 use crate::state::budgets::{Budget, row_cost};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{Applied, AppliedField, AppliedFields, Machine, Object, ObjectKind, Revision, SetName};
 
@@ -54,7 +54,7 @@ impl State {
 
     pub(super) fn put_applied(&mut self, applied: Applied) {
         let key = RowKey::Applied(applied.kind, applied.set.row_key(&applied.key));
-        self.put(key, Some(Row::Applied(Arc::new(applied))));
+        self.put(key, Some(StateRow::Applied(Arc::new(applied))));
     }
 
     /// Forgets the field names inside the values of a param that becomes secure, because they are secrets from now on.

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::state::State;
 use crate::state::indexes::{short_hash, update};
-use crate::{Machine, Object, ObjectKind, Record};
+use crate::{Machine, Object, ObjectKind, StoredRecord};
 
 /// Each machine by a hash of each of its labels. The texts themselves would take several times the memory.
 #[derive(Clone, Debug, Default)]
@@ -32,7 +32,7 @@ impl State {
         name: &str,
         value: &str,
         max: usize,
-    ) -> Option<Vec<&Arc<Record<Object>>>> {
+    ) -> Option<Vec<&Arc<StoredRecord<Object>>>> {
         let hash = hash(name, value);
         let entries = self
             .labels

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 
 use crate::command::{Command, Rejection};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
-use crate::{Listed as _, Machine, Object, ObjectKind, Record};
+use crate::{Listed as _, Machine, Object, ObjectKind, StoredRecord};
 
 /// The last version that a bundle writes of each machine, by name.
 pub(in crate::state) fn last_versions(commands: &[Command]) -> BTreeMap<&str, &Machine> {
@@ -45,7 +45,7 @@ impl State {
                 && let Some(record) = self.without_given_up_macs(last)
             {
                 let key = RowKey::Object(ObjectKind::Machine, owner.name.clone());
-                self.put(key, Some(Row::Object(Box::new(record.clone()))));
+                self.put(key, Some(StateRow::Object(Box::new(record.clone()))));
                 self.follow_macs(context, Some(&owner), Machine::of(&record.object))?;
             }
         }
@@ -53,8 +53,11 @@ impl State {
     }
 
     /// The stored machine with only those MACs that its next version has too.
-    pub(in crate::state) fn without_given_up_macs(&self, next: &Machine) -> Option<Record<Object>> {
-        let mut record = Record::clone(self.object(ObjectKind::Machine, &next.name)?);
+    pub(in crate::state) fn without_given_up_macs(
+        &self,
+        next: &Machine,
+    ) -> Option<StoredRecord<Object>> {
+        let mut record = StoredRecord::clone(self.object(ObjectKind::Machine, &next.name)?);
         if let Object::Machine(machine) = &mut record.object {
             machine.macs.retain(|mac| next.macs.contains(mac));
         }

@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::access::{ADMIN, Rights, Target, Verb};
+use crate::access::{ADMIN, AccessTarget, Rights, Verb};
 use crate::command::Rejection;
 use crate::state::table::State;
 use crate::{
-    Job, Machine, MachineClaim, Object, ObjectKind, Param, Params, Profile, Record, Sealed,
+    Job, Machine, MachineClaim, Object, ObjectKind, Param, Params, Profile, Sealed, StoredRecord,
 };
 
 /// The name of the profile that applies to all machines.
@@ -170,7 +170,7 @@ impl State {
         if job.schema.is_some() && holder != ADMIN && params.values().any(is_site_secret) {
             let rights = Rights::of_user(self, holder);
             params.retain(|_, found| {
-                let owner = Target::named(found.from.kind, found.from.key);
+                let owner = AccessTarget::named(found.from.kind, found.from.key);
                 !is_site_secret(found)
                     || rights
                         .as_ref()
@@ -221,7 +221,7 @@ impl State {
     pub fn holders<'a>(
         &'a self,
         param: &'a str,
-    ) -> impl Iterator<Item = &'a Arc<Record<Object>>> + use<'a> {
+    ) -> impl Iterator<Item = &'a Arc<StoredRecord<Object>>> + use<'a> {
         let records = self.objects.values().flat_map(BTreeMap::values);
         records.filter(move |record| value_in(&record.object, param).is_some())
     }
@@ -234,7 +234,7 @@ impl State {
         }
         match object {
             Object::Param(param) if param.secure && !self.is_secure(&param.name) => {
-                let plain = |record: &&Arc<Record<Object>>| {
+                let plain = |record: &&Arc<StoredRecord<Object>>| {
                     matches!(value_in(&record.object, &param.name), Some(Kept::Plain(_)))
                 };
                 let holder = self.holders(&param.name).find(plain);

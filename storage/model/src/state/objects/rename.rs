@@ -1,11 +1,11 @@
 //! Renames a machine. Its claim, agent, reservations, install and timeline refer to its UUID, so they stay as they are.
 
 use crate::command::{Effect, MachineRename, Rejection};
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::rules::{invalid, is_at, not_found};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
-use crate::{Machine, Object, ObjectKind, Record};
+use crate::{Machine, Object, ObjectKind, StoredRecord};
 
 const KIND: ObjectKind = ObjectKind::Machine;
 
@@ -40,7 +40,7 @@ impl State {
         if let Some(violation) = object.against(self).into_iter().next() {
             return Err(violation);
         }
-        let record = Record {
+        let record = StoredRecord {
             revision: context.revision,
             created_at: old.created_at,
             updated_at: context.at,
@@ -48,9 +48,9 @@ impl State {
         };
         self.put(
             RowKey::Object(KIND, rename.name.clone()),
-            Some(Row::Object(Box::new(record))),
+            Some(StateRow::Object(Box::new(record))),
         );
-        self.changed(context, Action::Updated, Subject::Object(object));
+        self.changed(context, ChangeAction::Updated, Subject::Object(object));
         Ok(Effect::Done)
     }
 }

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use uuid::Uuid;
 
 use crate::command::{Command, Effect, PutMode, Rejection};
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::rules::{invalid, is_at, not_found};
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
-use crate::{Machine, Object, ObjectKind, Record, Revision};
+use crate::{Machine, Object, ObjectKind, Revision, StoredRecord};
 
 impl State {
     pub(in crate::state) fn check_revision(
@@ -156,10 +156,10 @@ impl State {
         let (kind, key) = (object.kind(), object.key());
         let known = self.object(kind, &key);
         let action = match known {
-            Some(_) => Action::Updated,
-            None => Action::Created,
+            Some(_) => ChangeAction::Updated,
+            None => ChangeAction::Created,
         };
-        let record = Record {
+        let record = StoredRecord {
             revision: context.revision,
             created_at: known.map_or(context.at, |record| record.created_at),
             updated_at: context.at,
@@ -169,7 +169,7 @@ impl State {
         self.note_network_author(context, &object);
         self.put(
             RowKey::Object(kind, key),
-            Some(Row::Object(Box::new(record))),
+            Some(StateRow::Object(Box::new(record))),
         );
         if let Object::Machine(machine) = &object {
             self.open_disks_to_holder(machine.uuid);
@@ -261,7 +261,7 @@ impl State {
         self.follow_change(context, Some(&record.object), kind, key)?;
         self.changed(
             context,
-            Action::Deleted,
+            ChangeAction::Deleted,
             Subject::Object(record.object.clone()),
         );
         Ok(Effect::Done)

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use crate::event::{Action, Subject};
+use crate::event::{ChangeAction, Subject};
 use crate::state::budgets::Budget;
-use crate::state::row::{Row, RowKey};
+use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
     Alert, AlertKind, FirmwareVersion, HardwareHealth, HealthLevel, HealthReading, NodeId,
@@ -102,7 +102,10 @@ impl State {
             &after,
             before.level().unwrap_or(HealthLevel::Ok),
         );
-        self.put(RowKey::Health(machine), Some(Row::Health(Arc::new(after))));
+        self.put(
+            RowKey::Health(machine),
+            Some(StateRow::Health(Arc::new(after))),
+        );
     }
 
     /// Raises the alert for a fault that a machine still has when its maintenance ends.
@@ -130,7 +133,7 @@ impl State {
             let trouble = AlertKind::HardwareFault { machine, report };
             self.changed(
                 context,
-                Action::Created,
+                ChangeAction::Created,
                 Subject::Alert(Alert { node, trouble }),
             );
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use crate::state::Row;
+use crate::state::StateRow;
 use crate::state::indexes::update;
 use crate::{HardwareHealth, Machine, Mark, Power, PowerPhase, Revision};
 
@@ -27,25 +27,25 @@ pub(in crate::state) struct PowerTable {
 
 impl PowerTable {
     /// Writes or deletes a row. Returns the old one.
-    pub fn index(&mut self, machine: Uuid, row: Option<Row>) -> Option<Row> {
+    pub fn index(&mut self, machine: Uuid, row: Option<StateRow>) -> Option<StateRow> {
         let old = self.rows.remove(&machine);
         if let Some(old) = &old {
             self.count(old, false);
         }
-        if let Some(Row::Power(new)) = row {
+        if let Some(StateRow::Power(new)) = row {
             self.count(&new, true);
             self.rows.insert(machine, new);
         }
-        old.map(Row::Power)
+        old.map(StateRow::Power)
     }
 
     /// The same for a row about health.
-    pub fn index_health(&mut self, machine: Uuid, row: Option<Row>) -> Option<Row> {
+    pub fn index_health(&mut self, machine: Uuid, row: Option<StateRow>) -> Option<StateRow> {
         let old = match row {
-            Some(Row::Health(new)) => self.health.insert(machine, new),
+            Some(StateRow::Health(new)) => self.health.insert(machine, new),
             _ => self.health.remove(&machine),
         };
-        old.map(Row::Health)
+        old.map(StateRow::Health)
     }
 
     /// Follows a machine that comes or goes.

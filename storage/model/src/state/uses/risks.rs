@@ -10,11 +10,11 @@ use crate::command::{
     ClaimCommand, JobCommand, JobOrder, PowerCommand, Proposal, Rejection, Steering,
 };
 use crate::journal::Act;
-use crate::state::Plan;
+use crate::state::JobPlan;
 use crate::state::table::{Context, State};
 use crate::{
     Actor, BmcChange, Command, LOCAL, Machine, Object, ObjectKind, PoolPhase, PowerAction, Run,
-    Task, Work,
+    StepWork, Task,
 };
 
 /// What a command does to a machine, the worst first.
@@ -346,7 +346,7 @@ impl State {
     }
 
     /// The worst that the steps of one machine do to its uses.
-    fn risk_of_run(&self, plan: &Plan, run: &Run, by: &Actor) -> Option<Risk> {
+    fn risk_of_run(&self, plan: &JobPlan, run: &Run, by: &Actor) -> Option<Risk> {
         let (job, machine) = (&plan.job, self.machine_with_uuid(run.machine)?);
         let own_os = match self.is_diskless(&machine.bootenv) {
             true => &machine.bootenv,
@@ -356,11 +356,11 @@ impl State {
         for (number, step) in job.steps_of(run) {
             let harm = match &step.work {
                 _ if job.destroys(number) => Harm::Erase,
-                Work::Boot(bootenv) if bootenv != own_os => Harm::BootOther,
-                Work::Bios
-                | Work::Firmware(_)
-                | Work::Raid
-                | Work::Power(PowerAction::Shutdown) => Harm::Shutdown,
+                StepWork::Boot(bootenv) if bootenv != own_os => Harm::BootOther,
+                StepWork::Bios
+                | StepWork::Firmware(_)
+                | StepWork::Raid
+                | StepWork::Power(PowerAction::Shutdown) => Harm::Shutdown,
                 _ if job
                     .task(number)
                     .is_some_and(|task| self.adds_purpose(task, machine)) =>
@@ -394,7 +394,7 @@ impl State {
     }
 
     /// Whether a step belongs to one of the workflows that a purpose names as its own.
-    fn looks_after(&self, plan: &Plan, step: usize, used: &MachineUse) -> bool {
+    fn looks_after(&self, plan: &JobPlan, step: usize, used: &MachineUse) -> bool {
         let MachineUse::Purpose { param, .. } = used else {
             return false;
         };

@@ -1,7 +1,7 @@
 //! Each token makes one agent, and what ends its credential.
 
 use muster_model::command::{Admission, JobCommand};
-use muster_model::{AgentHost, Command, Environment, Sha256, Status};
+use muster_model::{AgentHost, Command, Environment, InstallStatus, Sha256};
 use serde_json::json;
 use uuid::Uuid;
 
@@ -56,7 +56,7 @@ fn an_install_ends_the_credential_and_admits_one_new_agent() {
     assert_eq!(agent(&world, machine, 1), None);
     let by = Admission::Install(attempt);
     world.refuses(enroll(machine, by, 2), SPENT);
-    world.end_install(machine, attempt, Status::Done);
+    world.end_install(machine, attempt, InstallStatus::Done);
     assert!(
         !world
             .state

@@ -2,7 +2,7 @@
 
 use muster_model::command::{ClaimCommand, PowerCommand, PutMode, Steering};
 use muster_model::event::Subject;
-use muster_model::{Command, NodeId, Object, ObjectKind, Octets, Sealed, Status};
+use muster_model::{Command, InstallStatus, NodeId, Object, ObjectKind, Octets, Sealed};
 use serde_json::json;
 
 use super::claims::{claim, claim_with, delete, lab, release, withdraw};
@@ -257,7 +257,7 @@ fn the_report_of_a_failed_install_stays_until_the_next_claim() {
         order.bootenv = Some("deb".into())
     }));
     let attempt = world.begin_install(machine);
-    world.end_install(machine, attempt, Status::Failed);
+    world.end_install(machine, attempt, InstallStatus::Failed);
     world.run(report("no disk"));
     world.run(release("a"));
     world.run(report("rescue is up"));

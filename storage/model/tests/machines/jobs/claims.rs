@@ -2,7 +2,7 @@
 
 use muster_model::command::{ClaimCommand, ClaimOrder, DiscoveryCommand, JobCommand, Steering};
 use muster_model::{
-    Command, Effect, Machine, ObjectKind, Octets, PowerAction, Sealed, Status, Work,
+    Command, Effect, InstallStatus, Machine, ObjectKind, Octets, PowerAction, Sealed, StepWork,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -241,7 +241,10 @@ fn a_release_uses_a_controller_if_there_is_one_and_else_the_agent_of_the_holder(
         assert_eq!(world.pool_phases(), "releasing");
         let (job, _) = world.state.job(world.job()).unwrap();
         let (_, last) = job.steps_of(world.run_of("m1")).last().unwrap();
-        assert_eq!(last.work == Work::Power(PowerAction::Off), has_controller);
+        assert_eq!(
+            last.work == StepWork::Power(PowerAction::Off),
+            has_controller
+        );
         let agents = world.state.agents_of(world.uuid("m1")).unwrap();
         assert_eq!(agents.system.is_none(), has_controller);
     }
@@ -502,11 +505,11 @@ fn a_machine_whose_install_has_failed_is_claimed_last_until_a_success_or_an_offe
     let mut world = lab(2);
     world.workflow("twice", json!([{"approve": "Clean?"}]));
     let rounds = [
-        ("m1", Some(Status::Failed), true),
+        ("m1", Some(InstallStatus::Failed), true),
         ("m2", None, false),
-        ("m2", Some(Status::Failed), true),
+        ("m2", Some(InstallStatus::Failed), true),
         ("m1", None, true),
-        ("m2", Some(Status::Done), false),
+        ("m2", Some(InstallStatus::Done), false),
     ];
     for (round, (name, status, is_set_aside)) in rounds.into_iter().enumerate() {
         world.pass(1);

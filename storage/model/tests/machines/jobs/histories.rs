@@ -27,7 +27,7 @@ use super::site;
 use crate::machines::{World, mac};
 use crate::rules::chance::Chance;
 use commands::Classified;
-use oracle::{Bar, Server, User};
+use oracle::{Bar, RealMachine, User};
 
 const MACHINES: usize = 3;
 const STEPS: usize = 400;
@@ -57,9 +57,9 @@ struct History {
     world: World,
     chance: Chance,
     mutant: Option<Mutant>,
-    servers: Vec<Server>,
+    servers: Vec<RealMachine>,
     /// A state, and the machines at its time.
-    backup: Option<(State, Vec<Server>)>,
+    backup: Option<(State, Vec<RealMachine>)>,
     /// The requests that programs may send again.
     earlier: Vec<(User, Command)>,
     /// What has happened, for the message of a failure.
@@ -130,7 +130,7 @@ impl History {
             hands_on,
             chance: Chance(seed),
             mutant,
-            servers: vec![Server::default(); MACHINES],
+            servers: vec![RealMachine::default(); MACHINES],
             backup: None,
             earlier: Vec::new(),
             log: Vec::new(),
@@ -157,7 +157,7 @@ impl History {
         })
     }
 
-    fn server(&mut self, machine: Uuid) -> &mut Server {
+    fn server(&mut self, machine: Uuid) -> &mut RealMachine {
         let number = self.number_of(machine).unwrap();
         &mut self.servers[number]
     }

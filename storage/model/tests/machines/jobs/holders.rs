@@ -1,6 +1,6 @@
 //! What the verb `claim` allows, and what it does not.
 
-use muster_model::access::{Rights, Scope, Target, Verb};
+use muster_model::access::{AccessTarget, Rights, Scope, Verb};
 use muster_model::command::{ClaimCommand, JobOrder, PowerCommand};
 use muster_model::{Actor, Command, Effect, ObjectKind, Rejection, Revision, Role};
 use serde_json::{Value, json};
@@ -35,7 +35,7 @@ impl World {
     /// The verbs that a user has on a machine.
     pub(super) fn verbs_on(&self, user: &str, machine: &str) -> String {
         let rights = self.rights(user);
-        let target = Target::machine(self.state.machine(machine).unwrap());
+        let target = AccessTarget::machine(self.state.machine(machine).unwrap());
         let verbs = Verb::ALL.into_iter().filter(|it| rights.may(*it, &target));
         Vec::from_iter(verbs.map(Verb::word)).join(" ")
     }
@@ -158,7 +158,7 @@ fn rules_with_a_star_neither_claim_nor_manage_pools_unless_they_allow_everything
     let older = json!(["write", "delete", "install", "power", "run"]);
     for (verbs, may) in [(older, false), (json!(["admin"]), true)] {
         let world = tenants(json!([{"verbs": verbs, "kinds": ["*"]}]));
-        let pool = Target::named(Scope::POOLS, "lab");
+        let pool = AccessTarget::named(Scope::POOLS, "lab");
         for verb in [Verb::Claim, Verb::Write, Verb::Delete] {
             assert_eq!(world.rights("ann").may(verb, &pool), may, "{verb}");
         }

@@ -11,7 +11,7 @@ mod service;
 mod single_disks;
 
 use muster_model::command::RebuildOrder;
-use muster_model::{Command, Machine, MachineClaim, Object, ObjectKind, SetName, Status};
+use muster_model::{Command, InstallStatus, Machine, MachineClaim, Object, ObjectKind, SetName};
 use uuid::Uuid;
 
 use crate::machines::World;
@@ -58,7 +58,7 @@ impl World {
     }
 
     /// Orders an install with `deb`, whose installer reports this.
-    fn run_installer(&mut self, name: &str, status: Status) {
+    fn run_installer(&mut self, name: &str, status: InstallStatus) {
         let machine = self.uuid(name);
         self.run(self.install_order(name));
         let attempt = self.begin_install(machine);

@@ -29,8 +29,8 @@ use muster_model::command::{Admission, JobCommand, JobOrder, Steering, StepRepor
 use muster_model::event::Subject;
 use muster_model::state::AgentAction;
 use muster_model::{
-    AgentProcess, Attempt, Command, Environment, Log, Machine, NextAction, NodeId, OutputValue,
-    Run, Seen, Sha256, Status, Step, Verdict,
+    AgentProcess, Attempt, Command, Environment, InstallStatus, InstallVerdict, Machine,
+    NextAction, NodeId, OutputValue, Run, ScriptLog, Seen, Sha256, TimelineStep,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -41,7 +41,7 @@ const FIRST: AgentProcess = process(1, 1);
 const RESTARTED: AgentProcess = process(1, 2);
 const REBOOTED: AgentProcess = process(2, 3);
 
-const LOG: Log = Log {
+const LOG: ScriptLog = ScriptLog {
     sha256: Sha256([9; 32]),
     size: 10,
     left_out: 0,
@@ -296,7 +296,7 @@ impl World {
 
     /// A node says that it has sent the script of a bootenv that installs nothing.
     fn script_sent(&self, machine: Uuid, bootenv: &str) -> Command {
-        let step = Step::Script {
+        let step = TimelineStep::Script {
             boots: bootenv.into(),
             revision: self.state.revision(),
             attempt: None,
@@ -328,15 +328,15 @@ impl World {
 
     /// A node says that it has sent the kernel to the machine.
     fn kernel_sent(&self, machine: Uuid) -> Command {
-        let (at, step) = (self.now, Step::Kernel { path: "k".into() });
+        let (at, step) = (self.now, TimelineStep::Kernel { path: "k".into() });
         Command::Saw {
             node: NodeId(1),
             seen: vec![Seen { machine, at, step }],
         }
     }
 
-    fn end_install(&mut self, machine: Uuid, attempt: Attempt, status: Status) {
-        let verdict = Some(Verdict { attempt, status });
+    fn end_install(&mut self, machine: Uuid, attempt: Attempt, status: InstallStatus) {
+        let verdict = Some(InstallVerdict { attempt, status });
         self.run(Command::Report {
             machine,
             body: String::new(),

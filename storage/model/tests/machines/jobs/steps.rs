@@ -3,7 +3,7 @@
 use muster_model::command::{Admission, PowerCommand, Steering};
 use muster_model::state::{AgentAction, RowKey};
 use muster_model::{
-    AgentProcess, Environment, PowerAction, PowerPhase, PowerStep, Revision, Status,
+    AgentProcess, Environment, InstallStatus, PowerAction, PowerPhase, PowerStep, Revision,
 };
 use serde_json::json;
 use uuid::Uuid;
@@ -23,9 +23,9 @@ fn installing() -> (World, Uuid) {
 #[test]
 fn an_install_step_restarts_the_machine_and_ends_as_its_install_does() {
     for (status, phases) in [
-        (Status::Done, "running: ready"),
-        (Status::Failed, "paused: failed"),
-        (Status::Unconfirmed, "paused: interrupted"),
+        (InstallStatus::Done, "running: ready"),
+        (InstallStatus::Failed, "paused: failed"),
+        (InstallStatus::Unconfirmed, "paused: interrupted"),
     ] {
         let (mut world, machine) = installing();
         assert_eq!(world.call("m1", FIRST), AgentAction::Reboot);

@@ -2,7 +2,7 @@
 
 use muster_model::command::Steering::{Approve, Pause, Retry};
 use muster_model::journal::{Body, JournalEntry, Stream};
-use muster_model::{Command, Status};
+use muster_model::{Command, InstallStatus};
 use serde_json::json;
 
 use super::claims::{claim, claim_with, lab, release};
@@ -102,7 +102,7 @@ fn an_install_ends_before_the_next_step_requests_another() {
     world.order("both");
     let machine = world.uuid("m1");
     let attempt = world.begin_install(machine);
-    world.end_install(machine, attempt, Status::Done);
+    world.end_install(machine, attempt, InstallStatus::Done);
     assert_eq!(
         world.recorded(Stream::Machines),
         "install.installed install.ordered"

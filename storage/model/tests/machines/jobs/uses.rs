@@ -257,7 +257,7 @@ fn an_installer_that_runs_during_a_recovery_can_finish() {
     let attempt = world.begin_install(machine);
     world.restore();
     assert!(!world.gets_installer(1));
-    world.end_install(machine, attempt, muster_model::Status::Done);
+    world.end_install(machine, attempt, muster_model::InstallStatus::Done);
     assert_eq!(
         world.state.install(machine).unwrap().phase.to_string(),
         "installed"

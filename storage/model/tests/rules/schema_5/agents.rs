@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::blanks::{ATTEMPT, JOB, NOW, SCRIPT, START, STEP};
-use super::{Log, hash, jobs, lock, unlock, with};
+use super::{SceneLog, hash, jobs, lock, unlock, with};
 use crate::rules::cases::{delete, put, uuid};
 
 /// One process of the agent of a machine.
@@ -98,7 +98,7 @@ pub fn is_installed(machine: u8, secret: u8) -> [Value; 3] {
 }
 
 /// A token admits one agent, to the machine for which it was made.
-pub fn invitations(log: &mut Log) {
+pub fn invitations(log: &mut SceneLog) {
     log.send([
         dismiss(4),
         jobs::order("hello", &[4], json!({})),
@@ -117,7 +117,7 @@ pub fn invitations(log: &mut Log) {
 }
 
 /// The invitations and jobs of a user outlive her rights, and herself.
-pub fn rights_end(log: &mut Log) {
+pub fn rights_end(log: &mut SceneLog) {
     let ann = |more: Value| {
         let user = json!({"name": "ann", "password_hash": "$argon2id$x", "roles": ["web"]});
         put("user", with(user, more))

@@ -4,16 +4,17 @@ use serde_json::{Value, json};
 
 use super::agents::{self, Agent};
 use super::{
-    Log, MACHINES, blanks, discovery, founded, jobs, lock, machine, network, power, unlock, with,
+    MACHINES, SceneLog, blanks, discovery, founded, jobs, lock, machine, network, power, unlock,
+    with,
 };
-use crate::rules::cases::{Case, bind, client, delete, put};
+use crate::rules::cases::{RuleCase, bind, client, delete, put};
 use crate::rules::chance::Chance;
 
 /// Workflows that are written at random. Each can run those after it.
 pub const WORKFLOWS: [&str; 3] = ["w1", "w2", "w3"];
 
 /// So many writes.
-pub fn mixed(seed: u64, length: usize) -> Vec<Case> {
+pub fn mixed(seed: u64, length: usize) -> Vec<RuleCase> {
     let (mut log, chance) = (founded(), &mut Chance(seed));
     log.send([2, 1, 0].map(|level| workflow(chance, level)));
     while log.0.len() < length {
@@ -23,7 +24,7 @@ pub fn mixed(seed: u64, length: usize) -> Vec<Case> {
 }
 
 /// Adds a few writes that belong together, and sometimes lets time pass.
-pub fn add_some(log: &mut Log, chance: &mut Chance) {
+pub fn add_some(log: &mut SceneLog, chance: &mut Chance) {
     let number = chance.of(&MACHINES);
     let commands = match chance.below(20) {
         0..9 => agent(chance, number),

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{HOUR, Log, hash, jobs, with};
+use super::{HOUR, SceneLog, hash, jobs, with};
 use crate::rules::cases::{delete, mac, put, uuid};
 
 fn sighting(number: u8, hardware: Value) -> Value {
@@ -45,7 +45,7 @@ pub fn disk(serial: &str, more: Value) -> Value {
 }
 
 /// What people do with the list, and what known machines report.
-pub fn by_hand(log: &mut Log) {
+pub fn by_hand(log: &mut SceneLog) {
     let expected = json!({"name": "new", "serial": "7XK2Q53", "address": "10.77.0.120"});
     log.send([found(1, json!({}))]);
     log.send(arrives(0x21, json!({"serial": "GONE21"})));
@@ -64,7 +64,7 @@ pub fn by_hand(log: &mut Log) {
 }
 
 /// A rule installs up to its limit, and nothing that has data or that the site has known.
-pub fn by_rules(log: &mut Log) {
+pub fn by_rules(log: &mut SceneLog) {
     let installs = json!({"machine_name": "web-{n}", "labels": {"card": "{mac}"}, "bootenv": "deb",
         "installs_per_hour": 1});
     log.send([
@@ -80,7 +80,7 @@ pub fn by_rules(log: &mut Log) {
 }
 
 /// Which marks make a second machine wait, once a first one has them.
-pub fn likenesses(log: &mut Log) {
+pub fn likenesses(log: &mut SceneLog) {
     let twice = |hardware: Value| (hardware.clone(), hardware);
     let in_chassis = |board: &str| json!({"serial": "CHASSIS7", "board_serial": board});
     let pairs = [
@@ -110,7 +110,7 @@ pub fn likenesses(log: &mut Log) {
 }
 
 /// A rule waits for the switch, and orders a job.
-pub fn workflows(log: &mut Log) {
+pub fn workflows(log: &mut SceneLog) {
     let by_port = json!({"match": {"vendor": "dell*", "switch": "tor*", "min_memory_gb": 8},
         "machine_name": "{switch}-{port}", "workflow": "commission", "overwrite": true});
     let server = json!({"vendor": "Dell Inc.", "memory_gb": 8});

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::agents::Agent::{First, InMemory, Rebooted, Restarted};
 use super::agents::{boots_live, enroll, fails, is_installed, report, runs, succeeds};
 use super::blanks::{ATTEMPT, JOB};
-use super::{Log, MACHINES, hash, lock, power, sealed, unlock, with};
+use super::{MACHINES, SceneLog, hash, lock, power, sealed, unlock, with};
 use crate::rules::cases::{delete, put, uuid};
 
 pub fn task(name: &str, more: Value) -> Value {
@@ -48,7 +48,7 @@ pub fn tasks() -> Vec<Value> {
 }
 
 /// `on` inside a limit makes groups of its own: all web machines do the first step before any does the second.
-pub fn nested_groups(log: &mut Log) {
+pub fn nested_groups(log: &mut SceneLog) {
     let on_web = json!({"task": "hello", "on": {"role": "web"}});
     let last = json!({"approve": "Well?", "on": {"role": "db"}, "one": true});
     log.send([
@@ -65,7 +65,7 @@ pub fn nested_groups(log: &mut Log) {
 }
 
 /// A failure pauses the job until a person decides. So does a person.
-pub fn failures(log: &mut Log) {
+pub fn failures(log: &mut SceneLog) {
     log.send([order("hello", &[1, 2, 3], json!({"at_once": 2}))]);
     log.send(fails(1));
     log.send([First.starts(2), steer("retry", &[2]), steer("retry", &[1])]);
@@ -86,7 +86,7 @@ pub fn failures(log: &mut Log) {
 }
 
 /// A task that does not say `reboots` reboots all of its machines at once.
-pub fn reboots(log: &mut Log) {
+pub fn reboots(log: &mut SceneLog) {
     log.send([order("hello", &[1, 2], json!({}))]);
     log.send(runs(1, json!({"reboot": true})));
     log.send(runs(2, json!({"reboot": true, "sequel": "again"})));
@@ -101,7 +101,7 @@ pub fn reboots(log: &mut Log) {
 }
 
 /// Outputs are kept for their machine and for all, and some become params.
-pub fn outputs(log: &mut Log) {
+pub fn outputs(log: &mut SceneLog) {
     let left = json!({"outputs": {"spare": {"plain": "/dev/sdb"}, "pin": {"sealed": sealed()}},
         "params": {"spare": "/dev/sdb"}, "sealed": {"pin": sealed()},
         "bmc": power::controller("10.77.1.101"),
@@ -118,14 +118,14 @@ pub fn outputs(log: &mut Log) {
 }
 
 /// One agent never calls, and another one reports late.
-pub fn time_outs(log: &mut Log) {
+pub fn time_outs(log: &mut SceneLog) {
     log.send([order("flash", &[1, 2], json!({})), First.starts(1)]);
     log.after(178, tidy());
     log.send([tidy(), tidy(), report(1, json!({})), steer("cancel", &[])]);
 }
 
 /// Into memory and back. A cancelled `boot` leaves its bootenv behind.
-pub fn boots(log: &mut Log) {
+pub fn boots(log: &mut SceneLog) {
     let steps = json!([{"boot": "live"}, {"task": "erase"}, {"boot": "local"}]);
     let agreed = json!({"params": {"erase-disks": ["D1"]}, "disks": {"m3": ["D1"]}});
     log.send([
@@ -147,7 +147,7 @@ pub fn boots(log: &mut Log) {
 }
 
 /// An install as a step, and a reboot of the new system.
-pub fn installs(log: &mut Log) {
+pub fn installs(log: &mut SceneLog) {
     log.send([
         workflow("renew", json!([{"install": "deb"}, {"reboot": true}])),
         order("renew", &[2, 3], json!({})),
@@ -167,7 +167,7 @@ pub fn installs(log: &mut Log) {
 }
 
 /// What cannot be written or ordered, and what a machine in a job is kept from.
-pub fn refusals(log: &mut Log) {
+pub fn refusals(log: &mut SceneLog) {
     log.send([
         workflow("hello", json!([{"reboot": true}])),
         workflow("both", json!([{"task": "hello", "reboot": true}])),
@@ -186,7 +186,7 @@ pub fn refusals(log: &mut Log) {
 }
 
 /// After a failure, the other machines with a place stop in the middle of their group.
-pub fn neighbours_of_a_failure(log: &mut Log) {
+pub fn neighbours_of_a_failure(log: &mut SceneLog) {
     log.send([
         workflow("roll", json!([{"task": "hello"}, {"task": "patch"}])),
         order("roll", &MACHINES, json!({"at_once": 3})),
@@ -203,7 +203,7 @@ pub fn neighbours_of_a_failure(log: &mut Log) {
 }
 
 /// `one` is chosen at the order, and does not pass on when its machine is dropped or cancelled.
-pub fn dropped_machines(log: &mut Log) {
+pub fn dropped_machines(log: &mut SceneLog) {
     let steps = json!([{"task": "hello"}, {"task": "hello", "one": true}, {"task": "hello"}]);
     log.send([workflow("lead", steps)]);
     for loss in [fails(1).to_vec(), vec![steer("cancel", &[1])]] {
@@ -216,7 +216,7 @@ pub fn dropped_machines(log: &mut Log) {
 }
 
 /// Only a repeatable script runs again by itself, and not without end.
-pub fn lost_scripts(log: &mut Log) {
+pub fn lost_scripts(log: &mut SceneLog) {
     log.send([
         order("hello", &[1], json!({})),
         First.starts(1),
@@ -238,7 +238,7 @@ pub fn lost_scripts(log: &mut Log) {
 }
 
 /// Steps follow the ends of their power orders.
-pub fn power_steps(log: &mut Log) {
+pub fn power_steps(log: &mut SceneLog) {
     let steps = json!([{"power": "off"}, {"boot": "live", "timeout_secs": 60}, {"install": "deb"}]);
     log.send([
         workflow("switch", steps),
@@ -260,7 +260,7 @@ pub fn power_steps(log: &mut Log) {
 }
 
 /// Params name steps and disks. Their texts are taken as they are.
-pub fn params_of_orders(log: &mut Log) {
+pub fn params_of_orders(log: &mut SceneLog) {
     let hook = |name: &str| json!({"params": {"hook": name}});
     let disks = json!({"erase-disks": ["DATA\r\u{1b}[2KSPARE"]});
     let content = json!({"name": "ops", "version": "1.0.0", "tasks": [{"name": "tool", "script": "true"}],

@@ -5,11 +5,11 @@ use serde_json::{Map, Value, json};
 use super::agents::runs;
 use super::discovery::{found, inventory};
 use super::jobs::{order, steer, tidy, workflow};
-use super::{Log, machine, with};
+use super::{SceneLog, machine, with};
 use crate::rules::cases::put;
 
 /// Params that are small when they are stored and large in memory, and the largest outputs and plans.
-pub fn large_jobs(log: &mut Log) {
+pub fn large_jobs(log: &mut SceneLog) {
     let costly = json!({"params": {"x": vec![json!({"": 0}); 37_000]}});
     log.send([
         order("hello", &[1], costly.clone()),
@@ -32,7 +32,7 @@ pub fn large_jobs(log: &mut Log) {
 }
 
 /// The largest reports, and one machine more than a minute has room for.
-pub fn many_strangers(log: &mut Log) {
+pub fn many_strangers(log: &mut SceneLog) {
     let largest = |letter: &str| {
         let text = |number: u8| format!("{}{number:03}", letter.repeat(93));
         let part = |number: u8| json!({"model": text(number), "serial": text(number)});

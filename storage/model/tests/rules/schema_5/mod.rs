@@ -13,7 +13,7 @@ pub use chance::mixed;
 
 use serde_json::{Value, json};
 
-use super::cases::{Case, artifact, case, delete, founding, mac, member, put, uuid};
+use super::cases::{RuleCase, artifact, case, delete, founding, mac, member, put, uuid};
 
 /// The numbers of the machines that the site has from its beginning.
 pub const MACHINES: [u8; 4] = [1, 2, 3, 4];
@@ -23,9 +23,9 @@ pub const DAY: u64 = 24 * HOUR;
 
 /// A log that is being written.
 #[derive(Default)]
-pub struct Log(pub Vec<Case>);
+pub struct SceneLog(pub Vec<RuleCase>);
 
-impl Log {
+impl SceneLog {
     /// Adds commands, one each second.
     pub fn send(&mut self, commands: impl IntoIterator<Item = Value>) {
         self.0.extend(commands.into_iter().map(|it| case(1, it)));
@@ -44,7 +44,7 @@ impl Log {
 
     /// Adds a command that overrides the protection of these machines.
     pub fn overriding(&mut self, machines: &[u8], command: Value) {
-        self.0.push(Case {
+        self.0.push(RuleCase {
             overridden: jobs::uuids(machines),
             ..case(1, command)
         });
@@ -53,7 +53,7 @@ impl Log {
     /// Adds a command of a user who has signed on.
     pub fn by(&mut self, user: &'static str, command: Value) {
         let origin = json!({"proof": "password", "node": "n1", "address": "10.77.0.9"});
-        self.0.push(Case {
+        self.0.push(RuleCase {
             by: Some((user, origin)),
             ..case(1, command)
         });
@@ -61,7 +61,7 @@ impl Log {
 }
 
 /// Adds commands that belong together to the log of a site.
-pub type Scene = fn(&mut Log);
+pub type Scene = fn(&mut SceneLog);
 
 /// The scenes of [`tour`].
 const TOUR: &[Scene] = &[
@@ -105,8 +105,8 @@ const FURTHER: &[Scene] = &[
 ];
 
 /// Each command of schema 5, in one cluster.
-pub fn tour() -> Vec<Case> {
-    let mut log = Log(vec![case(1, founding())]);
+pub fn tour() -> Vec<RuleCase> {
+    let mut log = SceneLog(vec![case(1, founding())]);
     log.send([
         put("machine", json!({"name": "old", "macs": [mac(0x20)]})),
         delete("machine", "old"),
@@ -119,26 +119,26 @@ pub fn tour() -> Vec<Case> {
 }
 
 /// Each scene in a new cluster.
-pub fn scenes() -> impl Iterator<Item = Vec<Case>> {
+pub fn scenes() -> impl Iterator<Item = Vec<RuleCase>> {
     TOUR.iter().chain(FURTHER).map(alone)
 }
 
 /// A scene in a new cluster.
-pub fn alone(scene: &Scene) -> Vec<Case> {
+pub fn alone(scene: &Scene) -> Vec<RuleCase> {
     let mut log = founded();
     scene(&mut log);
     log.0
 }
 
 /// The site, in a new cluster.
-pub fn founded() -> Log {
-    let mut log = Log(vec![case(1, founding())]);
+pub fn founded() -> SceneLog {
+    let mut log = SceneLog(vec![case(1, founding())]);
     site(&mut log);
     log
 }
 
 /// A subnet, two bootenvs, some tasks, and machines with controllers and agents.
-fn site(log: &mut Log) {
+fn site(log: &mut SceneLog) {
     log.send([
         json!({"many": [
             artifact("k"),
@@ -190,7 +190,7 @@ pub fn unlock(machine: u8) -> Value {
 }
 
 /// Turns, deadlines and invitations keep the time that they have left.
-fn time_is_corrected(log: &mut Log) {
+fn time_is_corrected(log: &mut SceneLog) {
     log.send([
         power::order(1, "off"),
         power::take(1, "off"),
@@ -207,7 +207,7 @@ fn time_is_corrected(log: &mut Log) {
 }
 
 /// A restored cluster acts on no machine until somebody says so.
-fn restore(log: &mut Log) {
+fn restore(log: &mut SceneLog) {
     log.send([
         power::order(1, "on"),
         jobs::order("hello", &[2], json!({})),
@@ -222,7 +222,7 @@ fn restore(log: &mut Log) {
 }
 
 /// Old jobs, invitations and discovered machines end.
-fn a_month_passes(log: &mut Log) {
+fn a_month_passes(log: &mut SceneLog) {
     log.after(29 * DAY, jobs::tidy());
     log.send([json!({"discovery": "expire"}), agents::accept(2, 0x40)]);
     log.after(2 * DAY, jobs::tidy());

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::blanks::NOW;
-use super::{HOUR, Log, with};
+use super::{HOUR, SceneLog, with};
 use crate::rules::BEGIN;
 use crate::rules::cases::{bind, client, delete, mac, member, put};
 
@@ -30,7 +30,7 @@ pub fn serve_at(addresses: &[&str]) -> Value {
 }
 
 /// An import replaces only what an import has written.
-pub fn imports(log: &mut Log) {
+pub fn imports(log: &mut SceneLog) {
     let without_id = |number: u8| with(client(number), json!({"client_id": null}));
     let sent = json!({"bind": {"client": without_id(0x50), "address": "10.77.0.50", "node": 1,
         "sent": {"at": NOW, "xid": 7}}});
@@ -55,7 +55,7 @@ pub fn imports(log: &mut Log) {
 }
 
 /// Which zones and records can be written.
-pub fn zones(log: &mut Log) {
+pub fn zones(log: &mut SceneLog) {
     let zone = |records: Value| {
         let zone = json!({"name": "lab.example", "subnets": ["lab"], "forwarders": ["10.77.0.2"]});
         put("zone", with(zone, json!({"records": records})))
@@ -73,7 +73,7 @@ pub fn zones(log: &mut Log) {
 }
 
 /// A service address is nobody else's.
-pub fn service_addresses(log: &mut Log) {
+pub fn service_addresses(log: &mut SceneLog) {
     log.send([
         serve_at(&["10.77.0.11/24"]),
         serve_at(&["10.77.0.50/24"]),
@@ -84,7 +84,7 @@ pub fn service_addresses(log: &mut Log) {
 }
 
 /// Leases, machines and reservations may have names that others have.
-pub fn names_of_clients(log: &mut Log) {
+pub fn names_of_clients(log: &mut SceneLog) {
     let named = |number: u8, more: Value| {
         let client = with(client(number), json!({"hostname": "printer"}));
         with(client, more)
@@ -116,7 +116,7 @@ pub fn names_of_clients(log: &mut Log) {
 }
 
 /// What clients depend on can be taken away.
-pub fn changes_that_hurt(log: &mut Log) {
+pub fn changes_that_hurt(log: &mut SceneLog) {
     log.send([
         json!({"add_member": {"member": member("n2", "10.77.0.12")}}),
         serve_at(&["10.77.0.10/24"]),

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::blanks::{NOW, POWER_ORDER, TURN};
-use super::{HOUR, Log, lock, machine, sealed, unlock, with};
+use super::{HOUR, SceneLog, lock, machine, sealed, unlock, with};
 use crate::rules::cases::{delete, put, uuid};
 
 /// The address of the controller of a machine.
@@ -82,7 +82,7 @@ pub fn problem(cause: &str) -> Value {
 }
 
 /// A turn is kept for 15 s, no order goes back, and a reset is sent once.
-pub fn turns(log: &mut Log) {
+pub fn turns(log: &mut SceneLog) {
     log.send([order(1, "cycle"), order(1, "on"), take(1, "off")]);
     log.after(14, take_as_rival(1, "off"));
     log.send([
@@ -99,7 +99,7 @@ pub fn turns(log: &mut Log) {
 }
 
 /// A batch has a limit, and gives a machine one order.
-pub fn batches(log: &mut Log) {
+pub fn batches(log: &mut SceneLog) {
     log.send([
         order_in_batch(2, "b", 0),
         order_in_batch(2, "b", 1),
@@ -115,7 +115,7 @@ pub fn batches(log: &mut Log) {
 }
 
 /// Controllers that have a problem, that have changed, or that may be those of other machines.
-pub fn controllers(log: &mut Log) {
+pub fn controllers(log: &mut SceneLog) {
     let change = |number: u8, more: Value| put("machine", with(machine(number), more));
     let guid = |guid: &str| json!({"identity": {"guid": guid}});
     for cause in ["unreachable", "certificate", "login", "identity", "answer"] {
@@ -153,7 +153,7 @@ pub fn controllers(log: &mut Log) {
 }
 
 /// A machine that does not boot is cycled again, and a netboot ends with its install.
-pub fn netboots(log: &mut Log) {
+pub fn netboots(log: &mut SceneLog) {
     log.send([
         json!({"order_install": {"machine": uuid(1), "bootenv": "deb", "attempts": 3}}),
         order(1, "netboot"),

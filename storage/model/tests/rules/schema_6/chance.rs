@@ -5,14 +5,14 @@ use serde_json::{Value, json};
 
 use super::jobs::{delegate_appears, delegate_starts, delete_job, with_clean_up};
 use super::{claims, rights};
-use crate::rules::cases::{Case, delete};
+use crate::rules::cases::{RuleCase, delete};
 use crate::rules::chance::Chance;
 use crate::rules::schema_5::chance::{WORKFLOWS, add_some, step};
 use crate::rules::schema_5::jobs::{order, steer};
-use crate::rules::schema_5::{Log, MACHINES, agents, founded, with};
+use crate::rules::schema_5::{MACHINES, SceneLog, agents, founded, with};
 
 /// So many writes.
-pub fn mixed(seed: u64, length: usize) -> Vec<Case> {
+pub fn mixed(seed: u64, length: usize) -> Vec<RuleCase> {
     let (mut log, chance) = (founded(), &mut Chance(seed));
     claims::lab(&mut log);
     log.send([rights::team(&["read", "run"]), rights::user("ann", "admin")]);
@@ -62,7 +62,7 @@ fn agent(chance: &mut Chance, number: u8) -> Vec<Value> {
     vec![delegate_starts(number), ending]
 }
 
-fn person(log: &mut Log, chance: &mut Chance) {
+fn person(log: &mut SceneLog, chance: &mut Chance) {
     let how = json!({"at_once": chance.of(&[None, Some(2)]), "tolerate": chance.below(2)});
     let machines = &MACHINES[chance.below(3) as usize..];
     let level = chance.below(3) as usize;

@@ -9,7 +9,7 @@ use crate::rules::schema_5::agents::{self, fails, runs, succeeds};
 use crate::rules::schema_5::blanks::CLAIM;
 use crate::rules::schema_5::discovery::{arrives, disk, inventory, rule};
 use crate::rules::schema_5::jobs::{order, steer, uuids, workflow};
-use crate::rules::schema_5::{Log, MACHINES, lock, machine, power, sealed, unlock, with};
+use crate::rules::schema_5::{MACHINES, SceneLog, lock, machine, power, sealed, unlock, with};
 
 pub fn pool(name: &str, workflow: &str) -> Value {
     let pool = json!({"name": name, "release_workflow": workflow});
@@ -40,7 +40,7 @@ pub fn reseal(holder: &str, key: u32) -> Value {
 }
 
 /// The pool `lab` with all machines. Its release is one script.
-pub fn lab(log: &mut Log) {
+pub fn lab(log: &mut SceneLog) {
     log.send([
         workflow("clean", json!([{"task": "hello"}])),
         pool("lab", "clean"),
@@ -49,7 +49,7 @@ pub fn lab(log: &mut Log) {
 }
 
 /// A claim that comes again changes nothing, and a machine is free only after the job of its release.
-pub fn claims_and_releases(log: &mut Log) {
+pub fn claims_and_releases(log: &mut SceneLog) {
     let brings = json!({"spread": "role", "params": {"a": 1}, "sealed": {"pin": sealed()}});
     lab(log);
     log.send([
@@ -70,7 +70,7 @@ pub fn claims_and_releases(log: &mut Log) {
 }
 
 /// What cannot be offered or claimed, and what a held machine is kept from.
-pub fn refusals(log: &mut Log) {
+pub fn refusals(log: &mut SceneLog) {
     lab(log);
     log.send([
         offer("none", &[1]),
@@ -108,7 +108,7 @@ pub fn refusals(log: &mut Log) {
 }
 
 /// No offer makes a machine free whose release has not succeeded.
-pub fn failed_releases(log: &mut Log) {
+pub fn failed_releases(log: &mut SceneLog) {
     lab(log);
     log.send([claim("ci", 3, json!({})), release(None, &[1])]);
     log.send(fails(1));
@@ -136,7 +136,7 @@ pub fn failed_releases(log: &mut Log) {
 }
 
 /// A user has a limit and holders of her own, and her rights on a machine end with its release.
-pub fn holders(log: &mut Log) {
+pub fn holders(log: &mut SceneLog) {
     let rule = json!({"verbs": ["claim", "run"], "kinds": ["pools"], "names": ["lab"], "limit": 2});
     lab(log);
     log.send([role("lab", rule), user("ann", "lab"), user("bob", "lab")]);
@@ -156,7 +156,7 @@ pub fn holders(log: &mut Log) {
 }
 
 /// A claim orders the install and the power. A release ends both, and the holder's agent.
-pub fn installs(log: &mut Log) {
+pub fn installs(log: &mut SceneLog) {
     let steps = json!([{"boot": "live"}, {"task": "hello"}, {"power": "off"}]);
     lab(log);
     log.send([
@@ -178,7 +178,7 @@ pub fn installs(log: &mut Log) {
 }
 
 /// Params that jobs keep go with the claim, and no report hides a disk from the release.
-pub fn what_a_holder_leaves(log: &mut Log) {
+pub fn what_a_holder_leaves(log: &mut SceneLog) {
     let own = json!({"params": {"spare": "own"}});
     let cleans_up =
         json!({"name": "tidy", "steps": [{"task": "hello"}], "always": [{"task": "hello"}]});
@@ -205,7 +205,7 @@ pub fn what_a_holder_leaves(log: &mut Log) {
 }
 
 /// A rule offers only what it could also install.
-pub fn discovered_machines(log: &mut Log) {
+pub fn discovered_machines(log: &mut SceneLog) {
     let offers = json!({"machine_name": "n{n}", "pool": "lab", "installs_per_hour": 2});
     lab(log);
     log.send([rule("all", offers)]);
@@ -217,7 +217,7 @@ pub fn discovered_machines(log: &mut Log) {
 }
 
 /// A restored cluster withdraws the free machines, and releases nothing until somebody says so.
-pub fn restore(log: &mut Log) {
+pub fn restore(log: &mut SceneLog) {
     let member = member("n1", "10.77.0.11");
     lab(log);
     log.send([

@@ -7,7 +7,7 @@ use crate::rules::schema_5::agents::Agent::{First, Rebooted};
 use crate::rules::schema_5::agents::{fails, report, runs, succeeds};
 use crate::rules::schema_5::blanks::{DELEGATE, JOB};
 use crate::rules::schema_5::jobs::{order, steer, task, tidy, workflow};
-use crate::rules::schema_5::{Log, MACHINES, hash, lock, sealed, unlock};
+use crate::rules::schema_5::{MACHINES, SceneLog, hash, lock, sealed, unlock};
 
 pub fn with_clean_up(name: &str, steps: Value, always: Value) -> Value {
     let workflow = json!({"name": name, "steps": steps, "always": always});
@@ -37,7 +37,7 @@ fn output(name: &str, value: &str) -> Value {
 }
 
 /// A machine decides each condition when it comes to the step, by its own outputs.
-pub fn conditions(log: &mut Log) {
+pub fn conditions(log: &mut SceneLog) {
     let steps = json!([
         {"task": "hello", "on": "role in ($role, none)", "at_once": "$width"},
         {"task": "hello", "when": "outputs.count > 2 and not params.dry"},
@@ -52,7 +52,7 @@ pub fn conditions(log: &mut Log) {
 }
 
 /// A step goes to the next delegate if one is silent, and fails if none is left.
-pub fn delegates(log: &mut Log) {
+pub fn delegates(log: &mut SceneLog) {
     let delegation = json!({"on": "role=db", "when": "machine.has_agent"});
     let steps = json!([{"task": "hello", "delegate_to": delegation}, {"task": "hello", "delegate_to": "m4"}]);
     log.send([
@@ -80,7 +80,7 @@ pub fn delegates(log: &mut Log) {
 }
 
 /// A task that comes with its order sends a file back. The number of a deleted job is not used again.
-pub fn commands(log: &mut Log) {
+pub fn commands(log: &mut SceneLog) {
     let inline = json!({"task": {"name": "exec", "script": "uptime"}, "params": {"a": 1}});
     let files = json!({"files": [{"name": "etcd.db", "sha256": hash(8), "size": 5}]});
     log.send([order("exec", &[1], inline.clone()), delete_job()]);
@@ -95,7 +95,7 @@ pub fn commands(log: &mut Log) {
 }
 
 /// A machine keeps its place through all steps, and those with a place finish after a failure.
-pub fn places(log: &mut Log) {
+pub fn places(log: &mut SceneLog) {
     let inner = json!([{"task": "hello", "on": "role=web"}, {"task": "patch"}, {"task": "hello", "one": true}]);
     log.send([
         workflow("inner", inner),
@@ -111,7 +111,7 @@ pub fn places(log: &mut Log) {
 }
 
 /// `one` passes on when its machine does not answer, and a later step sees its output.
-pub fn silent_machines(log: &mut Log) {
+pub fn silent_machines(log: &mut SceneLog) {
     let steps =
         json!([{"task": "hello", "one": true}, {"task": "hello", "when": "outputs.token == 'a'"}]);
     log.send([workflow("lead", steps), order("lead", &[1, 2], json!({}))]);
@@ -123,7 +123,7 @@ pub fn silent_machines(log: &mut Log) {
 }
 
 /// After a failure all steps of `always` are tried. A retry begins the workflow again.
-pub fn failures_with_clean_up(log: &mut Log) {
+pub fn failures_with_clean_up(log: &mut SceneLog) {
     let always = json!([{"task": "hello", "when": "job.failed"}, {"task": "hello"}]);
     log.send([
         with_clean_up(
@@ -147,7 +147,7 @@ pub fn failures_with_clean_up(log: &mut Log) {
 }
 
 /// A cancelled job runs until its machines have cleaned up, or until a second cancel.
-pub fn cancels_with_clean_up(log: &mut Log) {
+pub fn cancels_with_clean_up(log: &mut SceneLog) {
     let steps = json!([{"task": "hello", "at_once": 1}, {"boot": "live"}]);
     let always = json!([{"task": "hello", "one": true}]);
     log.send([
@@ -163,7 +163,7 @@ pub fn cancels_with_clean_up(log: &mut Log) {
 }
 
 /// Outputs are kept in a profile, some only the first time.
-pub fn kept_outputs(log: &mut Log) {
+pub fn kept_outputs(log: &mut SceneLog) {
     let keeps = json!({"profile": "of-{{ machine.labels.role }}", "keeps": ["spare"], "keeps_once": ["key", "pin"],
         "groups": {"peers": "role=web"}});
     log.send([
@@ -179,7 +179,7 @@ pub fn kept_outputs(log: &mut Log) {
 }
 
 /// The reboots that scripts ask for take turns, and one that is refused fails its step.
-pub fn refused_reboots(log: &mut Log) {
+pub fn refused_reboots(log: &mut SceneLog) {
     log.send([order("hello", &[1, 2], json!({}))]);
     log.send(runs(1, json!({"reboot": true})));
     log.send(runs(2, json!({"reboot": true})));
@@ -195,7 +195,7 @@ pub fn refused_reboots(log: &mut Log) {
 }
 
 /// Steps and tasks that cannot be written, and those that cannot be ordered.
-pub fn refusals(log: &mut Log) {
+pub fn refusals(log: &mut SceneLog) {
     log.send([put("param", json!({"name": "pin", "secure": true}))]);
     let steps = [
         json!({"task": "hello", "at_once": "many"}),

@@ -5,10 +5,10 @@ use serde_json::{Value, json};
 
 use super::claims::{claim, lab};
 use super::{alone, rights};
-use crate::rules::cases::{Case, bind, client, delete, put};
+use crate::rules::cases::{RuleCase, bind, client, delete, put};
 use crate::rules::schema_5::discovery::found;
 use crate::rules::schema_5::jobs::{order, steer, workflow};
-use crate::rules::schema_5::{Log, Scene, sealed, with};
+use crate::rules::schema_5::{Scene, SceneLog, sealed, with};
 
 /// The budgets of schema 6. Most are too large to be filled in a test, so the record has their sizes.
 pub const BUDGETS: [Budget; 14] = [
@@ -37,7 +37,7 @@ fn params(octets: usize) -> Value {
 }
 
 /// Each kind of value just above its limit, and a little below.
-pub fn costly_values(log: &mut Log) {
+pub fn costly_values(log: &mut SceneLog) {
     lab(log);
     for less in [0, 2 * KIB] {
         let profile = with(json!({"name": "large"}), params(16 * MIB - less));
@@ -55,7 +55,7 @@ pub fn costly_values(log: &mut Log) {
 }
 
 /// A full budget refuses only what grows, and takes no room from the others.
-pub fn full_budget(log: &mut Log) {
+pub fn full_budget(log: &mut SceneLog) {
     let certificate = |name: &str, octets: usize| {
         let certificate =
             json!({"name": name, "chain": "x".repeat(octets), "private_key_sealed": sealed()});
@@ -74,7 +74,7 @@ pub fn full_budget(log: &mut Log) {
 }
 
 /// One machine more than a minute has room for.
-pub fn many_strangers() -> Vec<Case> {
+pub fn many_strangers() -> Vec<RuleCase> {
     let scene: Scene = |log| {
         for number in 0..=600_u16 {
             let [high, low] = number.to_be_bytes();

@@ -12,9 +12,9 @@ pub use limits::{BUDGETS, many_strangers};
 
 use serde_json::json;
 
-use super::cases::{Case, delete, put};
+use super::cases::{RuleCase, delete, put};
 use super::schema_5::jobs::{order, steer, workflow};
-use super::schema_5::{self, Log, Scene, agents, alone, sealed};
+use super::schema_5::{self, Scene, SceneLog, agents, alone, sealed};
 
 /// The scenes of [`tour`].
 const TOUR: &[Scene] = &[
@@ -28,7 +28,7 @@ const TOUR: &[Scene] = &[
 ];
 
 /// Each command of schema 6, in one cluster.
-pub fn tour() -> Vec<Case> {
+pub fn tour() -> Vec<RuleCase> {
     let mut log = schema_5::founded();
     let hook = json!({"name": "chat", "url": "https://hooks.invalid/", "events": ["machine"],
         "secret_sealed": sealed(), "owner": "admin"});
@@ -51,7 +51,7 @@ pub fn tour() -> Vec<Case> {
 }
 
 /// Each scene in a new cluster.
-pub fn scenes() -> impl Iterator<Item = Vec<Case>> {
+pub fn scenes() -> impl Iterator<Item = Vec<RuleCase>> {
     let scenes: &[Scene] = &[
         claims::refusals,
         claims::failed_releases,
@@ -79,7 +79,7 @@ pub fn scenes() -> impl Iterator<Item = Vec<Case>> {
 }
 
 /// What machines do has a stream of its own.
-fn journal(log: &mut Log) {
+fn journal(log: &mut SceneLog) {
     let fetch = json!({"actor": "machine:m1", "action": "read", "kind": "secret", "key": "pin",
         "outcome": "done"});
     log.send([

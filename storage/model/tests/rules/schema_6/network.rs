@@ -5,10 +5,10 @@ use serde_json::{Value, json};
 use crate::rules::cases::{bind, client, mac, put};
 use crate::rules::schema_5::blanks::AN_HOUR_AGO;
 use crate::rules::schema_5::network::lab;
-use crate::rules::schema_5::{Log, with};
+use crate::rules::schema_5::{SceneLog, with};
 
 /// The card that asks takes the address from the others. Groups and classes decide its lease time.
-pub fn reservations(log: &mut Log) {
+pub fn reservations(log: &mut SceneLog) {
     let reserve = |more: Value| {
         let plain = json!({"address": "10.77.0.150", "mac": mac(0x50), "other_macs": [mac(0x51)]});
         put("reservation", with(plain, more))
@@ -37,7 +37,7 @@ pub fn reservations(log: &mut Log) {
 }
 
 /// A name keeps its age when its client moves, also when the time is set back.
-pub fn names(log: &mut Log) {
+pub fn names(log: &mut SceneLog) {
     let far = json!({"name": "far", "cidr": "10.78.0.0/24", "pools": ["10.78.0.20-10.78.0.99"]});
     let asks = |more: Value, address: &str| bind(&with(client(0x50), more), address);
     let alias = |name: &str, of: &str| json!({"name": name, "type": "CNAME", "value": of});
@@ -59,7 +59,7 @@ pub fn names(log: &mut Log) {
 }
 
 /// Linux is the same client as its firmware, but keeps a lease of its own until the firmware asks.
-pub fn infiniband(log: &mut Log) {
+pub fn infiniband(log: &mut SceneLog) {
     let port = |id: &str| json!({"boots": false, "link": ["10.77.0.11"], "client_id": id});
     let linux = port("ff000000000002000002c9000002c90300a1b2c3");
     let firmware = with(

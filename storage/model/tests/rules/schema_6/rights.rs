@@ -7,7 +7,7 @@ use crate::rules::cases::{delete, mac, put, uuid};
 use crate::rules::schema_5::agents::Agent::First;
 use crate::rules::schema_5::agents::{accept, dismiss, invite, report};
 use crate::rules::schema_5::jobs::{order, steer, workflow};
-use crate::rules::schema_5::{Log, hash, power};
+use crate::rules::schema_5::{SceneLog, hash, power};
 
 /// A role with this rule, which may also use what orders name.
 pub fn role(name: &str, rule: Value) -> Value {
@@ -31,7 +31,7 @@ pub fn team(verbs: &[&str]) -> Value {
 }
 
 /// Each loss ends the jobs, tokens and orders that rest on the right, and no others.
-pub fn losses(log: &mut Log) {
+pub fn losses(log: &mut SceneLog) {
     let all = ["read", "run", "power", "install"];
     let disabled =
         json!({"name": "ann", "password_hash": "$argon2id$x", "roles": ["team"], "disabled": true});
@@ -78,7 +78,7 @@ pub fn losses(log: &mut Log) {
 }
 
 /// The rights on a delegate count when it is chosen. One that is chosen already still starts after they have ended.
-pub fn delegates(log: &mut Log) {
+pub fn delegates(log: &mut SceneLog) {
     let step = json!({"task": "hello", "delegate_to": "m2"});
     log.send([
         team(&["read", "run"]),
@@ -92,7 +92,7 @@ pub fn delegates(log: &mut Log) {
 }
 
 /// Which rules may have the verb `claim` and a limit.
-pub fn roles(log: &mut Log) {
+pub fn roles(log: &mut SceneLog) {
     let rules = [
         json!({"verbs": ["claim"], "kinds": ["machines"]}),
         json!({"verbs": ["read"], "kinds": ["pools"], "limit": 1}),
@@ -103,7 +103,7 @@ pub fn roles(log: &mut Log) {
 }
 
 /// A credential follows its host through new parts, but not to a copy.
-pub fn hosts(log: &mut Log) {
+pub fn hosts(log: &mut SceneLog) {
     let bind = |machine: u8, token: u8, serial: &str, cards: &[u8]| {
         let macs: Vec<String> = cards.iter().copied().map(mac).collect();
         let host = json!({"serial": serial, "macs": macs});

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::machines::{attempt, edit, install};
 use crate::rules::cases::{artifact, delete, uuid};
-use crate::rules::schema_5::Log;
+use crate::rules::schema_5::SceneLog;
 use crate::rules::schema_5::jobs::{self, steer, workflow};
 use crate::rules::schema_5::power::{address, cancel, controller, holder, order, report, take};
 use crate::rules::schema_6::claims::{claim, lab};
@@ -37,7 +37,7 @@ pub fn saw_health(machine: u8, level: &str) -> Value {
 }
 
 /// Only worse health raises an alert, and a former BMC says nothing.
-pub fn health(log: &mut Log) {
+pub fn health(log: &mut SceneLog) {
     log.send(["warning", "warning", "critical", "ok"].map(|level| saw_health(4, level)));
     log.send([
         edit(4, json!({"bmc": controller(&address(9))})),
@@ -46,7 +46,7 @@ pub fn health(log: &mut Log) {
 }
 
 /// Nothing restarts a machine until a node or a person has seen the end of its update.
-pub fn firmware(log: &mut Log) {
+pub fn firmware(log: &mut SceneLog) {
     log.send([
         update(2, "none"),
         update(2, "k"),
@@ -67,7 +67,7 @@ pub fn firmware(log: &mut Log) {
 }
 
 /// Which settings are refused, and what has to wait for the others.
-pub fn bios(log: &mut Log) {
+pub fn bios(log: &mut SceneLog) {
     let settings = [
         json!({}),
         json!({"SetupPassword": "a"}),
@@ -87,7 +87,7 @@ pub fn bios(log: &mut Log) {
 }
 
 /// The ISO is ejected when its install ends.
-pub fn virtual_media(log: &mut Log) {
+pub fn virtual_media(log: &mut SceneLog) {
     log.send([
         install(1, "deb"),
         update(1, "k"),
@@ -100,7 +100,7 @@ pub fn virtual_media(log: &mut Log) {
 }
 
 /// A job updates firmware and shuts down. Its cancel does not end an update.
-pub fn steps(log: &mut Log) {
+pub fn steps(log: &mut SceneLog) {
     log.send([
         workflow("service", json!([image("k"), {"power": "shutdown"}])),
         jobs::order("service", &[1, 2], json!({"at_once": 1})),

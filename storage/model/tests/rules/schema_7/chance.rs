@@ -4,16 +4,16 @@
 use serde_json::{Value, json};
 
 use super::{bmc, claims, jobs, machines, uses};
-use crate::rules::cases::Case;
+use crate::rules::cases::RuleCase;
 use crate::rules::chance::Chance;
-use crate::rules::schema_5::{HOUR, Log, MACHINES, founded, power};
+use crate::rules::schema_5::{HOUR, MACHINES, SceneLog, founded, power};
 use crate::rules::schema_6;
 
 /// So many writes of schema 6, with those of schema 7 between them.
-pub fn mixed(seed: u64, length: usize) -> Vec<Case> {
+pub fn mixed(seed: u64, length: usize) -> Vec<RuleCase> {
     let chance = &mut Chance(seed);
     let mut older = schema_6::mixed(seed, length).into_iter();
-    let mut log = Log(older.by_ref().take(founded().0.len()).collect());
+    let mut log = SceneLog(older.by_ref().take(founded().0.len()).collect());
     log.send([uses::purpose()]);
     for case in older {
         log.0.push(case);

@@ -7,7 +7,7 @@ use crate::rules::cases::{delete, put, uuid};
 use crate::rules::schema_5::agents::{accept, fails, invite, succeeds};
 use crate::rules::schema_5::blanks::{AN_HOUR_AGO, CLAIM};
 use crate::rules::schema_5::jobs::{order, steer, workflow};
-use crate::rules::schema_5::{HOUR, Log, lock, sealed, unlock};
+use crate::rules::schema_5::{HOUR, SceneLog, lock, sealed, unlock};
 use crate::rules::schema_6::claims::{claim, lab, offer, release};
 use crate::rules::schema_6::rights::{role, user};
 
@@ -37,7 +37,7 @@ fn finish(id: Value) -> Value {
 }
 
 /// A claim from its creation to its expiry.
-pub fn lifetime(log: &mut Log) {
+pub fn lifetime(log: &mut SceneLog) {
     lab(log);
     log.send([
         user("bob", "admin"),
@@ -53,7 +53,7 @@ pub fn lifetime(log: &mut Log) {
 }
 
 /// Only an unfinished claim with the same inputs is taken over, and only its id finishes or releases it.
-pub fn creations(log: &mut Log) {
+pub fn creations(log: &mut SceneLog) {
     let release =
         |id: Value| json!({"claim": {"release": {"holder": "ci", "machines": [], "claim": id}}});
     lab(log);
@@ -71,7 +71,7 @@ pub fn creations(log: &mut Log) {
 }
 
 /// In any doubt whether the holder could act on the warning, there is a new one.
-pub fn expiries(log: &mut Log) {
+pub fn expiries(log: &mut SceneLog) {
     let pool = |secs: u64| {
         put(
             "machine_pool",
@@ -103,7 +103,7 @@ pub fn expiries(log: &mut Log) {
 }
 
 /// The new user must be able to claim the machines, and what the former one has requested ends.
-pub fn transfers(log: &mut Log) {
+pub fn transfers(log: &mut SceneLog) {
     let limit = |limit: u8| {
         role(
             "lab",
@@ -137,7 +137,7 @@ pub fn transfers(log: &mut Log) {
 }
 
 /// A pool limits the params of its claims, and these steer only the jobs of their own user.
-pub fn params(log: &mut Log) {
+pub fn params(log: &mut SceneLog) {
     lab(log);
     log.send([
         user("ann", "admin"),
@@ -156,7 +156,7 @@ pub fn params(log: &mut Log) {
 }
 
 /// A machine whose install has failed is chosen last.
-pub fn failed_installs(log: &mut Log) {
+pub fn failed_installs(log: &mut SceneLog) {
     lab(log);
     log.send([
         workflow("clean", json!([{"approve": "Is it clean?"}])),
@@ -173,7 +173,7 @@ pub fn failed_installs(log: &mut Log) {
 }
 
 /// A machine that was deleted before it was erased is known again by its UUID, or by a MAC.
-pub fn deleted_machines(log: &mut Log) {
+pub fn deleted_machines(log: &mut SceneLog) {
     lab(log);
     log.send([claim("ci", 2, json!({}))]);
     for (number, new) in [(1, 1), (2, 9)] {

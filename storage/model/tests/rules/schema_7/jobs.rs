@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::rules::schema_5::agents::{fails, report, succeeds};
 use crate::rules::schema_5::jobs::{order, steer, task, workflow};
-use crate::rules::schema_5::{Log, MACHINES};
+use crate::rules::schema_5::{MACHINES, SceneLog};
 use crate::rules::schema_6::jobs::delegate_starts;
 use crate::rules::schema_6::rights::label;
 
@@ -22,7 +22,7 @@ pub fn declines(machine: u8) -> [Value; 2] {
 }
 
 /// One command at a time can inspect a failed machine, and a step that waits for its agent can be skipped.
-pub fn recovery(log: &mut Log) {
+pub fn recovery(log: &mut SceneLog) {
     log.send([
         workflow(
             "twice",
@@ -43,7 +43,7 @@ pub fn recovery(log: &mut Log) {
 }
 
 /// A step fails when all delegates have declined it. A retry avoids the one that has failed last.
-pub fn declined_steps(log: &mut Log) {
+pub fn declined_steps(log: &mut SceneLog) {
     log.send([
         workflow(
             "drain",
@@ -58,7 +58,7 @@ pub fn declined_steps(log: &mut Log) {
 }
 
 /// At most one open job locks a profile.
-pub fn locked_profiles(log: &mut Log) {
+pub fn locked_profiles(log: &mut SceneLog) {
     log.send([
         task("init", json!({"locks_profile": true})),
         task(
@@ -73,7 +73,7 @@ pub fn locked_profiles(log: &mut Log) {
 }
 
 /// Selectors have ranges, patterns and quotes.
-pub fn selectors(log: &mut Log) {
+pub fn selectors(log: &mut SceneLog) {
     log.send(MACHINES.map(|number| label(number, &format!("r{number}"))));
     for on in ["role=r[1-2]", "role!=r*", "role='r3'", "role=r[2-1]"] {
         log.send([

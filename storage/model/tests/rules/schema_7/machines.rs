@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::rules::cases::{delete, mac, put, uuid};
 use crate::rules::schema_5::blanks::{ATTEMPT, REVISION};
-use crate::rules::schema_5::{Log, lock, machine, sealed, unlock, with};
+use crate::rules::schema_5::{SceneLog, lock, machine, sealed, unlock, with};
 use crate::rules::schema_6::rights::user;
 
 /// Writes a machine of the site with further or other fields.
@@ -36,7 +36,7 @@ pub fn forget_marks(machine: &str, removed_by: Option<&str>) -> Value {
 }
 
 /// A rename needs a free name, the present revision and every secret.
-pub fn renames(log: &mut Log) {
+pub fn renames(log: &mut SceneLog) {
     log.send([
         rename(2, "m3", json!({})),
         rename(2, "no name", json!({})),
@@ -52,7 +52,7 @@ pub fn renames(log: &mut Log) {
 }
 
 /// A mark belongs to the user who has removed it. One that two have removed is forgotten only with all others.
-pub fn former_marks(log: &mut Log) {
+pub fn former_marks(log: &mut SceneLog) {
     let add = |macs: &[String]| put("machine", json!({"name": "gone", "macs": macs}));
     log.send([user("ann", "admin"), add(&[mac(0x20), mac(0x21)])]);
     log.by("ann", delete("machine", "gone"));
@@ -66,7 +66,7 @@ pub fn former_marks(log: &mut Log) {
 }
 
 /// An install ends when its final file is fetched, and no boot loader may fetch that file.
-pub fn unconfirmed_installs(log: &mut Log) {
+pub fn unconfirmed_installs(log: &mut SceneLog) {
     let bootenv = |more: Value| {
         let plain = json!({"name": "talos", "kernel": "k", "installs": true, "final_file": "config",
             "files": [{"path": "config", "template": "config"}]});

@@ -12,7 +12,7 @@ pub use chance::mixed;
 
 use serde_json::{Value, json};
 
-use super::cases::{Case, member, uuid};
+use super::cases::{RuleCase, member, uuid};
 use super::schema_5::{self, Scene, alone};
 
 /// The scenes of [`tour`].
@@ -28,7 +28,7 @@ const TOUR: &[Scene] = &[
 ];
 
 /// Each command of schema 7, in one cluster.
-pub fn tour() -> Vec<Case> {
+pub fn tour() -> Vec<RuleCase> {
     let mut log = schema_5::founded();
     for scene in TOUR {
         scene(&mut log);
@@ -37,7 +37,7 @@ pub fn tour() -> Vec<Case> {
 }
 
 /// Each scene in a new cluster.
-pub fn scenes() -> impl Iterator<Item = Vec<Case>> {
+pub fn scenes() -> impl Iterator<Item = Vec<RuleCase>> {
     let scenes: &[Scene] = &[
         bmc::bios,
         bmc::virtual_media,

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::rules::cases::{bind, client, delete, mac, member, put, uuid};
 use crate::rules::schema_5::blanks::{NODE, NOW};
 use crate::rules::schema_5::network::lab;
-use crate::rules::schema_5::{Log, hash, sealed, with};
+use crate::rules::schema_5::{SceneLog, hash, sealed, with};
 use crate::rules::schema_6::rights::role;
 
 pub fn saw(machine: u8, step: Value) -> Value {
@@ -20,7 +20,7 @@ pub fn subnet6(more: Value) -> Value {
 }
 
 /// In proxy mode, an address belongs to the NIC that has requested it last.
-pub fn proxy_mode(log: &mut Log) {
+pub fn proxy_mode(log: &mut SceneLog) {
     let takes = |nic: u8| json!({"saw_external_lease": {"node": 1, "lease": {"mac": mac(nic), "address": "10.77.0.100"}}});
     log.send([
         takes(1),
@@ -38,7 +38,7 @@ pub fn proxy_mode(log: &mut Log) {
 }
 
 /// Nodes, machines and discovered machines have IPv6 addresses.
-pub fn ipv6(log: &mut Log) {
+pub fn ipv6(log: &mut SceneLog) {
     let address = "2001:db8:77:0:5054:ff:fe00:1";
     let update = json!({"id": NODE, "addresses6": ["2001:db8:77::11"]});
     log.send([
@@ -59,7 +59,7 @@ pub fn ipv6(log: &mut Log) {
 }
 
 /// What an IPv6 subnet cannot have.
-pub fn refused_subnets(log: &mut Log) {
+pub fn refused_subnets(log: &mut SceneLog) {
     let refused = [
         json!({"name": "twin"}),
         json!({"cidr": "2001:db8:77::/48"}),
@@ -76,7 +76,7 @@ pub fn refused_subnets(log: &mut Log) {
 }
 
 /// Features of iPXE choose a class. Settings, roles and webhooks have more to check.
-pub fn new_fields(log: &mut Log) {
+pub fn new_fields(log: &mut SceneLog) {
     let class = json!({"name": "http", "match": {"ipxe_features": [19]}, "lease_secs": 300});
     let ipxe = with(client(0x50), json!({"traits": {"ipxe_features": [19]}}));
     let hook = json!({"name": "ci", "url": "https://hooks.invalid/", "events": ["machine"], "owner": "admin",

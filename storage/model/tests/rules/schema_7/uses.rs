@@ -7,7 +7,7 @@ use super::{bmc, claims, restore};
 use crate::rules::cases::{delete, mac, put};
 use crate::rules::schema_5::agents::{runs, succeeds};
 use crate::rules::schema_5::jobs::{order, steer, task, workflow};
-use crate::rules::schema_5::{Log, machine, power, with};
+use crate::rules::schema_5::{SceneLog, machine, power, with};
 use crate::rules::schema_6::claims::{claim, lab, offer, release, withdraw};
 use crate::rules::schema_6::rights::user;
 
@@ -29,7 +29,7 @@ pub fn mark(machine: u8) -> Value {
 }
 
 /// An override counts only for the machines that it names.
-pub fn overrides(log: &mut Log) {
+pub fn overrides(log: &mut SceneLog) {
     let unmark = edit(2, json!({}));
     log.send([purpose(), mark(2), protect(true), unmark.clone()]);
     log.overriding(&[3], unmark.clone());
@@ -38,7 +38,7 @@ pub fn overrides(log: &mut Log) {
 }
 
 /// What the protection refuses, and what it allows.
-pub fn harms(log: &mut Log) {
+pub fn harms(log: &mut SceneLog) {
     let marked = |more: Value| edit(1, with(json!({"params": {"member": "prod"}}), more));
     lab(log);
     log.send([
@@ -69,7 +69,7 @@ pub fn harms(log: &mut Log) {
 }
 
 /// No claim gets a machine with a purpose. A holder needs no override, and her release takes the purpose away.
-pub fn purposes_in_pools(log: &mut Log) {
+pub fn purposes_in_pools(log: &mut SceneLog) {
     lab(log);
     log.send([
         user("ann", "admin"),
@@ -92,7 +92,7 @@ pub fn purposes_in_pools(log: &mut Log) {
 }
 
 /// A prune keeps a machine with a purpose, its declaration, and a profile with values that jobs store.
-pub fn prunes(log: &mut Log) {
+pub fn prunes(log: &mut SceneLog) {
     let objects = [
         (
             "machine",
@@ -121,7 +121,7 @@ pub fn prunes(log: &mut Log) {
 }
 
 /// After a restore, each pending install and each machine of a pool waits for its own decision.
-pub fn restored(log: &mut Log) {
+pub fn restored(log: &mut SceneLog) {
     lab(log);
     log.send([user("ann", "admin"), withdraw(&[4]), install(4, "deb")]);
     log.by("ann", claim("ci", 2, json!({"ttl_secs": 600})));

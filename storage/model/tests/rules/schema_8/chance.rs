@@ -4,17 +4,17 @@
 use serde_json::{Value, json};
 
 use super::{claims, machines, network, power};
-use crate::rules::cases::{Case, bind, client};
+use crate::rules::cases::{RuleCase, bind, client};
 use crate::rules::chance::Chance;
 use crate::rules::schema_5::power::{cancel, order, take};
-use crate::rules::schema_5::{Log, MACHINES, founded};
+use crate::rules::schema_5::{MACHINES, SceneLog, founded};
 use crate::rules::schema_7;
 
 /// So many writes of schema 6, with those of schemas 7 and 8 between them.
-pub fn mixed(seed: u64, length: usize) -> Vec<Case> {
+pub fn mixed(seed: u64, length: usize) -> Vec<RuleCase> {
     let chance = &mut Chance(seed);
     let mut older = schema_7::mixed(seed, length).into_iter();
-    let mut log = Log(older.by_ref().take(founded().0.len()).collect());
+    let mut log = SceneLog(older.by_ref().take(founded().0.len()).collect());
     for case in older {
         log.0.push(case);
         if chance.below(6) == 0 {

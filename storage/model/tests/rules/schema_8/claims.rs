@@ -8,7 +8,7 @@ use crate::rules::cases::{delete, put, uuid};
 use crate::rules::schema_5::agents::{dismiss, fails, succeeds};
 use crate::rules::schema_5::blanks::CLAIM;
 use crate::rules::schema_5::jobs::{steer, task, workflow};
-use crate::rules::schema_5::{Log, machine, power, sealed, with};
+use crate::rules::schema_5::{SceneLog, machine, power, sealed, with};
 use crate::rules::schema_6::claims::{claim, lab, release, reseal, withdraw};
 use crate::rules::schema_6::rights::{role, user};
 use crate::rules::schema_7::claims::transfer;
@@ -28,7 +28,7 @@ pub fn rebuild(holder: &str, machine: u8, more: Value) -> Value {
 }
 
 /// The pool `lab`, and the user `ann`, who may only claim from it.
-fn lab_with_a_tenant(log: &mut Log) {
+fn lab_with_a_tenant(log: &mut SceneLog) {
     lab(log);
     log.send([
         role("tenant", json!({"verbs": ["claim"], "kinds": ["pools"]})),
@@ -37,7 +37,7 @@ fn lab_with_a_tenant(log: &mut Log) {
 }
 
 /// A machine with critical health comes last. One that is out of service, pruned or not selected is never chosen.
-pub fn choices(log: &mut Log) {
+pub fn choices(log: &mut SceneLog) {
     lab(log);
     log.send([
         bmc::saw_health(1, "critical"),
@@ -57,7 +57,7 @@ pub fn choices(log: &mut Log) {
 }
 
 /// After a failed release, a holder cannot erase a machine that was withdrawn or installed since.
-pub fn former_holders(log: &mut Log) {
+pub fn former_holders(log: &mut SceneLog) {
     lab_with_a_tenant(log);
     log.by("ann", claim("ci", 3, json!({})));
     log.by("ann", release(Some("ci"), &[]));
@@ -70,7 +70,7 @@ pub fn former_holders(log: &mut Log) {
 }
 
 /// A holder from before a restore waits for an operator, and a suspended install outlives the permission for it.
-pub fn restored(log: &mut Log) {
+pub fn restored(log: &mut SceneLog) {
     lab_with_a_tenant(log);
     log.send([user("bob", "admin"), withdraw(&[4])]);
     log.by("ann", claim("ci", 1, json!({})));
@@ -90,7 +90,7 @@ pub fn restored(log: &mut Log) {
 }
 
 /// A second rebuild corrects the first until the installer boots. A reseal that was prepared earlier changes nothing.
-pub fn rebuilds(log: &mut Log) {
+pub fn rebuilds(log: &mut SceneLog) {
     let pin = |octets: &str| json!({"sealed": {"pin": with(sealed(), json!({"octets": octets}))}});
     lab(log);
     log.send([
@@ -105,7 +105,7 @@ pub fn rebuilds(log: &mut Log) {
 }
 
 /// What a rebuild cannot do or change.
-pub fn refused_rebuilds(log: &mut Log) {
+pub fn refused_rebuilds(log: &mut SceneLog) {
     let param = |name: &str| json!({"params": {name: "x"}});
     let refused = [
         json!({"id": 1}),
@@ -129,7 +129,7 @@ pub fn refused_rebuilds(log: &mut Log) {
 }
 
 /// A holder gets a machine only when the claim workflow has succeeded. One that cannot run it is passed over.
-pub fn handovers(log: &mut Log) {
+pub fn handovers(log: &mut SceneLog) {
     lab(log);
     log.send([
         pool(json!({"claim_workflow": "none"})),
@@ -146,7 +146,7 @@ pub fn handovers(log: &mut Log) {
 }
 
 /// A machine in maintenance is handed over only when the claim is repeated afterwards.
-pub fn refused_handovers(log: &mut Log) {
+pub fn refused_handovers(log: &mut SceneLog) {
     lab_with_a_tenant(log);
     log.send([
         workflow("prepare", json!([{"task": "hello"}])),
@@ -162,7 +162,7 @@ pub fn refused_handovers(log: &mut Log) {
 }
 
 /// A release waits for the end of a firmware update.
-pub fn deferred_releases(log: &mut Log) {
+pub fn deferred_releases(log: &mut SceneLog) {
     lab(log);
     log.send([
         claim("ci", 1, json!({})),
@@ -176,7 +176,7 @@ pub fn deferred_releases(log: &mut Log) {
 }
 
 /// A release must erase the disks that the storage layout of its machine keeps.
-pub fn kept_disks(log: &mut Log) {
+pub fn kept_disks(log: &mut SceneLog) {
     let layout = json!([{"disks": {"serial": "OS"}, "volumes": [{"mount": "/"}]},
         {"disks": {"serial": "DATA"}, "keep": true, "volumes": [{"mount": "/data"}]}]);
     let erasing =

@@ -4,7 +4,7 @@ use muster_model::Sha256;
 use serde_json::{Value, json};
 
 use crate::rules::cases;
-use crate::rules::schema_5::{Log, hash, with};
+use crate::rules::schema_5::{SceneLog, hash, with};
 use crate::rules::schema_7::restore;
 
 /// A node with a key of its own.
@@ -39,7 +39,7 @@ fn add_join_token() -> Value {
 }
 
 /// A command that was prepared from other keys is refused. A new CA revokes the join tokens, and a cancel does not.
-pub fn keys(log: &mut Log) {
+pub fn keys(log: &mut SceneLog) {
     log.send([
         replace_keyring(2, "CA", None, &[1, 2]),
         replace_keyring(1, "OTHER", None, &[1, 2]),
@@ -62,7 +62,7 @@ pub fn keys(log: &mut Log) {
 }
 
 /// A restore keeps the next CA only if it brings its key.
-pub fn restore_during_a_rotation(log: &mut Log) {
+pub fn restore_during_a_rotation(log: &mut SceneLog) {
     let mut with_key = restore();
     with_key["refound"]["next_ca_key_sealed"] = "0d".into();
     for restore in [restore(), with_key] {
@@ -71,7 +71,7 @@ pub fn restore_during_a_rotation(log: &mut Log) {
 }
 
 /// Nodes name their room, and one is a witness.
-pub fn rooms(log: &mut Log) {
+pub fn rooms(log: &mut SceneLog) {
     log.send([
         json!({"update_member": member(1, json!({"room": "a", "key_hash": hash(9)}))}),
         json!({"add_member": {"member": member(2, json!({"room": "b"}))}}),

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::rules::cases::put;
 use crate::rules::schema_5::discovery::{arrives, disk, rule};
-use crate::rules::schema_5::{Log, with};
+use crate::rules::schema_5::{SceneLog, with};
 
 /// Declares that the param `install-storage` has storage layouts.
 pub fn declare_layouts() -> Value {
@@ -16,7 +16,7 @@ pub fn declare_layouts() -> Value {
 }
 
 /// A rule that installs every machine with a built-in bootenv.
-fn install_all(log: &mut Log) {
+fn install_all(log: &mut SceneLog) {
     let bootenv = json!({"name": "os", "kernel": "k", "installs": true});
     let installs = json!({"machine_name": "web-{n}", "bootenv": "os", "installs_per_hour": 10});
     log.send([
@@ -46,7 +46,7 @@ fn two_disks(number: u8, more: Value) -> Value {
 }
 
 /// A stranger counts against the limit a minute. An expected machine, or one that a rule accepts, does not.
-pub fn acceptances(log: &mut Log) {
+pub fn acceptances(log: &mut SceneLog) {
     log.send([put("expected", json!({"name": "new", "serial": "7XK2Q53"}))]);
     log.send(arrives(0x21, json!({"serial": "7XK2Q51"})));
     log.send(arrives(0x22, json!({"serial": "7XK2Q53"})));
@@ -55,7 +55,7 @@ pub fn acceptances(log: &mut Log) {
 }
 
 /// No rule installs on a member of a firmware RAID, or on two paths to one disk.
-pub fn unusable_disks(log: &mut Log) {
+pub fn unusable_disks(log: &mut SceneLog) {
     install_all(log);
     log.send(arrives(0x21, disk("RAID", json!({"firmware_raid": true}))));
     log.send(arrives(0x22, disk("PLAIN", json!({}))));
@@ -67,7 +67,7 @@ pub fn unusable_disks(log: &mut Log) {
 }
 
 /// A storage layout chooses the disks, once its param is declared.
-pub fn layouts(log: &mut Log) {
+pub fn layouts(log: &mut SceneLog) {
     let mirror = json!([{"disks": {"size": "960GB"}, "count": 2, "raid": "raid1", "volumes": [{"mount": "/"}]}]);
     install_all(log);
     log.send([set_param("install-storage", mirror)]);

@@ -5,12 +5,12 @@ use serde_json::json;
 use crate::rules::cases::uuid;
 use crate::rules::schema_5::agents::succeeds;
 use crate::rules::schema_5::jobs::{order, steer, workflow};
-use crate::rules::schema_5::{Log, power};
+use crate::rules::schema_5::{SceneLog, power};
 use crate::rules::schema_6::jobs::with_clean_up;
 use crate::rules::schema_7::machines::edit;
 
 /// A job records the machines that it has left out, and that it cannot see reservations.
-pub fn new_fields(log: &mut Log) {
+pub fn new_fields(log: &mut SceneLog) {
     let skipped = json!({"machine": uuid(3), "name": "m3", "reason": "locked", "detail": "db"});
     let more = json!({"hides_reservations": true, "skipped": [skipped]});
     log.send([order("hello", &[4], more)]);
@@ -18,7 +18,7 @@ pub fn new_fields(log: &mut Log) {
 }
 
 /// The workflow `outer`, which has the workflow `inner` and a clean-up of its own.
-fn outer(log: &mut Log) {
+fn outer(log: &mut SceneLog) {
     log.send([with_clean_up(
         "outer",
         json!([{"workflow": "inner"}]),
@@ -27,7 +27,7 @@ fn outer(log: &mut Log) {
 }
 
 /// Machine 1 has its first step in the `always` of the inner workflow, and cleans up for the outer one too.
-pub fn outer_cleanups(log: &mut Log) {
+pub fn outer_cleanups(log: &mut SceneLog) {
     let steps = json!([{"task": "hello", "on": "role=db"}]);
     log.send([with_clean_up("inner", steps, json!([{"task": "hello"}]))]);
     outer(log);
@@ -36,7 +36,7 @@ pub fn outer_cleanups(log: &mut Log) {
 }
 
 /// The cancel of a job adds no steps for a machine that was cancelled before it began.
-pub fn second_cancels(log: &mut Log) {
+pub fn second_cancels(log: &mut SceneLog) {
     let steps = json!([{"task": "hello", "at_once": 1}]);
     let always = json!([{"task": "hello", "one": true}, {"task": "hello"}]);
     log.send([with_clean_up("inner", steps, always)]);
@@ -50,7 +50,7 @@ pub fn second_cancels(log: &mut Log) {
 }
 
 /// The step `bios` applies the param `bios-settings`.
-pub fn bios_steps(log: &mut Log) {
+pub fn bios_steps(log: &mut SceneLog) {
     log.send([
         workflow("tune", json!([{"bios": false}])),
         workflow("tune", json!([{"bios": true}])),

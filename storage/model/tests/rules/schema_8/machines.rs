@@ -7,7 +7,7 @@ use crate::rules::schema_5::agents::{Agent, boots_live, is_installed, report, su
 use crate::rules::schema_5::blanks::{DELETION, RESEALED};
 use crate::rules::schema_5::discovery::{disk, inventory};
 use crate::rules::schema_5::jobs::{order, steer, workflow};
-use crate::rules::schema_5::{DAY, Log, lock, machine, sealed, unlock, with};
+use crate::rules::schema_5::{DAY, SceneLog, lock, machine, sealed, unlock, with};
 use crate::rules::schema_6::claims::{claim, lab, release};
 use crate::rules::schema_7::bmc::saw_health;
 use crate::rules::schema_7::machines::{attempt, edit, install};
@@ -30,7 +30,7 @@ pub fn apply(machine: Value) -> Value {
 }
 
 /// A repeat without a reason keeps the first one. A fault raises its alert only when the maintenance ends.
-pub fn service(log: &mut Log) {
+pub fn service(log: &mut SceneLog) {
     log.send([
         maintenance(9, Some("fan")),
         maintenance(4, Some("fan")),
@@ -44,7 +44,7 @@ pub fn service(log: &mut Log) {
 }
 
 /// A pruned machine is known again by its MAC, but only once.
-pub fn prunes(log: &mut Log) {
+pub fn prunes(log: &mut SceneLog) {
     let with_uuid = |number: u8| with(machine(9), json!({"uuid": uuid(number)}));
     log.send([
         apply(with_uuid(9)),
@@ -59,7 +59,7 @@ pub fn prunes(log: &mut Log) {
 }
 
 /// The secrets of a deleted machine get a new key and are purged. Its successor gets the record of its disk.
-pub fn deleted_secrets(log: &mut Log) {
+pub fn deleted_secrets(log: &mut SceneLog) {
     log.send([
         edit(8, json!({"sealed": {"pin": sealed()}})),
         install(8, "deb"),
@@ -76,7 +76,7 @@ pub fn deleted_secrets(log: &mut Log) {
 }
 
 /// A deleted machine is kept for as long as the settings say, and is known again by its UUID.
-pub fn grace_periods(log: &mut Log) {
+pub fn grace_periods(log: &mut SceneLog) {
     let keep_for = |days: u16| put("settings", json!({"deleted_secrets_days": days}));
     log.send([
         retirement(1, Some("sold")),
@@ -98,7 +98,7 @@ pub fn grace_periods(log: &mut Log) {
 }
 
 /// Installers, erases and releases change the record of a disk. Requests do not.
-pub fn disks(log: &mut Log) {
+pub fn disks(log: &mut SceneLog) {
     for status in ["done", "failed", "done"] {
         log.send([install(1, "deb")]);
         log.send(attempt(1, status));
@@ -129,7 +129,7 @@ pub fn disks(log: &mut Log) {
 }
 
 /// Only a bundle in which the owner gets a new MAC frees the old one, and a refusal takes all of it back.
-pub fn mac_swaps(log: &mut Log) {
+pub fn mac_swaps(log: &mut SceneLog) {
     let takes = |machine: u8, nic: u8| edit(machine, json!({"macs": [mac(nic)]}));
     let swap = json!({"many": [takes(1, 2), takes(2, 1)]});
     log.send([

@@ -11,12 +11,12 @@ mod power;
 
 pub use chance::mixed;
 
-use super::cases::Case;
+use super::cases::RuleCase;
 use super::schema_5::{self, Scene, alone};
 use super::schema_6::claims::{lab, withdraw};
 
 /// Each command of schema 8, in one cluster.
-pub fn tour() -> Vec<Case> {
+pub fn tour() -> Vec<RuleCase> {
     let mut log = schema_5::founded();
     lab(&mut log);
     log.send([withdraw(&[1, 2, 3, 4])]);
@@ -38,7 +38,7 @@ pub fn tour() -> Vec<Case> {
 }
 
 /// Each scene in a new cluster.
-pub fn scenes() -> impl Iterator<Item = Vec<Case>> {
+pub fn scenes() -> impl Iterator<Item = Vec<RuleCase>> {
     let scenes: &[Scene] = &[
         claims::choices,
         claims::former_holders,

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::cluster::member;
 use crate::rules::cases::{bind, client, delete, mac, put, uuid};
 use crate::rules::schema_5::blanks::{NODE, REMOVED_NODE};
-use crate::rules::schema_5::{Log, sealed, with};
+use crate::rules::schema_5::{SceneLog, sealed, with};
 use crate::rules::schema_6::claims::{claim, lab};
 use crate::rules::schema_6::rights::{team, user};
 use crate::rules::schema_7::machines::{attempt, edit, install};
@@ -48,7 +48,7 @@ fn reserve(address: &str, nic: u8) -> Value {
 }
 
 /// The members of a bond share a reserved address, and one from the pool.
-pub fn bonds(log: &mut Log) {
+pub fn bonds(log: &mut SceneLog) {
     log.send([bonded(1), bonded(2), reserve_for_machine("10.77.0.50", 1)]);
     for (machine, address) in [(1, "10.77.0.50"), (2, "10.77.0.51")] {
         let nics = [second_nic(machine), machine, 3];
@@ -57,7 +57,7 @@ pub fn bonds(log: &mut Log) {
 }
 
 /// A new NIC gets the reserved address at once, unless another machine has the old one.
-pub fn replaced_nics(log: &mut Log) {
+pub fn replaced_nics(log: &mut SceneLog) {
     for (machine, address) in [(1, "10.77.0.50"), (2, "10.77.0.51")] {
         log.send([
             reserve_for_machine(address, machine),
@@ -73,7 +73,7 @@ pub fn replaced_nics(log: &mut Log) {
 }
 
 /// No new client gets the static address that an operator has set. Those of tenants and claims keep nobody out.
-pub fn static_addresses(log: &mut Log) {
+pub fn static_addresses(log: &mut SceneLog) {
     let profile = with(json!({"name": "fixed"}), static_address("10.77.0.53"));
     lab(log);
     log.send([
@@ -97,7 +97,7 @@ pub fn static_addresses(log: &mut Log) {
 }
 
 /// Only an apply stores the reservation of a router's or a node's address, and no client gets that.
-pub fn unserved_reservations(log: &mut Log) {
+pub fn unserved_reservations(log: &mut SceneLog) {
     for (nic, address) in [(0x50, "10.77.0.1"), (0x51, "10.77.0.11")] {
         let object = json!({"reservation": {"address": address, "mac": mac(nic)}});
         log.send([
@@ -109,7 +109,7 @@ pub fn unserved_reservations(log: &mut Log) {
 }
 
 /// The address of a changed reservation stays blocked, also after the setting is off. A removed node needs a confirmation.
-pub fn without_quorum(log: &mut Log) {
+pub fn without_quorum(log: &mut SceneLog) {
     let serve = |is_on: bool| put("settings", json!({"reservations_without_quorum": is_on}));
     let unblock = |through: u64| json!({"unblock_addresses": {"through": through}});
     let confirm_off = |node: Value| json!({"confirm_node_off": {"node": node}});
@@ -132,7 +132,7 @@ pub fn without_quorum(log: &mut Log) {
 }
 
 /// An IPv6 address is unconfirmed until the OS takes or uses it, and again when an installer boots.
-pub fn firmware_addresses(log: &mut Log) {
+pub fn firmware_addresses(log: &mut SceneLog) {
     let address = json!({"address": "2001:db8:77:0:5054:ff:fe00:1"});
     let step = |name: &str| saw(1, json!({name: address}));
     let [boots, reports] = attempt(1, "done");
@@ -154,7 +154,7 @@ pub fn firmware_addresses(log: &mut Log) {
 }
 
 /// What zones that publish, and IPv6 subnets with options and relays, can have.
-pub fn new_fields(log: &mut Log) {
+pub fn new_fields(log: &mut SceneLog) {
     let zone = |more: Value| {
         let plain = json!({"name": "lab.test", "round_robin": true, "update_servers": ["192.0.2.53"],
             "publish": "forward", "tsig_key": "muster", "tsig_algorithm": "hmac-sha512", "tsig_secret_sealed": sealed()});

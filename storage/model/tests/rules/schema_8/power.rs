@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::rules::cases::{delete, mac, put};
 use crate::rules::schema_5::blanks::CLEANUP;
 use crate::rules::schema_5::power::{address, cancel, controller, holder, order, report, take};
-use crate::rules::schema_5::{Log, sealed, with};
+use crate::rules::schema_5::{SceneLog, sealed, with};
 use crate::rules::schema_6::claims::{claim, lab};
 use crate::rules::schema_6::rights::role;
 use crate::rules::schema_7::bmc::{change, note, update};
@@ -29,7 +29,7 @@ fn set_bios(machine: u8) -> Value {
 }
 
 /// A cancelled BIOS change is withdrawn, and its machine is started again.
-pub fn cleanups(log: &mut Log) {
+pub fn cleanups(log: &mut SceneLog) {
     log.send([
         take_for_cleanup(4, "configure"),
         set_bios(4),
@@ -43,7 +43,7 @@ pub fn cleanups(log: &mut Log) {
 }
 
 /// BIOS values that could not be withdrawn fail the next action, until one sets them all.
-pub fn failed_cleanups(log: &mut Log) {
+pub fn failed_cleanups(log: &mut SceneLog) {
     log.send([
         set_bios(1),
         take(1, "configure"),
@@ -58,7 +58,7 @@ pub fn failed_cleanups(log: &mut Log) {
 }
 
 /// A new action takes over the start that a clean-up owes. A cancelled boot into an install owes none, only its ISO.
-pub fn owed_starts(log: &mut Log) {
+pub fn owed_starts(log: &mut SceneLog) {
     for (machine, next) in [(1, "cycle"), (2, "off")] {
         log.send([
             order(machine, "cycle"),
@@ -82,7 +82,7 @@ pub fn owed_starts(log: &mut Log) {
 }
 
 /// A firmware update remembers the version that it replaces.
-pub fn former_versions(log: &mut Log) {
+pub fn former_versions(log: &mut SceneLog) {
     log.send([
         update(3, "k"),
         take(3, "flash"),
@@ -93,7 +93,7 @@ pub fn former_versions(log: &mut Log) {
 }
 
 /// Which drivers can be written, and what their machines can do.
-pub fn drivers(log: &mut Log) {
+pub fn drivers(log: &mut SceneLog) {
     let hook = json!({"name": "plugs", "protocol": "hook", "ids": ["1"], "secret_sealed": sealed(),
         "on_url": "https://h.invalid/on", "off_url": "https://h.invalid/off", "query_url": "https://h.invalid/"});
     let proxmox = |user: &str| json!({"name": "pve", "protocol": "proxmox", "url": "https://h.invalid:8006", "user": user});
@@ -127,7 +127,7 @@ pub fn drivers(log: &mut Log) {
 }
 
 /// The settings and fields about BMCs, and a BIOS password that is encrypted.
-pub fn new_fields(log: &mut Log) {
+pub fn new_fields(log: &mut SceneLog) {
     let bmc = with(
         controller(&address(1)),
         json!({"virtual_media": true, "no_polling": true,

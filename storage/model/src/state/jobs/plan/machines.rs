@@ -6,13 +6,13 @@ use serde_json::Value;
 
 use super::preflight::{PreflightErrors, obstacles};
 use super::steps::Chooser;
-use super::{ERASE_DISKS, Member, Plan};
+use super::{ERASE_DISKS, JobMember, JobPlan};
 use crate::expression::{Selector, Variable, When};
 use crate::rules::check_name;
 use crate::state::budgets::row_cost;
 use crate::state::jobs::variables::Variables;
 use crate::state::{PAUSED, State};
-use crate::{Block, Hardware, Job, Machine, On, Run, RunPhase, Task, Work};
+use crate::{Block, Hardware, Job, Machine, On, Run, RunPhase, StepWork, Task};
 
 /// The most machines that one `delegate_to` may fit. Each step looks at all of them.
 const DELEGATES_MAX: usize = 256;
@@ -22,7 +22,7 @@ const SEARCHES_MAX: usize = 1000;
 
 struct StepAssignment<'a, 'p> {
     state: &'a State,
-    plan: &'p mut Plan,
+    plan: &'p mut JobPlan,
     /// The conditions that nothing in the job can change, by the number of their block.
     fixed: BTreeMap<usize, When>,
     /// For each filled `delegate_to`, the number of its list, or why it has none.
@@ -37,9 +37,9 @@ struct StepAssignment<'a, 'p> {
 /// Adds the machines to a plan that has its steps. Gives what their rows cost.
 pub(super) fn add(
     state: &State,
-    plan: &mut Plan,
+    plan: &mut JobPlan,
     choosers: &[Chooser<'_>],
-    machines: Vec<Member<'_>>,
+    machines: Vec<JobMember<'_>>,
 ) -> u64 {
     let by_name = BTreeMap::from_iter(machines.into_iter().map(|it| (&it.0.name, it)));
     if state.is_paused() {
@@ -83,7 +83,7 @@ pub(super) fn add(
 
 impl StepAssignment<'_, '_> {
     /// The row of a machine, and why it cannot do its steps.
-    fn cast(&mut self, member: Member<'_>, choosers: &[Chooser<'_>]) -> (Run, PreflightErrors) {
+    fn cast(&mut self, member: JobMember<'_>, choosers: &[Chooser<'_>]) -> (Run, PreflightErrors) {
         let (machine, _) = member;
         let mut found = PreflightErrors::default();
         let mut run = new_run(&self.plan.job, machine);
@@ -290,7 +290,12 @@ fn fixed_conditions(job: &Job) -> BTreeMap<usize, When> {
                 .filter(|it| step < block.from || it.profile.is_some());
             task.is_some_and(|task| task.kept().any(|it| it == name))
         };
-        let installs = |step| matches!(job.work(step), Some(Work::Install(_) | Work::Boot(_)));
+        let installs = |step| {
+            matches!(
+                job.work(step),
+                Some(StepWork::Install(_) | StepWork::Boot(_))
+            )
+        };
         let sets_bmc = |step| {
             let task = job.task(step);
             task.is_some_and(|task| task.keeps.iter().any(|it| it == Task::BMC))
@@ -349,7 +354,7 @@ fn new_run(job: &Job, machine: &Machine) -> Run {
 }
 
 impl State {
-    fn disks_to_erase(&self, job: &Job, (machine, hardware): Member<'_>) -> Vec<String> {
+    fn disks_to_erase(&self, job: &Job, (machine, hardware): JobMember<'_>) -> Vec<String> {
         let ordered = job.params.get(ERASE_DISKS);
         let listed = ordered.or_else(|| self.plain_param_in_job(job, Some(machine), ERASE_DISKS));
         serials_to_erase(listed, hardware)

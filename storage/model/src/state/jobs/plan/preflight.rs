@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::{ERASE_DISKS, Plan};
+use super::{ERASE_DISKS, JobPlan};
 use crate::state::State;
 use crate::{
-    BIOS_PARAM, Block, Environment, Job, JobStep, LOCAL, Machine, RAID_PARAM, Rejection, Run, Task,
-    Work,
+    BIOS_PARAM, Block, Environment, Job, JobStep, LOCAL, Machine, RAID_PARAM, Rejection, Run,
+    StepWork, Task,
 };
 
 const NO_NEW_AGENT: &str =
@@ -95,7 +95,7 @@ impl PreflightErrors {
 /// Adds why a machine cannot do its steps, and forgets the reasons about steps that it does not do.
 pub(super) fn obstacles(
     state: &State,
-    plan: &Plan,
+    plan: &JobPlan,
     run: &Run,
     machine: &Machine,
     found: &mut PreflightErrors,
@@ -108,7 +108,7 @@ pub(super) fn obstacles(
     of_tasks(state, job, run, machine, found);
 }
 
-fn of_machine(state: &State, plan: &Plan, machine: &Machine, found: &mut PreflightErrors) {
+fn of_machine(state: &State, plan: &JobPlan, machine: &Machine, found: &mut PreflightErrors) {
     let unordered = plan.step_params.iter();
     for name in unordered.filter(|it| !plan.job.params.contains_key(*it)) {
         if state.plain_param_in_job(&plan.job, Some(machine), name) != state.plain_param(None, name)
@@ -142,30 +142,32 @@ fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut
         (!state.wants_agent(machine)).then(|| Obstacle::Other(NO_NEW_AGENT.to_owned()));
     let mut is_diskless = state.is_diskless(&machine.bootenv);
     for (number, step) in job.steps_of(run) {
-        if let Work::Install(name) | Work::Boot(name) = &step.work {
+        if let StepWork::Install(name) | StepWork::Boot(name) = &step.work {
             is_diskless = state.is_diskless(name);
         }
         match &step.work {
             // Each boot of a diskless OS is a first one.
-            Work::Boot(_) if is_diskless => {
+            StepWork::Boot(_) if is_diskless => {
                 (environment, lacks) = (Environment::System, new_system_lacks.clone())
             }
-            Work::Reboot if is_diskless => lacks = new_system_lacks.clone().or(lacks),
-            Work::Install(_) => {
+            StepWork::Reboot if is_diskless => lacks = new_system_lacks.clone().or(lacks),
+            StepWork::Install(_) => {
                 system_lacks.clone_from(&new_system_lacks);
                 (environment, lacks) = (Environment::System, system_lacks.clone());
                 continue;
             }
-            Work::Boot(name) if name != LOCAL => (environment, lacks) = (Environment::Memory, None),
-            Work::Power(_)
-            | Work::Approve(_)
-            | Work::Bios
-            | Work::Firmware(_)
-            | Work::BmcPassword
-            | Work::Raid => continue,
-            Work::Boot(_) => (environment, lacks) = (Environment::System, system_lacks.clone()),
-            Work::Task(_) if step.delegate.is_some() => continue,
-            Work::Task(_) | Work::Reboot => {}
+            StepWork::Boot(name) if name != LOCAL => {
+                (environment, lacks) = (Environment::Memory, None)
+            }
+            StepWork::Power(_)
+            | StepWork::Approve(_)
+            | StepWork::Bios
+            | StepWork::Firmware(_)
+            | StepWork::BmcPassword
+            | StepWork::Raid => continue,
+            StepWork::Boot(_) => (environment, lacks) = (Environment::System, system_lacks.clone()),
+            StepWork::Task(_) if step.delegate.is_some() => continue,
+            StepWork::Task(_) | StepWork::Reboot => {}
         }
         // A condition may be there to spare a machine without an agent.
         let may_be_spared = job.conditions(number).any(|it| it.contains("has_agent"));
@@ -197,7 +199,7 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
         {
             found.add_to(number, why);
         }
-        if step.work == Work::Bios && !kept.contains(&BIOS_PARAM.to_owned()) {
+        if step.work == StepWork::Bios && !kept.contains(&BIOS_PARAM.to_owned()) {
             let has_settings = state.wanted_bios(machine).map(|wanted| !wanted.is_empty());
             of_hardware_param(
                 job,
@@ -207,7 +209,7 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
                 found,
             );
         }
-        if step.work == Work::Raid && !kept.contains(&RAID_PARAM.to_owned()) {
+        if step.work == StepWork::Raid && !kept.contains(&RAID_PARAM.to_owned()) {
             let has_volumes = state.wanted_volumes(machine).map(|wanted| wanted.is_some());
             of_hardware_param(
                 job,

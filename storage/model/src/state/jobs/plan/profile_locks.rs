@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::Plan;
+use super::JobPlan;
 use crate::state::State;
 use crate::{Job, Run};
 
 /// Why a plan cannot get its locks now.
-pub(super) fn conflicts(state: &State, plan: &Plan) -> Vec<String> {
+pub(super) fn conflicts(state: &State, plan: &JobPlan) -> Vec<String> {
     let wanted = locked_by(&plan.job, plan.runs.iter());
     if wanted.is_empty() {
         return Vec::new();

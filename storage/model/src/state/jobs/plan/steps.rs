@@ -6,12 +6,12 @@ use std::rc::Rc;
 
 use serde_json::Value;
 
-use super::{BOOT_SECS, ERASE_DISKS, Plan};
+use super::{BOOT_SECS, ERASE_DISKS, JobPlan};
 use crate::command::{JobOrder, Rejection};
 use crate::state::State;
 use crate::{
-    AtOnce, Block, Bootenv, DelegateTo, FirmwareUpdate, Job, JobStep, Kind, LOCAL, On, Task, Work,
-    Workflow, WorkflowStep, cost,
+    AtOnce, Block, Bootenv, DelegateTo, FirmwareUpdate, Job, JobStep, KindOfObject, LOCAL, On,
+    StepWork, Task, Workflow, WorkflowStep, cost,
 };
 
 /// How deep workflows may be nested.
@@ -62,7 +62,7 @@ struct Group {
 
 struct Layout<'a, 'p> {
     state: &'a State,
-    plan: &'p mut Plan,
+    plan: &'p mut JobPlan,
     groups: Vec<Group>,
     choosers: Vec<Chooser<'a>>,
     /// Whether the next step belongs to the last group.
@@ -71,7 +71,11 @@ struct Layout<'a, 'p> {
 }
 
 /// Fills in the steps, groups and blocks of a plan. Gives every `on` in them.
-pub(super) fn lay_out<'a>(state: &'a State, plan: &mut Plan, order: &JobOrder) -> Vec<Chooser<'a>> {
+pub(super) fn lay_out<'a>(
+    state: &'a State,
+    plan: &mut JobPlan,
+    order: &JobOrder,
+) -> Vec<Chooser<'a>> {
     let mut layout = Layout {
         state,
         plan,
@@ -116,7 +120,7 @@ impl<'a> Layout<'a, '_> {
         }
         let tasks = &mut self.plan.job.tasks;
         tasks.entry(name.clone()).or_insert_with(|| task.clone());
-        self.add_work(Work::Task(name.clone()), task.timeout(), scope);
+        self.add_work(StepWork::Task(name.clone()), task.timeout(), scope);
     }
 
     /// Adds a task or a workflow.
@@ -274,24 +278,24 @@ impl<'a> Layout<'a, '_> {
             self.add_named(&name, &inner);
         } else if let Some(name) = self.name(step.install.as_ref(), scope) {
             self.check_bootenv(&name, true);
-            self.add_work(Work::Install(name), timeout(INSTALL_SECS), scope);
+            self.add_work(StepWork::Install(name), timeout(INSTALL_SECS), scope);
         } else if let Some(name) = self.name(step.boot.as_ref(), scope) {
             self.check_bootenv(&name, false);
-            self.add_work(Work::Boot(name), timeout(BOOT_SECS), scope);
+            self.add_work(StepWork::Boot(name), timeout(BOOT_SECS), scope);
         } else if let Some(action) = step.power {
-            self.add_work(Work::Power(action), timeout(BOOT_SECS), scope);
+            self.add_work(StepWork::Power(action), timeout(BOOT_SECS), scope);
         } else if let Some(update) = self.firmware_update(step, scope) {
-            self.add_work(Work::Firmware(Box::new(update)), FIRMWARE_SECS, scope);
+            self.add_work(StepWork::Firmware(Box::new(update)), FIRMWARE_SECS, scope);
         } else if step.bios {
-            self.add_work(Work::Bios, FIRMWARE_SECS, scope);
+            self.add_work(StepWork::Bios, FIRMWARE_SECS, scope);
         } else if step.bmc_password {
-            self.add_work(Work::BmcPassword, BOOT_SECS, scope);
+            self.add_work(StepWork::BmcPassword, BOOT_SECS, scope);
         } else if step.raid {
-            self.add_work(Work::Raid, FIRMWARE_SECS, scope);
+            self.add_work(StepWork::Raid, FIRMWARE_SECS, scope);
         } else if let Some(question) = &step.approve {
-            self.add_work(Work::Approve(question.clone()), 0, scope);
+            self.add_work(StepWork::Approve(question.clone()), 0, scope);
         } else if step.reboot {
-            self.add_work(Work::Reboot, timeout(BOOT_SECS), scope);
+            self.add_work(StepWork::Reboot, timeout(BOOT_SECS), scope);
         }
     }
 
@@ -372,8 +376,8 @@ impl<'a> Layout<'a, '_> {
         }
     }
 
-    fn add_work(&mut self, work: Work, timeout_secs: u32, scope: &Scope<'a>) {
-        if scope.delegate.is_some() && !matches!(work, Work::Task(_)) {
+    fn add_work(&mut self, work: StepWork, timeout_secs: u32, scope: &Scope<'a>) {
+        if scope.delegate.is_some() && !matches!(work, StepWork::Task(_)) {
             let why = format!("`delegate_to` is only for tasks, and not for `{work}`");
             self.plan.refuse(why);
         }

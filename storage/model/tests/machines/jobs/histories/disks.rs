@@ -3,8 +3,8 @@
 use muster_model::command::{JobCommand, Steering};
 use muster_model::state::{AgentAction, BootClient, BootTarget, MachineUse};
 use muster_model::{
-    AgentProcess, CONFIRM_INSTALL, Command, InstallPhase, Machine, NodeId, Seen, Status, Step,
-    Verdict,
+    AgentProcess, CONFIRM_INSTALL, Command, InstallPhase, InstallStatus, InstallVerdict, Machine,
+    NodeId, Seen, TimelineStep,
 };
 use serde_json::json;
 use uuid::Uuid;
@@ -130,11 +130,11 @@ impl History {
         self.write_drives(machine, &install.bootenv, false);
         let status = match self.chance.below(8) {
             0 => return Ok(()),
-            1 => Status::Failed,
-            2 => Status::Unconfirmed,
-            _ => Status::Done,
+            1 => InstallStatus::Failed,
+            2 => InstallStatus::Unconfirmed,
+            _ => InstallStatus::Done,
         };
-        let verdict = Some(Verdict {
+        let verdict = Some(InstallVerdict {
             attempt: install.present(),
             status,
         });
@@ -151,7 +151,7 @@ impl History {
                 keys: vec![format!("ssh-ed25519 {}", self.world.index)],
             });
         }
-        if status != Status::Failed {
+        if status != InstallStatus::Failed {
             let (version, server) = (self.world.index, self.server(machine));
             server.disk = std::mem::take(&mut server.coming);
             server.disk.version = version;
@@ -166,7 +166,7 @@ impl History {
         let seen = vec![Seen {
             machine,
             at,
-            step: Step::File { path },
+            step: TimelineStep::File { path },
         }];
         self.world.state.active_install(machine).is_some()
             && self.commit(Command::Saw {

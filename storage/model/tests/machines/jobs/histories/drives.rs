@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use muster_model::state::{BootClient, BootTarget, MachineStatus, Row};
+use muster_model::state::{BootClient, BootTarget, MachineStatus, StateRow};
 use muster_model::{Command, DiscoveryReport, Disk, PoolPhase};
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -130,7 +130,7 @@ impl History {
         };
         let (own, before) = (self.object(machine), self.world.state.clone());
         if self.mutant == Some(Mutant::SwapIgnoresOs) {
-            self.edit_rows(|row| Some(row).filter(|row| !matches!(row, Row::Lifecycle(_))));
+            self.edit_rows(|row| Some(row).filter(|row| !matches!(row, StateRow::Lifecycle(_))));
         }
         let swap = Command::Many(vec![
             self.world.changed(&own.name, json!({"macs": other.macs})),

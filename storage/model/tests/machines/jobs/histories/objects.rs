@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use muster_model::command::{DiscoveryCommand, LifecycleCommand, MachineRename, PutMode};
-use muster_model::state::Row;
+use muster_model::state::StateRow;
 use muster_model::{Command, Install, Object, ObjectKind, PoolPhase, Pooled, SetName, State};
 use serde_json::json;
 use uuid::Uuid;
@@ -167,7 +167,7 @@ impl History {
             self.servers[number].deleted = Some(object);
             self.servers[number].bars.remove(&Bar::Pruned);
             if self.mutant == Some(Mutant::DeleteForgetsRelease) {
-                self.edit_rows(|row| Some(row).filter(|row| !matches!(row, Row::Unerased(_))));
+                self.edit_rows(|row| Some(row).filter(|row| !matches!(row, StateRow::Unerased(_))));
             }
         } else if prunes && self.commit(LifecycleCommand::KeepPruned { name, set }) {
             self.servers[number].bars.insert(Bar::Pruned);
@@ -217,7 +217,7 @@ impl History {
         }
         if self.mutant == Some(Mutant::RestoreKeepsInstalls) {
             self.edit_rows(|row| match row {
-                Row::Install(install) => Some(Row::Install(
+                StateRow::Install(install) => Some(StateRow::Install(
                     Install::clone(backup.install(install.machine)?).into(),
                 )),
                 other => Some(other),
@@ -244,17 +244,17 @@ impl History {
 
     fn edit_pooled(&mut self, edit: impl Fn(&mut Pooled)) {
         self.edit_rows(|mut row| {
-            if let Row::Pooled(pooled) = &mut row {
+            if let StateRow::Pooled(pooled) = &mut row {
                 edit(Arc::make_mut(pooled));
             }
             Some(row)
         });
     }
 
-    pub fn edit_rows(&mut self, edit: impl Fn(Row) -> Option<Row>) {
+    pub fn edit_rows(&mut self, edit: impl Fn(StateRow) -> Option<StateRow>) {
         let rows = self.world.state.rows().unwrap().into_iter();
         let edited = rows.filter_map(|stored| {
-            let (_, row) = Row::decode(&stored.key, &stored.value?).unwrap();
+            let (_, row) = StateRow::decode(&stored.key, &stored.value?).unwrap();
             Some((stored.key, edit(row)?.encode().unwrap()))
         });
         self.world.state = State::load(edited).unwrap();

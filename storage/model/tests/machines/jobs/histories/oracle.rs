@@ -37,7 +37,7 @@ pub struct Data {
 
 /// A real machine.
 #[derive(Clone, Default)]
-pub struct Server {
+pub struct RealMachine {
     pub disk: Data,
     /// What the install that was ordered last will write.
     pub coming: Data,
@@ -73,7 +73,7 @@ pub enum Bar {
     Pruned,
 }
 
-impl Server {
+impl RealMachine {
     /// The cluster no longer knows what it has stored about the machine.
     pub fn forget(&mut self) {
         self.drives.clear();

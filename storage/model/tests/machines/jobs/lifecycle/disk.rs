@@ -2,8 +2,8 @@
 
 use muster_model::command::{Admission, DiscoveryCommand, Steering, StepReport};
 use muster_model::{
-    AgentProcess, CONFIRM_INSTALL, Command, DiskContents, Environment, NodeId, Seen, Status, Step,
-    Verdict,
+    AgentProcess, CONFIRM_INSTALL, Command, DiskContents, Environment, InstallStatus,
+    InstallVerdict, NodeId, Seen, TimelineStep,
 };
 use serde_json::{Value, json};
 
@@ -28,7 +28,7 @@ impl World {
         self.run(self.install_order("m1"));
         let attempt = self.begin_install(machine);
         self.run(self.kernel_sent(machine));
-        let steps = fetched.map(|path| Step::File {
+        let steps = fetched.map(|path| TimelineStep::File {
             path: path.to_owned(),
         });
         let seen = Vec::from_iter(steps.map(|step| Seen {
@@ -50,7 +50,7 @@ impl World {
             hardware.disks.push(disk("sdb", 4000, "DATA1"))
         });
         self.run(DiscoveryCommand::Inventory { machine, sighting });
-        self.run_installer("m1", Status::Done);
+        self.run_installer("m1", InstallStatus::Done);
         self.run(self.changed(
             "m1",
             json!({"bootenv": "ram", "params": {"erase-disks": erased}}),
@@ -83,7 +83,7 @@ impl World {
         self.put("pool", json!({"name": "lab"}));
         self.run(offer(vec![machine]));
         self.run(claim("a", 1));
-        self.run_installer(name, Status::Done);
+        self.run_installer(name, InstallStatus::Done);
         let invitation = self.invite(machine, 2);
         self.run(enroll(machine, invitation, 2));
         self.run(release("a"));
@@ -103,7 +103,7 @@ fn the_disk_and_the_status_follow_an_install() {
     world.run(world.kernel_sent(machine));
     assert_eq!(world.contents("m1"), DiskContents::PartlyWritten);
     world.pass(60);
-    world.end_install(machine, attempt, Status::Done);
+    world.end_install(machine, attempt, InstallStatus::Done);
     world.reload();
     assert_eq!(world.status("m1"), "installed: deb");
     assert_eq!(world.state.lifecycle(machine).disk.since, Some(world.now));
@@ -113,7 +113,7 @@ fn the_disk_and_the_status_follow_an_install() {
 fn a_cancelled_reinstall_leaves_the_os_unless_its_installer_may_have_written() {
     let mut world = site(1);
     let machine = world.uuid("m1");
-    world.run_installer("m1", Status::Done);
+    world.run_installer("m1", InstallStatus::Done);
     world.order_and_cancel_install("m1");
     assert_eq!(world.status("m1"), "installed: deb");
     assert!(world.bulk_skips("m1", "deb", false));
@@ -153,10 +153,10 @@ fn what_a_selector_retries_depends_on_whether_the_installer_confirms() {
         world.put("template", json!({"name": "answers", "contents": "yes"}));
         let files = json!([{"path": "answers", "template": "answers"}]);
         world.put("bootenv", json!({"name": "deb", "kernel": "k", "installs": true, "files": files, "confirms_install": confirms}));
-        world.run_installer("m1", Status::Done);
+        world.run_installer("m1", InstallStatus::Done);
         let attempt = world.reinstall_until(fetched);
         if fails {
-            world.end_install(machine, attempt, Status::Failed);
+            world.end_install(machine, attempt, InstallStatus::Failed);
         } else {
             world.run(Command::CancelInstall { machine });
         }
@@ -171,7 +171,7 @@ fn what_a_selector_retries_depends_on_whether_the_installer_confirms() {
 #[test]
 fn a_suspended_request_for_another_os_does_not_make_a_bulk_install_erase_the_present_one() {
     let mut world = site(1);
-    world.run_installer("m1", Status::Done);
+    world.run_installer("m1", InstallStatus::Done);
     world.put(
         "bootenv",
         json!({"name": "rpm", "kernel": "k", "installs": true}),
@@ -190,9 +190,9 @@ fn a_failed_install_has_the_words_of_its_installer() {
     let mut world = site(1);
     let machine = world.uuid("m1");
     world.run(world.install_order("m1"));
-    let verdict = Some(Verdict {
+    let verdict = Some(InstallVerdict {
         attempt: world.begin_install(machine),
-        status: Status::Failed,
+        status: InstallStatus::Failed,
     });
     world.run(Command::Report {
         machine,

@@ -1,6 +1,6 @@
 //! A holder loses its say over a machine that may have another user by now.
 
-use muster_model::Status;
+use muster_model::InstallStatus;
 use muster_model::command::{PowerCommand, Steering};
 
 use crate::machines::has;
@@ -18,7 +18,7 @@ fn a_former_holder_cannot_release_a_machine_that_was_withdrawn_or_installed() {
         world.steer(Steering::Cancel, &[]);
         assert!(world.allows("ann", release_by_name(machine)));
         match is_installed {
-            true => world.run_installer("m1", Status::Done),
+            true => world.run_installer("m1", InstallStatus::Done),
             false => world.run(withdraw(machine)),
         }
         let before = world.state.pooled(machine).cloned();

@@ -1,7 +1,7 @@
 //! Each disk has a state of its own, and a release must erase all that may have its holder's data.
 
 use muster_model::command::{Claimant, DiscoveryCommand, LifecycleCommand, PowerCommand};
-use muster_model::{ChangeNote, Command, Disk, PowerPhase, PowerStep, Status};
+use muster_model::{ChangeNote, Command, Disk, InstallStatus, PowerPhase, PowerStep};
 use serde_json::{Value, json};
 
 use crate::machines::jobs::claims::{claim, claim_with, offer, release, release_by_name};
@@ -77,7 +77,7 @@ impl World {
     }
 
     fn install_with_agent(&mut self) {
-        self.run_installer("m1", Status::Done);
+        self.run_installer("m1", InstallStatus::Done);
         let machine = self.uuid("m1");
         let invitation = self.invite(machine, 2);
         self.run(enroll(machine, invitation, 2));
@@ -311,7 +311,7 @@ fn another_os_does_not_end_the_doubt_about_the_disks_of_an_earlier_installer() {
     world.declare_installer(json!({"takes_install_disk": false}));
     let attempt = world.begin_install(machine);
     world.run(world.kernel_sent(machine));
-    world.end_install(machine, attempt, Status::Done);
+    world.end_install(machine, attempt, InstallStatus::Done);
     assert_eq!(world.disk_words(), "DATA=unknown DISK1=os LUN=unknown");
     world.run(release("a"));
     has(world.status("m1"), "would not erase disk `DATA`");
@@ -321,7 +321,7 @@ fn another_os_does_not_end_the_doubt_about_the_disks_of_an_earlier_installer() {
 fn a_name_of_the_kernel_is_followed_if_no_other_disk_can_get_it() {
     let mut world = lab(&json!({"install-disk": ["/dev/sda", "/dev/sdb"]}));
     world.report_disks(&["DISK1", "DATA", "STICK"]);
-    world.run_installer("m1", Status::Done);
+    world.run_installer("m1", InstallStatus::Done);
     assert_eq!(world.disk_words(), "DATA=os DISK1=os");
 }
 
@@ -391,9 +391,9 @@ fn a_release_without_an_erase_frees_the_machine_and_leaves_its_disks_unknown() {
 #[test]
 fn an_inventory_drops_built_in_disks_that_are_gone_but_not_external_ones() {
     let mut world = lab(&json!({"install-disk": {"serial": "STICK"}}));
-    world.run_installer("m1", Status::Done);
+    world.run_installer("m1", InstallStatus::Done);
     world.set_params(&json!({"install-storage": layout(false)}));
-    world.run_installer("m1", Status::Done);
+    world.run_installer("m1", InstallStatus::Done);
     world.report_disks(&["DISK1"]);
     assert_eq!(world.disk_words(), "DISK1=os STICK=os");
 
@@ -410,7 +410,7 @@ fn a_layout_that_stops_keeping_a_disk_during_a_pending_install_is_warned_of() {
         let machine = world.state.machine("m1").unwrap();
         world.state.pending_loss_of_kept_disks(machine)
     };
-    world.run_installer("m1", Status::Done);
+    world.run_installer("m1", InstallStatus::Done);
     world.run(world.install_order("m1"));
     assert_eq!(warning(&world), None);
     world.set_params(&json!({"install-storage": layout(false)}));
@@ -436,7 +436,7 @@ fn a_bootenv_says_whether_it_takes_a_layout() {
 #[test]
 fn a_pending_install_cannot_get_the_mac_of_an_installed_machine() {
     let mut world = lab(&json!({"install-disk": {"serial": "DISK1"}}));
-    world.run_installer("m1", Status::Done);
+    world.run_installer("m1", InstallStatus::Done);
     world.run(world.install_order("m2"));
     let to_second = world.changed("m2", json!({"macs": [mac(1)]}));
     let swap = Command::Many(vec![

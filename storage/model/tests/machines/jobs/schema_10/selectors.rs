@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use muster_model::command::Steering::Cancel;
-use muster_model::state::Row;
+use muster_model::state::StateRow;
 use muster_model::{Job, Machine, State};
 use serde_json::json;
 
@@ -30,10 +30,10 @@ fn with_old_job(selector: &str) -> World {
     let mut world = with_job(selector);
     let rows = world.state.rows().unwrap().into_iter().map(|row| {
         let mut value = row.value.unwrap();
-        if let (_, Row::Job(job)) = Row::decode(&row.key, &value).unwrap() {
+        if let (_, StateRow::Job(job)) = StateRow::decode(&row.key, &value).unwrap() {
             let mut job = Job::clone(&job);
             job.schema = None;
-            value = Row::Job(Arc::new(job)).encode().unwrap();
+            value = StateRow::Job(Arc::new(job)).encode().unwrap();
         }
         (row.key, value)
     });
