@@ -1,6 +1,6 @@
-//! Who sends a request, and what it may do. This is the shell around [`Rights::may`], which decides.
+//! Who sends a request, and what it may do. This is the shell around [`Permissions::may`], which decides.
 //!
-//! Rights are asked for three times. The declaration of an endpoint says what somebody needs to send it at all. Every
+//! Permissions are asked for three times. The declaration of an endpoint says what somebody needs to send it at all. Every
 //! write is checked as a command, before it is proposed. And whatever an answer shows goes through [`muster_site::visible`].
 
 use std::ops::Deref;
@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use muster_storage::access::{AccessTarget, Denied, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Denied, Permissions, Scope, Verb};
 use muster_storage::journal::{Act, Origin};
 use muster_storage::model::Sha256;
 use muster_storage::{Actor, State, Timestamp};
@@ -36,7 +36,7 @@ pub struct Sender {
     /// What it was let in by.
     pub credential: Credential,
     /// What it could do when it was let in.
-    pub rights: Rights,
+    pub permissions: Permissions,
 }
 
 /// The [`Sender`], shared by all that works on the request. Handlers take it as an argument.
@@ -54,38 +54,40 @@ impl Deref for Access {
 impl Sender {
     /// Whether the sender may send a request at all. `owner` is the first key in its path.
     pub fn check(&self, needs: Needs, owner: Option<&str>) -> Result<(), Denied> {
-        let rights = &self.rights;
+        let permissions = &self.permissions;
         match needs {
             Needs::Nothing | Needs::Account => Ok(()),
-            Needs::Owner(_) if owner == Some(rights.user()) => Ok(()),
-            Needs::Owner(verb) => rights.require(verb, &AccessTarget::any(Scope::USERS)),
+            Needs::Owner(_) if owner == Some(permissions.user()) => Ok(()),
+            Needs::Owner(verb) => permissions.require(verb, &AccessTarget::any(Scope::USERS)),
             Needs::Anywhere(verb) => {
                 let mut stored = Scope::all()
                     .filter(|it| matches!(it, Scope::Objects(_) | Scope::Leases | Scope::Cluster));
-                let scope = stored.find(|it| rights.may(verb, &AccessTarget::any(*it)));
-                rights.require(verb, &AccessTarget::any(scope.unwrap_or(Scope::MACHINES)))
+                let scope = stored.find(|it| permissions.may(verb, &AccessTarget::any(*it)));
+                permissions.require(verb, &AccessTarget::any(scope.unwrap_or(Scope::MACHINES)))
             }
             // Only a declaration has it. Its routes have the kind.
-            Needs::OfKind(_) => rights.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
-            Needs::Right(verb, scope) => rights.require(verb, &AccessTarget::any(scope)),
+            Needs::OfKind(_) => {
+                permissions.require(Verb::Admin, &AccessTarget::all(Scope::Cluster))
+            }
+            Needs::Permission(verb, scope) => permissions.require(verb, &AccessTarget::any(scope)),
         }
     }
 
     /// What the sender may do now. Writes and long requests ask this again.
-    pub fn rights_now(&self, state: &State, now: Timestamp) -> Result<Rights, Problem> {
-        let rights = match &self.credential {
-            Credential::Socket => Some(Rights::of_root()),
+    pub fn permissions_now(&self, state: &State, now: Timestamp) -> Result<Permissions, Problem> {
+        let permissions = match &self.credential {
+            Credential::Socket => Some(Permissions::of_root()),
             Credential::Token(hash) => state
                 .token(hash, now)
-                .and_then(|it| Rights::of_token(state, it)),
+                .and_then(|it| Permissions::of_token(state, it)),
             Credential::Password(hash) => {
                 let user = state
                     .user(&self.actor.0)
                     .filter(|it| it.password_hash == *hash);
-                user.and_then(|it| Rights::of_user(state, &it.name))
+                user.and_then(|it| Permissions::of_user(state, &it.name))
             }
         };
-        rights.ok_or_else(|| {
+        permissions.ok_or_else(|| {
             Problem::new(
                 Code::Unauthorized,
                 "the credentials have expired or were revoked",

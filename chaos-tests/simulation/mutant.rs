@@ -43,7 +43,7 @@ pub enum Mutant {
     ProposeTwice,
     /// A leader writes its wall clock into entries.
     TrustWallClock,
-    /// A node sends to a controller when no quorum answers whether it has the turn.
+    /// A node sends to a BMC when no quorum answers whether it has the turn.
     SendWithoutQuorum,
     /// A node that was held up sends although its permit has run out.
     SendAfterPermit,

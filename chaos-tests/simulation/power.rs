@@ -1,6 +1,6 @@
 //! Power orders: people give them, and leaders carry them out as `muster serve` does.
 
-mod controller;
+mod bmc;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use serde_json::json;
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
-use self::controller::{Rack, SimulatedBmcSession};
+use self::bmc::{Rack, SimulatedBmcSession};
 use crate::mutant::Mutant;
 use crate::world::{Life, World};
 

@@ -30,7 +30,7 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::dhcp::{self, Interfaces};
 use crate::ethernet::ipv6_addresses;
 use crate::gossip::Gossip as _;
-use crate::service_address;
+use crate::virtual_ip;
 use copied_duids::SharedAddress;
 use peers::Listening;
 use service::Dhcp6Service;
@@ -148,8 +148,8 @@ impl Dhcp6Server {
                 .filter(|_| is_wanted && listener.is_none())
                 .collect();
             self.options
-                .service_addresses
-                .set_closed(service_address::EssentialService::Dhcp6, unserved);
+                .virtual_ips
+                .set_closed(virtual_ip::EssentialService::Dhcp6, unserved);
             self.report(status);
             tokio::time::sleep(RESCAN).await;
         }

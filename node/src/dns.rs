@@ -24,7 +24,7 @@ use parking_lot::Mutex;
 
 use crate::dhcp::Interfaces;
 use crate::ethernet::ipv6_addresses;
-use crate::service_address::{EssentialService, ServiceAddresses};
+use crate::virtual_ip::{EssentialService, VirtualIps};
 use answer::{DnsDecision, Knowledge};
 use listen::Listener;
 use pending::Pending;
@@ -66,7 +66,7 @@ pub struct DnsService {
     port: u16,
     interfaces: Arc<Interfaces>,
     pending: Arc<Mutex<Pending>>,
-    service_addresses: ServiceAddresses,
+    virtual_ips: VirtualIps,
     /// The addresses at which it cannot listen, with the reasons.
     closed: Arc<Mutex<BTreeMap<IpAddr, String>>>,
 }
@@ -77,14 +77,14 @@ impl DnsService {
         cluster: Cluster,
         port: u16,
         interfaces: Interfaces,
-        service_addresses: ServiceAddresses,
+        virtual_ips: VirtualIps,
     ) -> Self {
         Self {
             cluster,
             port,
             interfaces: Arc::new(interfaces),
             pending: Arc::default(),
-            service_addresses,
+            virtual_ips,
             closed: Arc::default(),
         }
     }
@@ -155,14 +155,13 @@ impl DnsService {
             }
             let is_served = |address: &IpAddr| self.port == PORT && listeners.contains_key(address);
             let unserved = shared.into_iter().filter(|it| !is_served(it)).collect();
-            self.service_addresses
-                .set_closed(EssentialService::Dns, unserved);
+            self.virtual_ips.set_closed(EssentialService::Dns, unserved);
             *self.closed.lock() = closed;
             tokio::time::sleep(RESCAN).await;
         }
     }
 
-    /// The addresses to listen at, and all service addresses. Both are empty while the site has no DNS.
+    /// The addresses to listen at, and all virtual IPs. Both are empty while the site has no DNS.
     fn addresses(&self) -> (BTreeSet<IpAddr>, Vec<IpAddr>) {
         let shared = self
             .cluster

@@ -10,7 +10,7 @@ use muster_storage::State;
 use muster_storage::journal::Stream;
 use muster_storage::model::{BmcCause, HealthLevel, JobPhase, Machine, MachineClaim, MachinePool};
 use muster_storage::state::{Budget, MachineStatus};
-use muster_types::cluster::ServiceAddress;
+use muster_types::cluster::VirtualIp;
 
 use crate::dns_update::status::{Unpublished, ZoneStatus};
 
@@ -239,7 +239,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 /// The metrics of the node and of the state, in the text format of Prometheus.
 pub fn read(
     cluster: &Cluster,
-    addresses: &[ServiceAddress],
+    addresses: &[VirtualIp],
     reachability: &crate::reachability::Reachability,
     unknown_machines: usize,
 ) -> String {

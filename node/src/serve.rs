@@ -190,12 +190,12 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &ProcessLog) -> Resul
     };
     let recorder = Recorder::start(cluster.clone(), spans, stopping.clone());
     let dhcp = services::dhcp(&cluster, options, &settings, recorder.clone())?;
-    let service_addresses = dhcp.service_addresses().clone();
+    let virtual_ips = dhcp.virtual_ips().clone();
     let dns = crate::dns::DnsService::new(
         cluster.clone(),
         options.dns_port,
         services::dns_interfaces(options)?,
-        service_addresses,
+        virtual_ips,
     );
     tokio::spawn(
         stopping

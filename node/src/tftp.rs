@@ -2,7 +2,7 @@
 //!
 //! Each address of this node has its own servers, because a client drops answers that do not come
 //! from the address that it asked. Each thread has one of them, and the kernel spreads the clients
-//! over the threads. The node follows addresses that come and go, such as floating ones. Service addresses have
+//! over the threads. The node follows addresses that come and go, such as floating ones. Virtual IPs have
 //! another server, [`shared`].
 
 mod block_limit;
@@ -31,7 +31,7 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::boot::{self, Tree};
 use crate::ethernet::interface_entries;
 use crate::reachability::probe::{TFTP_PROBE, TFTP_PROBE_ANSWER};
-use crate::service_address::{EssentialService, ServiceAddresses};
+use crate::virtual_ip::{EssentialService, VirtualIps};
 use block_limit::BlockLimit;
 use transfer::{Active, Handler};
 use worker::Worker;
@@ -51,8 +51,8 @@ pub struct TftpServiceOptions {
     pub recorder: boot::Recorder,
     /// The tables of ISOs, shared with the boot service.
     pub isos: boot::Isos,
-    /// Says which service addresses this node holds.
-    pub service_addresses: ServiceAddresses,
+    /// Says which virtual IPs this node holds.
+    pub virtual_ips: VirtualIps,
 }
 
 /// Why the TFTP service could not start.
@@ -76,7 +76,7 @@ pub enum TftpServiceError {
 /// How often the addresses of this node and the setting `tftp_mtu` are read again.
 const ADDRESSES_EVERY: Duration = Duration::from_secs(2);
 
-/// How often the service addresses are read. A server must listen on a new one before a node takes it.
+/// How often the virtual IPs are read. A server must listen on a new one before a node takes it.
 const SETTINGS_EVERY: Duration = Duration::from_millis(400);
 
 /// How long to wait for an acknowledgement before sending again. The time that a client asks for
@@ -110,7 +110,7 @@ pub async fn serve(
         workers: Worker::start_all().map_err(TftpServiceError::Thread)?,
         running: BTreeMap::new(),
         refused: BTreeSet::new(),
-        service_addresses: options.service_addresses,
+        virtual_ips: options.virtual_ips,
         shared: BTreeSet::new(),
     };
     let address = options.advertise;
@@ -126,7 +126,7 @@ pub async fn serve(
         servers.follow_addresses(address).await;
         let next = Instant::now() + ADDRESSES_EVERY;
         let wait = async {
-            while Instant::now() < next && servers.service_addresses_now() == servers.shared {
+            while Instant::now() < next && servers.virtual_ips_now() == servers.shared {
                 sleep(SETTINGS_EVERY).await;
             }
         };
@@ -154,8 +154,8 @@ struct Servers {
     running: TftpWorkers,
     /// Addresses on which the node could not listen. The log has each only once.
     refused: BTreeSet<IpAddr>,
-    service_addresses: ServiceAddresses,
-    /// The service addresses at the last look.
+    virtual_ips: VirtualIps,
+    /// The virtual IPs at the last look.
     shared: BTreeSet<IpAddr>,
 }
 
@@ -171,7 +171,7 @@ impl Servers {
             }
         };
         present.insert(kept);
-        let shared = self.service_addresses_now();
+        let shared = self.virtual_ips_now();
         let changed = Vec::from_iter(shared.symmetric_difference(&self.shared).copied());
         present.extend(&shared);
         self.shared = shared;
@@ -200,11 +200,11 @@ impl Servers {
                 Err(_) => {}
             }
         }
-        self.service_addresses
+        self.virtual_ips
             .set_closed(EssentialService::Tftp, self.refused.clone());
     }
 
-    fn service_addresses_now(&self) -> BTreeSet<IpAddr> {
+    fn virtual_ips_now(&self) -> BTreeSet<IpAddr> {
         let all = |state: &State| {
             state
                 .virtual_ips()
@@ -220,7 +220,7 @@ impl Servers {
         if self.shared.contains(&address) {
             let server =
                 shared::SharedTftpServer::bind(local, &self.tree, &self.active, &self.block_limit)?;
-            let task = tokio::spawn(server.serve(self.service_addresses.clone()));
+            let task = tokio::spawn(server.serve(self.virtual_ips.clone()));
             self.running
                 .insert(address, vec![AbortOnDropHandle::new(task)]);
             return Ok(());

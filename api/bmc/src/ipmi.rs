@@ -191,7 +191,7 @@ impl BmcControl for Ipmi {
         self.change(CHASSIS_CONTROL, &[control], permit).await
     }
 
-    /// §28.12. Without the first request, the controller forgets the second after 60 s. Some refuse the first.
+    /// §28.12. Without the first request, the BMC forgets the second after 60 s. Some refuse the first.
     async fn boot_from_network(
         &mut self,
         firmware: Firmware,

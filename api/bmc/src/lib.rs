@@ -30,7 +30,7 @@ pub use redfish::quirks::check_quirks;
 /// How long the lookup of a name, and a connection, may take.
 const CONNECT: Duration = Duration::from_secs(5);
 
-/// The pause before a login that has worked is tried a second time. There is no third: controllers lock users out.
+/// The pause before a login that has worked is tried a second time. There is no third: BMCs lock users out.
 const LOGIN_PAUSE: Duration = Duration::from_secs(5);
 
 /// The longest answer, in bytes. HPE's registries of BIOS attributes have more than 1 MiB.
@@ -47,7 +47,7 @@ enum Login {
     Refused,
 }
 
-/// What a reading has found out about a Redfish controller. With it, the next one needs fewer requests.
+/// What a reading has found out about a Redfish BMC. With it, the next one needs fewer requests.
 #[derive(Clone, Debug, Default)]
 pub struct Shortcuts {
     /// The path of its system.
@@ -56,7 +56,7 @@ pub struct Shortcuts {
     needs_session: bool,
 }
 
-/// Where a controller is, and how to log in. It has no `Debug`, because of the password.
+/// Where a BMC is, and how to log in. It has no `Debug`, because of the password.
 #[derive(Clone)]
 pub struct BmcTarget {
     host: String,
@@ -74,7 +74,7 @@ pub struct BmcTarget {
 }
 
 impl BmcTarget {
-    /// The target for a controller. `leased` finds the address that a MAC has.
+    /// The target for a BMC. `leased` finds the address that a MAC has.
     pub fn new(
         bmc: &Bmc,
         logins: impl Into<Logins>,
@@ -129,7 +129,7 @@ impl BmcTarget {
         (&self.user, &self.logins.current().text)
     }
 
-    /// Adds what the cluster has recorded of the controller.
+    /// Adds what the cluster has recorded of the BMC.
     pub fn recall(&mut self, power: &Power) {
         self.recorded_serial.clone_from(&power.identity.serial);
         self.login = match &power.problem {
@@ -198,7 +198,7 @@ impl BmcTarget {
     }
 }
 
-/// The dealings with one controller for one order or one reading. End it with [`BmcSession::close`].
+/// The dealings with one BMC for one order or one reading. End it with [`BmcSession::close`].
 pub struct BmcSession(Driver);
 
 enum Driver {
@@ -248,7 +248,7 @@ impl BmcSession {
         }
     }
 
-    /// The MACs of the machine's network cards. It is an error if the controller says another serial than this one.
+    /// The MACs of the machine's NICs. It is an error if the BMC says another serial than this one.
     pub async fn macs(&mut self, serial: Option<&str>) -> Result<Vec<Mac>, BmcProblem> {
         match &mut self.0 {
             Driver::Redfish(it) => it.macs(serial).await,
@@ -262,7 +262,7 @@ impl BmcSession {
         }
     }
 
-    /// Logs out. Controllers have few sessions.
+    /// Logs out. BMCs have few sessions.
     pub async fn close(self) {
         match self.0 {
             Driver::Redfish(mut it) => it.close().await,

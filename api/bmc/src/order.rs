@@ -1,10 +1,10 @@
-//! Carries out one order to switch a machine. Only the state that the controller says afterwards counts: a success
+//! Carries out one order to switch a machine. Only the state that the BMC says afterwards counts: a success
 //! proves nothing, and an error disproves nothing. What passes is waited for.
 
 mod bios;
+mod bmc;
 mod changes;
 mod cleanup;
-mod controller;
 mod flasher;
 mod media;
 mod password;
@@ -22,13 +22,11 @@ use muster_model::{
 };
 use tokio::time::{Instant, sleep};
 
+pub(crate) use bmc::Turns;
+pub use bmc::{BmcControl, BmcStatus, Fence, Firmware, NoTurn, NotSet, Notes, Permit, Unsent};
 pub(crate) use changes::{Bios, Configurable, Setting, configure};
 pub(crate) use cleanup::clean_up;
 pub use cleanup::power_on_again;
-pub(crate) use controller::Turns;
-pub use controller::{
-    BmcControl, BmcStatus, Fence, Firmware, NoTurn, NotSet, Notes, Permit, Unsent,
-};
 pub use flasher::{BootProgress, BootStage, Component, ComponentKind, Flasher, Patience};
 pub use password::NewPassword;
 pub(crate) use password::{Accounts, change_password};
@@ -45,7 +43,7 @@ const SETTLE_IN_DOUBT: Duration = Duration::from_secs(Turn::KEPT_SECS);
 /// The first and the longest pause between two looks at it.
 const LOOKS: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(2));
 
-/// For how long a controller may be busy or away. Many need that long to restart.
+/// For how long a BMC may be busy or away. Many need that long to restart.
 const PASSING: Duration = Duration::from_secs(120);
 
 /// For how long a change that got no answer may still take effect. Until then it is not repeated or cleaned up.
@@ -54,7 +52,7 @@ const LATE: Duration = Duration::from_secs(120);
 /// For how long one is tried that has not answered at all yet. Most of these are dead.
 const FIRST_CONTACT: Duration = Duration::from_secs(2);
 
-/// The first and the longest pause before another try, unless the controller asks for more.
+/// The first and the longest pause before another try, unless the BMC asks for more.
 const PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(10));
 
 /// How an order has ended.
@@ -64,9 +62,9 @@ pub struct OrderEnding {
     pub phase: PowerPhase,
     /// Why, for people.
     pub why: String,
-    /// What the controller said last.
+    /// What the BMC said last.
     pub status: Option<BmcStatus>,
-    /// Why the controller cannot be used.
+    /// Why the BMC cannot be used.
     pub problem: Option<BmcProblem>,
 }
 
@@ -86,12 +84,12 @@ impl From<BmcProblem> for Stop {
 
 /// Does an order from its present step on. None if this node did not get the turn; then the order is still open.
 pub async fn carry_out(
-    controller: &mut impl BmcControl,
+    bmc: &mut impl BmcControl,
     fence: &mut impl Fence,
     (power, order): (&Power, &PowerOrder),
     firmware: Firmware,
 ) -> Option<OrderEnding> {
-    let mut work = OrderWork::new(controller, fence, (power, order));
+    let mut work = OrderWork::new(bmc, fence, (power, order));
     let result = work.run(order, firmware).await;
     work.ending(result)
 }
@@ -107,7 +105,7 @@ fn failed(why: impl Into<String>) -> Stop {
     Stop::Ended(PowerPhase::Failed, why.into())
 }
 
-/// Why an order ends at once, if the controller asks for a longer wait than an order has. `said` is its answer.
+/// Why an order ends at once, if the BMC asks for a longer wait than an order has. `said` is its answer.
 fn busy_too_long(asked: Option<Duration>, said: &str) -> Option<String> {
     let minutes = asked.filter(|it| *it > PASSING)?.as_secs().div_ceil(60);
     Some(format!(
@@ -138,7 +136,7 @@ impl Pauses {
         }
     }
 
-    /// Waits before another try, at least as long as the controller has asked. False if the patience is used up.
+    /// Waits before another try, at least as long as the BMC has asked. False if the patience is used up.
     async fn wait(&mut self, patience: Duration, asked: Option<Duration>) -> bool {
         if self.began.elapsed() >= patience {
             return false;
@@ -150,9 +148,9 @@ impl Pauses {
 }
 
 struct OrderWork<'a, C, F> {
-    controller: &'a mut C,
+    bmc: &'a mut C,
     fence: &'a mut F,
-    /// With the identity that the controller must have.
+    /// With the identity that the BMC must have.
     power: Power,
     /// Whether a step may have been sent before this work began.
     is_resumed: bool,
@@ -162,9 +160,9 @@ struct OrderWork<'a, C, F> {
 }
 
 impl<'a, C: BmcControl, F: Fence> OrderWork<'a, C, F> {
-    fn new(controller: &'a mut C, fence: &'a mut F, (power, order): (&Power, &PowerOrder)) -> Self {
+    fn new(bmc: &'a mut C, fence: &'a mut F, (power, order): (&Power, &PowerOrder)) -> Self {
         Self {
-            controller,
+            bmc,
             fence,
             power: power.clone(),
             is_resumed: order.step.is_some(),
@@ -239,7 +237,7 @@ impl<'a, C: BmcControl, F: Fence> OrderWork<'a, C, F> {
         self.reach(PowerState::On).await.map(|()| why)
     }
 
-    /// The state that the controller said last, unless the machine was on its way.
+    /// The state that the BMC said last, unless the machine was on its way.
     fn steady_state(&self) -> Option<PowerState> {
         let status = self.status.as_ref()?;
         (!status.is_changing).then_some(status.state)
@@ -264,7 +262,7 @@ impl<'a, C: BmcControl, F: Fence> OrderWork<'a, C, F> {
         problem: BmcProblem,
         pauses: &mut Pauses,
     ) -> Result<(), BmcProblem> {
-        let busy_for = self.controller.busy_for();
+        let busy_for = self.bmc.busy_for();
         if let Some(detail) = busy_too_long(busy_for, &problem.detail) {
             return Err(BmcProblem { detail, ..problem });
         }
@@ -280,11 +278,11 @@ impl<'a, C: BmcControl, F: Fence> OrderWork<'a, C, F> {
         }
     }
 
-    /// Reads the state. Some controllers do not answer while it changes.
+    /// Reads the state. Some BMCs do not answer while it changes.
     async fn look(&mut self) -> Result<(), BmcProblem> {
         let mut pauses = Pauses::begin();
         let status = loop {
-            match self.controller.status().await {
+            match self.bmc.status().await {
                 Ok(status) => break status,
                 Err(problem) => self.wait_out(problem, &mut pauses).await?,
             }
@@ -309,7 +307,7 @@ impl<'a, C: BmcControl, F: Fence> OrderWork<'a, C, F> {
     async fn reset_by_cycle(&mut self) -> Result<Option<Duration>, BmcProblem> {
         let mut pauses = Pauses::begin();
         loop {
-            match self.controller.reset_by_cycle().await {
+            match self.bmc.reset_by_cycle().await {
                 Ok(off_for) => return Ok(off_for),
                 Err(problem) => self.wait_out(problem, &mut pauses).await?,
             }
@@ -318,7 +316,7 @@ impl<'a, C: BmcControl, F: Fence> OrderWork<'a, C, F> {
 
     async fn permit(&mut self, step: PowerStep) -> Result<Permit, Stop> {
         let mut pauses = Pauses::begin();
-        while let Err(problem) = self.controller.get_ready().await {
+        while let Err(problem) = self.bmc.get_ready().await {
             self.wait_out(problem, &mut pauses).await?;
         }
         let taken = Permit::take(&mut *self.fence, step, &self.power.identity).await;
@@ -339,7 +337,7 @@ impl<'a, C: BmcControl, F: Fence> OrderWork<'a, C, F> {
     /// A reset gets one turn, whatever the answer.
     async fn reset(&mut self) -> Result<String, Stop> {
         let permit = self.permit(PowerStep::Reset).await?;
-        match self.controller.send(PowerStep::Reset, permit).await {
+        match self.bmc.send(PowerStep::Reset, permit).await {
             Ok(()) => Ok("the BMC has accepted the reset".to_owned()),
             Err(Unsent::Refused(problem)) => Err(problem.into()),
             Err(Unsent::Late) => Err(failed(
@@ -364,7 +362,7 @@ impl<'a, C: BmcControl, F: Fence> OrderWork<'a, C, F> {
         let mut has_failed = false;
         loop {
             let set = self
-                .controller
+                .bmc
                 .boot_from_network(firmware, &mut *self.fence, &identity)
                 .await;
             let why = match set {
@@ -398,7 +396,7 @@ impl<'a, C: BmcControl, F: Fence> OrderWork<'a, C, F> {
         let mut was_in_doubt = false;
         while !self.is(wanted) {
             let permit = self.permit(turn).await?;
-            let (patience, phase, said) = match self.controller.send(step, permit).await {
+            let (patience, phase, said) = match self.bmc.send(step, permit).await {
                 Ok(()) => (
                     SETTLE,
                     PowerPhase::Failed,
@@ -433,7 +431,7 @@ impl<'a, C: BmcControl, F: Fence> OrderWork<'a, C, F> {
 
     /// Waits before a change is sent again. False if the patience is used up.
     async fn pause(&mut self, said: &str, pauses: &mut Pauses) -> Result<bool, Stop> {
-        let busy_for = self.controller.busy_for();
+        let busy_for = self.bmc.busy_for();
         if let Some(why) = busy_too_long(busy_for, said) {
             return Err(failed(why));
         }

@@ -99,7 +99,7 @@ pub struct VolumeStep {
     /// What becomes of it.
     pub action: VolumeAction,
     /// The id of its controller.
-    pub controller: String,
+    pub raid_controller: String,
     /// Its path, or where it is requested.
     pub path: String,
     /// Its name.
@@ -119,72 +119,72 @@ impl fmt::Display for VolumeStep {
         write!(
             f,
             "volume `{}` ({}) on {}",
-            self.name, self.kind, self.controller
+            self.name, self.kind, self.raid_controller
         )
     }
 }
 
 /// All volumes as they are.
-pub fn present(controllers: &[RaidController]) -> Vec<VolumeStep> {
-    let kept = controllers.iter().flat_map(|controller| {
-        controller
+pub fn present(raid_controllers: &[RaidController]) -> Vec<VolumeStep> {
+    let kept = raid_controllers.iter().flat_map(|raid_controller| {
+        raid_controller
             .raid_volumes()
-            .map(|volume| controller.step(VolumeAction::Keep, volume))
+            .map(|volume| raid_controller.step(VolumeAction::Keep, volume))
     });
     kept.collect()
 }
 
 /// What becomes of each volume, deletions before creations. The error says why the wanted ones cannot be made.
 pub fn plan(
-    controllers: &[RaidController],
+    raid_controllers: &[RaidController],
     change: &RaidChange,
 ) -> Result<Vec<VolumeStep>, String> {
-    if controllers.is_empty() {
+    if raid_controllers.is_empty() {
         return Err("the BMC lists no RAID controller".to_owned());
     }
     let mut wanted = BTreeMap::<&str, Vec<&RaidVolume>>::new();
     for volume in &change.volumes {
-        let controller = controller_of(controllers, volume)
+        let raid_controller = raid_controller_of(raid_controllers, volume)
             .map_err(|why| format!("volume `{}`: {why}", volume.name))?;
-        wanted.entry(&controller.id).or_default().push(volume);
+        wanted.entry(&raid_controller.id).or_default().push(volume);
     }
     let mut steps = Vec::new();
-    for controller in controllers {
-        match wanted.get(controller.id.as_str()) {
-            Some(wanted) => steps.extend(controller.plan(wanted, change)?),
-            None if change.volumes.is_empty() => steps.extend(controller.plan(&[], change)?),
-            None => steps.extend(present(std::slice::from_ref(controller))),
+    for raid_controller in raid_controllers {
+        match wanted.get(raid_controller.id.as_str()) {
+            Some(wanted) => steps.extend(raid_controller.plan(wanted, change)?),
+            None if change.volumes.is_empty() => steps.extend(raid_controller.plan(&[], change)?),
+            None => steps.extend(present(std::slice::from_ref(raid_controller))),
         }
     }
     steps.sort_by_key(|step| step.action);
     Ok(steps)
 }
 
-fn controller_of<'a>(
+fn raid_controller_of<'a>(
     all: &'a [RaidController],
     volume: &RaidVolume,
 ) -> Result<&'a RaidController, String> {
     let part = volume
-        .controller
+        .raid_controller
         .as_deref()
         .unwrap_or_default()
         .to_lowercase();
     let exact = all
         .iter()
-        .find(|controller| controller.id.to_lowercase() == part);
-    let fitting = Vec::from_iter(all.iter().filter(|controller| {
-        !controller.drives.is_empty()
-            && format!("{} {}", controller.id, controller.name)
+        .find(|raid_controller| raid_controller.id.to_lowercase() == part);
+    let fitting = Vec::from_iter(all.iter().filter(|raid_controller| {
+        !raid_controller.drives.is_empty()
+            && format!("{} {}", raid_controller.id, raid_controller.name)
                 .to_lowercase()
                 .contains(&part)
     }));
     let names = Vec::from_iter(
         all.iter()
-            .map(|controller| format!("{} ({})", controller.id, controller.name)),
+            .map(|raid_controller| format!("{} ({})", raid_controller.id, raid_controller.name)),
     )
     .join(", ");
     match (exact, fitting.as_slice()) {
-        (Some(controller), _) | (None, &[controller]) => Ok(controller),
+        (Some(raid_controller), _) | (None, &[raid_controller]) => Ok(raid_controller),
         (None, []) => Err(format!(
             "no controller with drives fits; the machine has {names}"
         )),
@@ -216,7 +216,7 @@ impl RaidController {
     fn step(&self, action: VolumeAction, volume: &Volume) -> VolumeStep {
         VolumeStep {
             action,
-            controller: self.id.clone(),
+            raid_controller: self.id.clone(),
             path: volume.path.clone(),
             name: volume.name.clone(),
             kind: volume.kind,
@@ -350,7 +350,7 @@ impl RaidController {
         taken.extend(drives.iter().map(|drive| drive.path.clone()));
         Ok(VolumeStep {
             action: VolumeAction::Create,
-            controller: self.id.clone(),
+            raid_controller: self.id.clone(),
             path: self.volumes_path.clone(),
             name: wanted.declared.name.clone(),
             kind: VolumeKind::Raid(level),

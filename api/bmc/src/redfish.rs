@@ -1,4 +1,4 @@
-//! Redfish (DMTF DSP0266): finds the system of a controller, reads it and switches it.
+//! Redfish (DMTF DSP0266): finds the system of a BMC, reads it and switches it.
 
 mod accounts;
 mod actions;
@@ -122,7 +122,7 @@ fn linked(value: &Value) -> Option<String> {
     path_of(value["@odata.id"].as_str()?)
 }
 
-/// The paths of a list of links. Some controllers send an object or null where a list belongs.
+/// The paths of a list of links. Some BMCs send an object or null where a list belongs.
 fn links(list: &Value) -> Vec<String> {
     match list {
         Value::Array(items) => items.iter().filter_map(linked).collect(),
@@ -265,7 +265,7 @@ impl Redfish {
         Ok(())
     }
 
-    /// The word of a step that the controller takes.
+    /// The word of a step that the BMC takes.
     fn reset_type(&self, step: PowerStep) -> Result<&'static str, BmcProblem> {
         let words: &[&str] = match step {
             PowerStep::On => &["On", "ForceOn"],

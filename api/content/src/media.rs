@@ -1,4 +1,4 @@
-//! Finds out which system an ISO or a folder is, by the rules in the `media.yaml` of content.
+//! Finds out which OS an ISO or a folder is, by the rules in the `media.yaml` of content.
 
 pub mod recognise;
 #[allow(missing_docs)] // `docs/reference/media.md` describes each field.

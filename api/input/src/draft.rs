@@ -27,7 +27,7 @@ pub const PASSWORD_HASH: &str = "password_hash";
 pub const SOURCE_ID_LABEL: &str = "muster/source-id";
 
 /// Answers say in this field whether a user has tokens only.
-const ROBOT: &str = "robot";
+const SERVICE_ACCOUNT: &str = "robot";
 
 /// A JSON object as it was sent. Its kind is known, and the fields that only the cluster adds are removed.
 #[derive(Clone, Debug)]
@@ -44,7 +44,7 @@ pub struct Draft {
     pub(crate) sealed: BTreeMap<String, Sealed>,
     /// The stored secret outside of params, if it was put back.
     pub(crate) own_sealed: Option<Sealed>,
-    /// Whether a new user must have a password. So the copy of a person does not become a robot.
+    /// Whether a new user must have a password. So the copy of a person does not become a service account.
     needs_password: bool,
     /// The values of params that have numbers which lose their spelling, as they were typed.
     respelled: Vec<(String, InputNode)>,
@@ -108,7 +108,9 @@ impl Draft {
         fields
             .retain(|name, value| !(value.is_null() && (is_sealed(name) || name == PASSWORD_HASH)));
         if kind == ObjectKind::User {
-            fields.retain(|name, value| name != ROBOT && !(name == PASSWORD && *value == HIDDEN));
+            fields.retain(|name, value| {
+                name != SERVICE_ACCOUNT && !(name == PASSWORD && *value == HIDDEN)
+            });
         }
         if kind == ObjectKind::Machine {
             // The cluster adds these as objects. Anything else was written by hand, and is refused as unknown.
@@ -374,14 +376,16 @@ fn is_sealed(field: &str) -> bool {
     field == "sealed" || field.ends_with("_sealed")
 }
 
-/// Whether what was sent as a user is not meant to be a robot. An empty or hidden password says so too.
+/// Whether what was sent as a user is not meant to be a service account. An empty or hidden password says so too.
 fn is_person(user: &InputNode) -> bool {
     let Content::Map(fields) = &user.content else {
         return false;
     };
     fields.iter().any(|field| match &field.value.content {
         Content::Text(_) => field.name == PASSWORD,
-        Content::Plain { value, .. } => field.name == ROBOT && value.as_bool() == Some(false),
+        Content::Plain { value, .. } => {
+            field.name == SERVICE_ACCOUNT && value.as_bool() == Some(false)
+        }
         Content::List(_) | Content::Map(_) => false,
     })
 }

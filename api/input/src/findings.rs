@@ -93,6 +93,6 @@ pub fn listed(first: Problem, mut findings: Vec<Finding>) -> Problem {
 /// Ends a sentence about a medium that does not fit its mirror, with the command that fetches a newer one.
 pub fn outdated_advice(medium: &Medium, why: &str) -> String {
     let Medium { name, arch, .. } = medium;
-    let system = medium.system.as_deref().unwrap_or("SYSTEM");
-    format!("is outdated: {why}; run `muster media add {system} --arch {arch} --name {name}`")
+    let os = medium.os.as_deref().unwrap_or("SYSTEM");
+    format!("is outdated: {why}; run `muster media add {os} --arch {arch} --name {name}`")
 }

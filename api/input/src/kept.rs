@@ -246,7 +246,7 @@ fn against_user(state: &State, user: &User) -> Option<Problem> {
     }
     // Without roles, the password was more likely forgotten.
     let is_new = state.user(&user.name).is_none();
-    (is_new && user.is_robot() && user.roles.is_none()).then(|| {
+    (is_new && user.is_service_account() && user.roles.is_none()).then(|| {
         missing_secret(
             PASSWORD,
             format!("{MISSING}; to create a service account, give `roles` instead"),

@@ -3,7 +3,7 @@
 use muster_input::secrets;
 use muster_site::{view, visible};
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Scope};
+use muster_storage::access::{AccessTarget, Permissions, Scope};
 use muster_storage::event::Subject;
 use muster_storage::journal::{Act, ActEnding, Body, JournalEntry, LeasePeriod};
 use muster_storage::model::{HIDDEN, Object};
@@ -15,20 +15,20 @@ use serde_json::{Map, Value};
 
 use super::reader::FoundEntry;
 
-/// Whether no entry and no part of one is hidden from these rights.
-pub fn reads_everything(rights: &Rights) -> bool {
+/// Whether no entry and no part of one is hidden from these permissions.
+pub fn reads_everything(permissions: &Permissions) -> bool {
     let mut recorded = Scope::all().filter(|scope| *scope != Scope::Metrics);
-    recorded.all(|scope| visible::all(rights, scope))
+    recorded.all(|scope| visible::all(permissions, scope))
 }
 
 /// An entry as somebody may see it. None if it is hidden. Who acted and from where, and all refusals, need `read` on
 /// the audit record.
-pub fn shown(rights: &Rights, state: &State, found: &FoundEntry) -> Option<AuditEntry> {
+pub fn shown(permissions: &Permissions, state: &State, found: &FoundEntry) -> Option<AuditEntry> {
     let entry = &found.entry;
     let mut shown = match &entry.body {
-        Body::Act(act) => shown_act(rights, state, entry, act)?,
+        Body::Act(act) => shown_act(permissions, state, entry, act)?,
         Body::LeasePeriod(tenure) => {
-            let tenure = visible::tenure(rights, state, tenure.clone())?;
+            let tenure = visible::tenure(permissions, state, tenure.clone())?;
             AuditEntry {
                 action: tenure.ended.to_string(),
                 kind: "lease".to_owned(),
@@ -41,7 +41,7 @@ pub fn shown(rights: &Rights, state: &State, found: &FoundEntry) -> Option<Audit
     };
     (shown.id, shown.at, shown.revision) = (found.id(), entry.at.into(), entry.revision.0);
     // With the digests, a guess of a hidden field could be tested.
-    if reads_everything(rights) {
+    if reads_everything(permissions) {
         shown.digest = found.digest.to_string().into();
         shown.previous = hex::encode(&entry.previous.0).into();
     }
@@ -64,13 +64,13 @@ pub fn shown_tenure(tenure: &LeasePeriod) -> PastLease {
 }
 
 fn shown_act(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     entry: &JournalEntry,
     act: &Act,
 ) -> Option<AuditEntry> {
-    let audits = visible::all(rights, Scope::Audit);
-    if !visible::act(rights, state, entry, act) || !audits && act.outcome != ActEnding::Done {
+    let audits = visible::all(permissions, Scope::Audit);
+    if !visible::act(permissions, state, entry, act) || !audits && act.outcome != ActEnding::Done {
         return None;
     }
     let params = params(state, entry, act);
@@ -79,13 +79,13 @@ fn shown_act(
             let version = |object: &Object| {
                 let mut fields = view::version_fields(state, object, entry.revision);
                 visible::hide_secrets(Some(object), &mut fields);
-                visible::object(rights, state, object, fields)
+                visible::object(permissions, state, object, fields)
             };
             let after = version(object);
             let changes = act.before.as_deref().map(|before| {
                 let target = AccessTarget::object(state, object);
                 changes(
-                    rights,
+                    permissions,
                     &target,
                     act,
                     version(before).as_ref(),
@@ -161,7 +161,7 @@ fn masked(value: Value) -> Value {
 
 /// The readable fields that an update changed, each with its two values.
 fn changes(
-    rights: &Rights,
+    permissions: &Permissions,
     target: &AccessTarget<'_>,
     act: &Act,
     before: Option<&Value>,
@@ -175,7 +175,7 @@ fn changes(
     let fields = act
         .fields
         .iter()
-        .filter(|field| visible::field(rights, target, field));
+        .filter(|field| visible::field(permissions, target, field));
     let changes = fields.map(|field| FieldChange {
         field: bearer::masked(field.clone()),
         before: masked(value(before, field).unwrap_or_default()),

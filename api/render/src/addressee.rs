@@ -22,7 +22,7 @@ pub fn is_of(state: &State, machine: &Machine, address: IpAddr) -> bool {
         Some((LeaseState::Bound, own)) => return own,
         // Loaders do not renew, and may wait for longer than their lease.
         Some((LeaseState::Released | LeaseState::Expired, true)) => {
-            // A lease under a client identifier does not count here: the system may have left it behind.
+            // A lease under a client identifier does not count here: the OS may have left it behind.
             return state.bound_leases(machine).next().is_none();
         }
         // A declined address is used by another host, whoever declined it.
@@ -90,7 +90,7 @@ fn is_held(lease: &Lease, machine: &Machine) -> bool {
 /// Whether the machine has a lease from this cluster. One from before its subnet went into proxy mode does not count.
 fn has_lease(state: &State, machine: &Machine) -> bool {
     state
-        .leases_on_cards(machine)
+        .leases_on_nics(machine)
         .any(|lease| !state.is_proxied(lease.address))
 }
 

@@ -7,7 +7,7 @@ use muster_storage::model::{Agents, Arch, Machine};
 
 use crate::nodes::{NodeView, reached_at};
 
-/// Minimal systems have neither curl nor wget, but all have bash. The digest makes plain HTTP safe.
+/// Minimal OSes have neither curl nor wget, but all have bash. The digest makes plain HTTP safe.
 const FETCH: &str = r#"get() { curl -fsS -m 120 --noproxy "*" -o "$f" "$1" || no_proxy=$h wget -q -T 60 -O "$f" "$1" || bash -c "exec 3<>/dev/tcp/$h/$p && printf \"GET /${1#*//*/} HTTP/1.0\r\n\r\n\" >&3 && while read -r l <&3 && [ \${#l} -gt 1 ]; do :; done && cat <&3" >"$f"; }"#;
 
 /// The URLs of the TLS ports of all servers, also of those that are down, as a client reaches them. Then those of the

@@ -158,15 +158,15 @@ impl KernelLine {
         self.words().filter(|word| !word.starts_with(INITRD))
     }
 
-    /// With this card in `BOOTIF=01-…`, if the line has such a word. Installers set up the card that it names.
+    /// With this NIC in `BOOTIF=01-…`, if the line has such a word. Installers set up the NIC that it names.
     #[must_use]
-    pub fn booted_from(mut self, card: Mac) -> Self {
+    pub fn booted_from(mut self, nic: Mac) -> Self {
         for word in self
             .words
             .iter_mut()
             .filter(|word| word.starts_with(BOOTIF))
         {
-            *word = format!("{BOOTIF}{}", card.to_string().replace(':', "-"));
+            *word = format!("{BOOTIF}{}", nic.to_string().replace(':', "-"));
         }
         self
     }
@@ -246,10 +246,10 @@ impl fmt::Display for KernelLine {
 /// Comes before the name of an initrd.
 const INITRD: &str = "initrd=";
 
-/// Comes before the MAC of the Ethernet card from which a machine has booted.
+/// Comes before the MAC of the Ethernet NIC from which a machine has booted.
 const BOOTIF: &str = "BOOTIF=01-";
 
-/// Installers copy the words after this one to the system that they install.
+/// Installers copy the words after this one to the OS that they install.
 pub const KEPT_AFTER: &str = "---";
 
 /// What to do about a line that is too long.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::grid::{COLUMNS_MAX, GridRow, TITLES_MAX};
 use crate::headers::{
-    EITHER, Header, KNOWN, Meaning, is_either, is_guess, is_second_choice, meaning_of,
-    names_controller, plain,
+    EITHER, Header, KNOWN, Meaning, is_either, is_guess, is_second_choice, meaning_of, names_bmc,
+    plain,
 };
 use crate::rows::{address, is_error, is_ipv6, is_nothing, macs};
 use crate::{Guesses, SheetFault};
@@ -13,7 +13,7 @@ use crate::{Guesses, SheetFault};
 /// The most characters of a header that are read. Each fault and each label of its column repeats it.
 const HEADER_MAX: usize = 256;
 
-/// The lowest port on which a controller listens. Lower numbers are those of sockets, in a switch or in the machine.
+/// The lowest port on which a BMC listens. Lower numbers are those of sockets, in a switch or in the machine.
 const PORT_MIN: u16 = 443;
 
 /// A sheet without its titles.
@@ -49,7 +49,7 @@ pub fn score(row: &GridRow) -> usize {
         return 0;
     }
     let is_header = |text: &str| match meaning_of(text) {
-        // `bmc1` is rather the name of a controller. A row that is taken for the header is shown, with its password.
+        // `bmc1` is rather the name of a BMC. A row that is taken for the header is shown, with its password.
         Some(Meaning::BmcAddress) => {
             !text.ends_with(|c: char| c.is_ascii_digit()) || plain(text).ends_with("v4")
         }
@@ -181,7 +181,7 @@ pub fn find(
             .iter()
             .filter(|(header, _)| told_for(header).is_none()),
     );
-    table.find_cards(|header| told_for(header).is_some());
+    table.find_nics(|header| told_for(header).is_some());
     table.settle(|header| told_for(header).is_some());
     table.settle_twins(|header| told_for(header).is_some());
     table.settle_ports(|header| told_for(header).is_some());
@@ -214,10 +214,10 @@ fn against_titles(titles: &[GridRow], header: &GridRow) -> Option<SheetFault> {
     pairs
         .any(|(title, own)| {
             let group = Header::of(&title.text);
-            let is_controller = group.main_meaning() == Some(Meaning::BmcAddress)
+            let is_bmc = group.main_meaning() == Some(Meaning::BmcAddress)
                 || EITHER.contains(&group.main.as_str())
                 || meaning_of(&title.text) == Some(Meaning::BmcAddress);
-            is_controller && matches!(meaning_of(&own.text), Some(Meaning::Address | Meaning::Mac))
+            is_bmc && matches!(meaning_of(&own.text), Some(Meaning::Address | Meaning::Mac))
         })
         .then(|| {
             SheetFault::at(
@@ -253,7 +253,7 @@ fn advice(header: &str, meaning: &str) -> String {
 }
 
 impl Table {
-    /// Looks at unknown columns that are full of MACs. One that is named after a card has those of the machine. Others
+    /// Looks at unknown columns that are full of MACs. One that is named after a NIC has those of the machine. Others
     /// may have those of a switch.
     fn find_macs(&mut self, is_told: impl Fn(&str) -> bool, notes: &mut Vec<String>) {
         for (at, (header, meaning)) in self.columns.iter_mut().enumerate() {
@@ -266,7 +266,7 @@ impl Table {
             {
                 continue;
             }
-            match Header::of(header).is_card() {
+            match Header::of(header).is_nic() {
                 true => *meaning = Meaning::Mac,
                 false => notes.push(format!("column `{header}` has MACs, and was not read; if they are those of the machines, {}", advice(header, "mac"))),
             }
@@ -275,10 +275,10 @@ impl Table {
 
     /// Decides what depends on other columns.
     fn settle(&mut self, is_told: impl Fn(&str) -> bool) {
-        let has_controller = self.has(&Meaning::BmcAddress) || self.has(&Meaning::BmcMac);
-        let has_cards = self.has(&Meaning::Interface);
+        let has_bmc = self.has(&Meaning::BmcAddress) || self.has(&Meaning::BmcMac);
+        let has_nics = self.has(&Meaning::Interface);
         let all = self.columns.clone();
-        let is_bare = |header: &str| !names_controller(header);
+        let is_bare = |header: &str| !names_bmc(header);
         let is_filled = |at: usize| {
             self.rows.iter().any(|row| {
                 row.cells
@@ -299,12 +299,12 @@ impl Table {
                     .filter(|(other, it)| *other != at && it.1 == *meaning)
             };
             let is_unused = match *meaning {
-                // A login without more words is that of the controller only if the sheet has no other.
+                // A login without more words is that of the BMC only if the sheet has no other.
                 Meaning::BmcUser | Meaning::BmcPassword => {
                     is_bare(header)
-                        && (!has_controller && !has_cards || twins().any(|(_, it)| !is_bare(&it.0)))
+                        && (!has_bmc && !has_nics || twins().any(|(_, it)| !is_bare(&it.0)))
                 }
-                Meaning::Default => !has_cards,
+                Meaning::Default => !has_nics,
                 Meaning::Description => twins().any(|(other, _)| other < at),
                 Meaning::Mac | Meaning::Ignored => false,
                 _ => {
@@ -318,8 +318,8 @@ impl Table {
         }
     }
 
-    /// In NetBox's list of interfaces, `Name` is that of the card, and `Device` that of the machine.
-    fn find_cards(&mut self, is_told: impl Fn(&str) -> bool) {
+    /// In NetBox's list of interfaces, `Name` is that of the NIC, and `Device` that of the machine.
+    fn find_nics(&mut self, is_told: impl Fn(&str) -> bool) {
         let has_header = |word: &str| self.columns.iter().any(|(header, _)| plain(header) == word);
         if !has_header("device") || !has_header("enabled") || self.has(&Meaning::Interface) {
             return;
@@ -379,7 +379,7 @@ impl Table {
             })
     }
 
-    /// `BMC Port` can also be the port of a switch. In xCAT it says which socket of the machine the controller uses.
+    /// `BMC Port` can also be the port of a switch. In xCAT it says which socket of the machine the BMC uses.
     fn settle_ports(&mut self, is_told: impl Fn(&str) -> bool) {
         let is_port = |text: &str| text.parse::<u16>().is_ok_and(|it| it >= PORT_MIN);
         let has_ports = |column: usize| {

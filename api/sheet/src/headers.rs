@@ -17,25 +17,25 @@ pub enum Meaning {
     Description,
     /// Its profiles.
     Profiles,
-    /// The host or URL of its controller.
+    /// The host or URL of its BMC.
     BmcAddress,
-    /// The TCP or UDP port of its controller.
+    /// The TCP or UDP port of its BMC.
     BmcPort,
-    /// The MAC of its controller.
+    /// The MAC of its BMC.
     BmcMac,
-    /// The user of its controller.
+    /// The user of its BMC.
     BmcUser,
-    /// The password of its controller.
+    /// The password of its BMC.
     BmcPassword,
-    /// The protocol of its controller.
+    /// The protocol of its BMC.
     BmcProtocol,
     /// The value of this label.
     Label(String),
     /// Labels, as in `a=b|c=d`.
     Labels,
-    /// In a sheet with a row for each card: the name of the card.
+    /// In a sheet with a row for each NIC: the name of the NIC.
     Interface,
-    /// In such a sheet: whether it is the card that the machine boots from.
+    /// In such a sheet: whether it is the NIC that the machine boots from.
     Default,
     /// Whether the row is to be left out, as in the tables of xCAT.
     Disable,
@@ -127,8 +127,8 @@ const LABELS: &[(&str, &str)] = &[
     ("asset-tag", "assettag"),
 ];
 
-/// What vendors and tools call a controller. A name stands before those that are a part of it.
-const CONTROLLERS: [&str; 15] = [
+/// What vendors and tools call a BMC. A name stands before those that are a part of it.
+const BMCS: [&str; 15] = [
     "ibmc",
     "bmc",
     "cimc",
@@ -146,11 +146,11 @@ const CONTROLLERS: [&str; 15] = [
     "power",
 ];
 
-/// Headers whose column may be about the machine or about its controller.
+/// Headers whose column may be about the machine or about its BMC.
 pub const EITHER: [&str; 2] = ["management", "mgmt"];
 
-/// What a header calls a network card of the machine, or says of it. Digits are left out, so `ensf` is `ens1f0`.
-const CARDS: &str = "nic card adapter interface port ethernet network lan lom ocp eth eno ens ensf enp enps enpsf em \
+/// What a header calls a NIC of the machine, or says of it. Digits are left out, so `ensf` is `ens1f0`.
+const NICS: &str = "nic card adapter interface port ethernet network lan lom ocp eth eno ens ensf enp enps enpsf em \
     onboard embedded integrated g gb gbe first second main primary secondary admin data prod production \
     host system server node machine device os";
 
@@ -231,7 +231,7 @@ impl Meaning {
         }
     }
 
-    fn is_of_controller(&self) -> bool {
+    fn is_of_bmc(&self) -> bool {
         self.to_string().starts_with("bmc.")
     }
 }
@@ -270,8 +270,8 @@ impl Header {
         meaning_of_word(&self.main)
     }
 
-    /// Whether it names a network card, as `eth0`, `Provisioning NIC` or `NIC1 (PXE)` do.
-    pub fn is_card(&self) -> bool {
+    /// Whether it names a NIC, as `eth0`, `Provisioning NIC` or `NIC1 (PXE)` do.
+    pub fn is_nic(&self) -> bool {
         let letters = without_digits(&self.main);
         let mut rests =
             without_qualifiers(&letters, |word, qualifier| word.strip_prefix(qualifier));
@@ -285,12 +285,12 @@ impl Header {
                 || has(ANY_REMARKS, word)
                 || has(meaning.remarks(), word)
                 || *meaning == Meaning::Mac && qualifiers().any(|qualifier| qualifier == word)
-                || meaning.is_of_controller() && CONTROLLERS.contains(&word)
+                || meaning.is_of_bmc() && BMCS.contains(&word)
                 || is_synonym(word)
         };
         let mut words = self.remark.split([' ', ',', ';', ':', '/', '-', '_', '.']);
         let example = EXAMPLES.iter().find_map(|it| self.remark.strip_prefix(it));
-        // Any word passes for the host of a controller, so its example must look like one.
+        // Any word passes for the host of a BMC, so its example must look like one.
         example.is_some_and(|it| *meaning != Meaning::BmcAddress || it.contains('.'))
             || is_synonym(&self.remark)
             || words.all(|word| is_harmless(&without_digits(&plain(word))))
@@ -327,7 +327,7 @@ fn has(list: &str, word: &str) -> bool {
 
 /// The words that leave a MAC one of the machine.
 fn qualifiers() -> impl Iterator<Item = &'static str> {
-    [CARDS, PROVISIONING]
+    [NICS, PROVISIONING]
         .into_iter()
         .flat_map(str::split_whitespace)
 }
@@ -372,7 +372,7 @@ pub fn meaning_of(text: &str) -> Option<Meaning> {
         .iter()
         .find_map(|it| lower.trim_start_matches('.').strip_prefix(it))
         .unwrap_or(text);
-    if is_marked_controller(field) {
+    if is_marked_bmc(field) {
         return None;
     }
     // The remark can be a part of the name, as in `IP (iLO)` and `BMC (password)`.
@@ -382,10 +382,10 @@ pub fn meaning_of(text: &str) -> Option<Meaning> {
     })
 }
 
-/// Whether signs are all that a header says of a controller, as in `BMC ***` and `BMC #`. They may stand for `password`.
-fn is_marked_controller(text: &str) -> bool {
+/// Whether signs are all that a header says of a BMC, as in `BMC ***` and `BMC #`. They may stand for `password`.
+fn is_marked_bmc(text: &str) -> bool {
     let mut rest = without_digits(&plain(text));
-    for name in CONTROLLERS {
+    for name in BMCS {
         rest = rest.replace(name, "");
     }
     // A header row may begin with `#`, and one star marks a required column.
@@ -399,19 +399,19 @@ fn known(word: &str) -> Option<Meaning> {
     found.map(|(meaning, ..)| meaning.clone())
 }
 
-/// What the rest of a header means beside the name of a controller, as in `iDRAC9 IP` and `BMC/IPMI IP`.
-fn meaning_beside_controller(rest: &str) -> Option<Meaning> {
+/// What the rest of a header means beside the name of a BMC, as in `iDRAC9 IP` and `BMC/IPMI IP`.
+fn meaning_beside_bmc(rest: &str) -> Option<Meaning> {
     let rest = rest.trim_start_matches(|c: char| c.is_ascii_digit());
-    let second = CONTROLLERS.iter().find_map(|it| rest.strip_prefix(it));
+    let second = BMCS.iter().find_map(|it| rest.strip_prefix(it));
     known(&format!("bmc{}", second.unwrap_or(rest)))
 }
 
 fn meaning_of_word(word: &str) -> Option<Meaning> {
     // `IPMI/BMC` also ends with `ibmc`, so each name is tried.
     let without_name = |name: &&str| word.strip_prefix(name).or(word.strip_suffix(name));
-    let mut rests = CONTROLLERS.iter().filter_map(without_name).peekable();
+    let mut rests = BMCS.iter().filter_map(without_name).peekable();
     if rests.peek().is_some() && word != "power" {
-        return rests.find_map(meaning_beside_controller);
+        return rests.find_map(meaning_beside_bmc);
     }
     if is_mac(word) {
         return Some(Meaning::Mac);
@@ -423,7 +423,7 @@ fn meaning_of_word(word: &str) -> Option<Meaning> {
     known(word).or(label.map(|(name, _)| Meaning::Label((*name).to_owned())))
 }
 
-/// Whether a header such as `Mgmt IP` may be about the machine or about its controller.
+/// Whether a header such as `Mgmt IP` may be about the machine or about its BMC.
 pub fn is_either(text: &str) -> bool {
     [plain(text), Header::of(text).main].iter().any(|word| {
         let rest = EITHER
@@ -453,7 +453,7 @@ pub fn is_guess(text: &str) -> bool {
     if is_certain {
         return is_mac(&word) && has_loose_remark;
     }
-    is_loose(&word) || Header::of(text).is_card()
+    is_loose(&word) || Header::of(text).is_nic()
 }
 
 /// Whether a header says that machines boot by its NIC.
@@ -464,10 +464,10 @@ pub fn names_provisioning(text: &str) -> bool {
         .any(|word| header.contains(word))
 }
 
-/// Whether a header has a name for a controller in it.
-pub fn names_controller(text: &str) -> bool {
+/// Whether a header has a name for a BMC in it.
+pub fn names_bmc(text: &str) -> bool {
     let word = plain(text);
-    CONTROLLERS.iter().any(|it| word.contains(it))
+    BMCS.iter().any(|it| word.contains(it))
 }
 
 /// Whether a column gives way to another one with the same meaning, as `iLO Name` does to `iLO IP`.

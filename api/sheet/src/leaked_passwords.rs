@@ -1,4 +1,4 @@
-//! Finds a password that may have slipped into the column of controllers. The address of a controller is shown, so
+//! Finds a password that may have slipped into the column of BMCs. The address of a BMC is shown, so
 //! such a row is refused.
 
 use std::net::IpAddr;
@@ -10,12 +10,12 @@ use crate::grid::GridRow;
 use crate::rows::address;
 use crate::{Meaning, SheetEntry};
 
-/// What people put into the host name of a controller.
+/// What people put into the host name of a BMC.
 const SIGNS: [&str; 9] = [
     "bmc", "ipmi", "drac", "ilo", "cimc", "irmc", "xcc", "mgmt", "oob",
 ];
 
-/// Why the address of a row's controller cannot be trusted.
+/// Why the address of a row's BMC cannot be trusted.
 pub fn doubt(table: &Table, row: &GridRow, entry: &SheetEntry) -> Option<String> {
     let place = entry.bmc.address.as_deref()?;
     let password = entry.bmc.password.as_deref().unwrap_or_default();
@@ -64,7 +64,7 @@ fn is_usual_name(text: &str) -> bool {
     has_one_case && text.contains(|c: char| c.is_ascii_digit() || c == '-')
 }
 
-/// Whether a row lacks so many cells that its password can have moved into the column of controllers.
+/// Whether a row lacks so many cells that its password can have moved into the column of BMCs.
 fn may_have_moved(table: &Table, row: &GridRow) -> bool {
     let missing = table.columns.len().saturating_sub(row.cells.len());
     let meanings = table.columns.iter().map(|(_, meaning)| meaning);

@@ -4,8 +4,8 @@
 //! No text of this crate quotes a password.
 
 mod archive;
+mod bmcs;
 mod columns;
-mod controllers;
 mod grid;
 mod guesses;
 mod headers;
@@ -19,12 +19,12 @@ use std::net::Ipv4Addr;
 
 use muster_model::{BmcProtocol, Mac};
 
-pub use controllers::with_protocol;
+pub use bmcs::with_protocol;
 pub use guesses::{Guesses, Omission};
 pub use headers::Meaning;
 pub use networks::SheetNetwork;
 
-/// The most rows of a sheet. A machine may have a row for each card.
+/// The most rows of a sheet. A machine may have a row for each NIC.
 pub const ROWS_MAX: usize = 100_000;
 
 /// What a sheet says.
@@ -65,11 +65,11 @@ pub struct SheetEntry {
     pub profiles: Vec<String>,
     /// Its labels.
     pub labels: BTreeMap<String, String>,
-    /// Its controller.
+    /// Its BMC.
     pub bmc: SheetBmc,
 }
 
-/// What a sheet says of the controller of a machine.
+/// What a sheet says of the BMC of a machine.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct SheetBmc {
     /// Its host or URL.
@@ -85,7 +85,7 @@ pub struct SheetBmc {
 }
 
 impl SheetBmc {
-    /// What the field `address` of a machine's controller gets.
+    /// What the field `address` of a machine's BMC gets.
     pub fn place(&self) -> Option<String> {
         self.address.clone().or(self.mac.map(|it| it.to_string()))
     }
@@ -95,7 +95,7 @@ impl std::fmt::Debug for SheetBmc {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
-            "Controller({:?}, {:?}, {:?})",
+            "SheetBmc({:?}, {:?}, {:?})",
             self.place(),
             self.user,
             self.protocol

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use crate::{SheetEntry, SheetFault};
 
-/// What two machines, or a machine and a controller, cannot share.
+/// What two machines, or a machine and a BMC, cannot share.
 pub fn faults(entries: &[SheetEntry]) -> Vec<SheetFault> {
     let (mut seen, mut faults) = (BTreeMap::new(), Vec::new());
     for entry in entries {

@@ -7,7 +7,7 @@ use muster_model::{BmcAddress, Mac, real_serial};
 
 use crate::columns::Table;
 use crate::grid::{Cell, Form, GridRow};
-use crate::{Meaning, SheetBmc, SheetEntry, SheetFault, controllers, leaked_passwords, repeats};
+use crate::{Meaning, SheetBmc, SheetEntry, SheetFault, bmcs, leaked_passwords, repeats};
 
 /// What people write into a cell that has nothing.
 const NOTHING: [&str; 6] = ["", "-", "–", "—", "n/a", "n.a."];
@@ -30,13 +30,13 @@ const SHEET_ITEMS_MAX: usize = 1_000_000;
 /// No further row is read after so many faults.
 const FAULTS_MAX: usize = 100_000;
 
-/// One row, which may be one card of a machine.
+/// One row, which may be one NIC of a machine.
 #[derive(Default)]
 struct SheetLine {
     entry: SheetEntry,
     interface: Option<String>,
     is_default: bool,
-    /// Whether its controller is of a kind that Muster cannot switch.
+    /// Whether its BMC is of a kind that Muster cannot switch.
     is_manual: bool,
     bmc_port: Option<u16>,
     /// Why cells were not read.
@@ -213,7 +213,7 @@ fn line(table: &Table, row: &GridRow, faults: &mut Vec<SheetFault>) -> SheetLine
         line.entry.bmc = SheetBmc::default();
     }
     if let (Some(address), Some(port)) = (&mut line.entry.bmc.address, line.bmc_port) {
-        match controllers::with_port(address, port) {
+        match bmcs::with_port(address, port) {
             Ok(whole) => *address = whole,
             Err(problem) => faults.push(SheetFault::at(row.number, problem)),
         }
@@ -280,8 +280,8 @@ fn take(line: &mut SheetLine, meaning: &Meaning, cell: &Cell) -> Result<(), Stri
         Meaning::Description => entry.description = Some(text.to_owned()),
         Meaning::Profiles => entry.profiles = items().map(str::to_owned).collect(),
         Meaning::BmcAddress => {
-            let place = address(text)
-                .map_or_else(|_| controllers::with_protocol(text), |it| it.to_string());
+            let place =
+                address(text).map_or_else(|_| bmcs::with_protocol(text), |it| it.to_string());
             place
                 .parse::<BmcAddress>()
                 .map_err(|why| why.replace(&format!("`{place}`"), &shown(text)))?;
@@ -300,7 +300,7 @@ fn take(line: &mut SheetLine, meaning: &Meaning, cell: &Cell) -> Result<(), Stri
         Meaning::BmcProtocol if text.eq_ignore_ascii_case("manual") => line.is_manual = true,
         Meaning::BmcProtocol => {
             entry.bmc.protocol = Some(
-                controllers::protocol(text)
+                bmcs::protocol(text)
                     .parse()
                     .map_err(|_| "it must be redfish, ipmi or manual")?,
             )
@@ -465,10 +465,10 @@ pub fn is_ipv6(text: &str) -> bool {
     host.parse::<Ipv6Addr>().is_ok()
 }
 
-/// Adds a row to its machine. Stacki lists the controller as a card named `ipmi`.
+/// Adds a row to its machine. Stacki lists the BMC as a NIC named `ipmi`.
 fn join(entry: &mut SheetEntry, line: SheetLine, notes: &mut Vec<String>) {
     let mut new = line.entry;
-    if line.interface.as_deref().is_some_and(controllers::is_card) {
+    if line.interface.as_deref().is_some_and(bmcs::is_nic) {
         (new.bmc.address, new.bmc.mac) = (
             new.address.take().map(|it| it.to_string()),
             new.macs.drain(..).next(),

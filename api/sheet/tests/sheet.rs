@@ -273,13 +273,13 @@ fn a_header_that_is_understood_in_part_is_not_read() {
     );
 }
 
-/// The name, the last bytes of the MACs, the address and the controller of each machine.
+/// The name, the last bytes of the MACs, the address and the BMC of each machine.
 fn summary(text: &str) -> Vec<String> {
     let line = |entry: SheetEntry| {
         let macs = Vec::from_iter(entry.macs.iter().map(|it| it.0[5]));
         let address = entry.address.map_or("-".to_owned(), |it| it.to_string());
-        let controller = entry.bmc.place().unwrap_or("-".to_owned());
-        format!("{} {macs:x?} {address} {controller}", entry.name.unwrap())
+        let bmc = entry.bmc.place().unwrap_or("-".to_owned());
+        format!("{} {macs:x?} {address} {bmc}", entry.name.unwrap())
     };
     machines(text).into_iter().map(line).collect()
 }
@@ -532,7 +532,7 @@ fn no_fault_and_no_header_has_a_password() {
 }
 
 #[test]
-fn a_password_in_the_column_of_controllers_is_refused_unseen() {
+fn a_password_in_the_column_of_bmcs_is_refused_unseen() {
     let with = |cells: &str| format!("name,user,bmc,password,rack\nm1,root,{cells}\n");
     for (password, rest) in [
         ("S3cretPw", ",r1"),
@@ -647,7 +647,7 @@ fn a_damaged_workbook_is_refused() {
 }
 
 #[test]
-fn the_rows_of_one_name_are_the_cards_of_a_stacki_host() {
+fn the_rows_of_one_name_are_the_nics_of_a_stacki_host() {
     let read = machines(
         "NAME,DEFAULT,RACK,IP,MAC,INTERFACE,NETWORK\n\
          n1,,4,10.78.0.5,52:54:00:00:00:52,eth1,data\n\

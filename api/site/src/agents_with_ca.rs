@@ -7,7 +7,7 @@ use muster_storage::model::Sha256;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// One agent of a machine: that of its OS, or that of a system in memory.
+/// One agent of a machine: that of its OS, or that of an OS in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct AgentId {
     /// Its machine.

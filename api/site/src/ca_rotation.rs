@@ -2,7 +2,7 @@
 
 use muster_raft::Cluster;
 use muster_storage::State;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_types::agent::Authorities;
 use muster_types::cluster::{CaRotation, RotationBackup};
 
@@ -18,11 +18,11 @@ pub fn authorities(state: &State) -> Option<Authorities> {
 }
 
 /// The rotation as it stands. It asks all live nodes.
-pub async fn status(cluster: &Cluster, rights: &Rights) -> CaRotation {
+pub async fn status(cluster: &Cluster, permissions: &Permissions) -> CaRotation {
     let Some(identity) = cluster.read(|state| state.cluster().cloned()) else {
         return CaRotation::default();
     };
-    let (obstacles, backup) = tokio::join!(Obstacles::find(cluster, rights), backup(cluster));
+    let (obstacles, backup) = tokio::join!(Obstacles::find(cluster, permissions), backup(cluster));
     let status = CaRotation {
         ca_sha256: identity.ca_sha256().to_string(),
         affected: obstacles.list(),

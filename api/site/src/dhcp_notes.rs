@@ -8,7 +8,7 @@ use std::net::Ipv4Addr;
 
 use muster_raft::Cluster;
 use muster_storage::State;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::{DhcpClient, Traits};
 use muster_storage::model::{Lease, LeaseState, Machine, ObjectKind, Reservation, Subnet};
 use muster_types::dhcp::{DhcpNote, DhcpNoteCode};
@@ -21,14 +21,14 @@ pub use redirect::{Redirect, redirects};
 /// The warnings for an install with this bootenv, if DHCP does not send the machine to this cluster, or lacks DNS servers.
 pub fn before_install(
     cluster: &Cluster,
-    rights: &Rights,
+    permissions: &Permissions,
     machine: Uuid,
     bootenv: &str,
 ) -> Vec<Warning> {
     cluster.read(|state| {
         let machine = state.machine_with_uuid(machine);
         machine.map_or_else(Vec::new, |machine| {
-            of_install(state, rights, machine, bootenv)
+            of_install(state, permissions, machine, bootenv)
         })
     })
 }
@@ -36,7 +36,7 @@ pub fn before_install(
 /// As [`before_install`], for a caller that is reading the state.
 pub fn of_install(
     state: &State,
-    rights: &Rights,
+    permissions: &Permissions,
     machine: &Machine,
     bootenv: &str,
 ) -> Vec<Warning> {
@@ -46,8 +46,11 @@ pub fn of_install(
         text,
     };
     let redirects = redirects(state, &machine.macs, Some(bootenv));
-    let of_dns = name_servers::missing(state, machine, bootenv).filter(|_| visible::site(rights));
-    let texts = redirects.iter().map(|redirect| redirect.note(rights).text);
+    let of_dns =
+        name_servers::missing(state, machine, bootenv).filter(|_| visible::site(permissions));
+    let texts = redirects
+        .iter()
+        .map(|redirect| redirect.note(permissions).text);
     texts.chain(of_dns).map(warning).collect()
 }
 
@@ -79,7 +82,7 @@ pub fn reserved_address(state: &State, lease: &Lease) -> Option<Ipv4Addr> {
 /// Adds the holders of those `reserved` addresses that are for ports to what the nodes have `heard`. Leaves out what is
 /// said twice, and what the user may not read.
 pub fn shown(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     heard: Vec<DhcpNote>,
     reserved: impl IntoIterator<Item = Ipv4Addr>,
@@ -91,8 +94,8 @@ pub fn shown(
     for note in heard.into_iter().chain(of_ports) {
         let mac = note.mac.as_deref().and_then(|mac| mac.parse().ok());
         let is_readable = match note.code {
-            DhcpNoteCode::NoBootFile => visible::leases_of(rights, state, mac),
-            _ => visible::site(rights),
+            DhcpNoteCode::NoBootFile => visible::leases_of(permissions, state, mac),
+            _ => visible::site(permissions),
         };
         let is_same = |other: &DhcpNote| other.code == note.code && other.address == note.address;
         if is_readable && !notes.iter().any(is_same) {

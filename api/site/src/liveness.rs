@@ -69,14 +69,14 @@ impl AgentLiveness {
     /// The agents of a machine. They have no `state` if there is none.
     pub fn agent(&self, state: &State, machine: &Machine) -> Agent {
         let agents = state.agents_of(machine.uuid);
-        let in_system = agents.and_then(|it| it.system).map(|it| it.since);
+        let in_os = agents.and_then(|it| it.os).map(|it| it.since);
         let in_memory = agents.and_then(|it| it.memory).map(|it| it.since);
         let last_call = self.last_calls.get(&machine.uuid).copied();
         Agent {
             machine: machine.name.clone(),
-            state: in_system.or(in_memory).map(|_| self.judge(last_call)),
+            state: in_os.or(in_memory).map(|_| self.judge(last_call)),
             last_heard_at: last_call.map(Into::into),
-            enrolled_at: in_system.map(Into::into),
+            enrolled_at: in_os.map(Into::into),
             enrolled_in_memory_at: in_memory.map(Into::into),
             job: state.open_run(machine.uuid).map(|it| it.job),
         }

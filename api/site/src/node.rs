@@ -131,8 +131,8 @@ pub trait NodeServices: Send + Sync + 'static {
     /// Metrics in the text format of Prometheus.
     fn metrics(&self) -> String;
 
-    /// The service addresses, with their holders.
-    fn service_addresses(&self) -> Vec<muster_types::cluster::ServiceAddress> {
+    /// The virtual IPs, with their holders.
+    fn virtual_ips(&self) -> Vec<muster_types::cluster::VirtualIp> {
         Vec::new()
     }
 

@@ -16,7 +16,7 @@ use muster_input::read::{SMALL_ROOM, documents_within};
 use muster_input::secrets;
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::layout::{LAYOUT_FORMAT, StorageLayout};
 use muster_storage::model::{
     BIOS_PARAM, HIDDEN, Listed as _, Object, ObjectKind, Param, StoredRecord,
@@ -226,7 +226,7 @@ impl Schemas {
 pub struct Affected(Vec<(Param, Vec<Arc<StoredRecord<Object>>>)>);
 
 /// Takes it out of the state. Only values count that the user may read: a schema can be a guess of one.
-pub fn affected(rights: &Rights, state: &State, objects: &[Object]) -> Affected {
+pub fn affected(permissions: &Permissions, state: &State, objects: &[Object]) -> Affected {
     let params = objects.iter().filter_map(Param::of);
     let changed = params.filter(|param| {
         let known = state
@@ -248,8 +248,8 @@ pub fn affected(rights: &Rights, state: &State, objects: &[Object]) -> Affected 
         let holders = holders.filter(|record| {
             let target = AccessTarget::object(state, &record.object);
             match value_in(&record.object, &param.name) {
-                Some(Kept::Sealed(_)) => rights.may(Verb::Secrets, &target),
-                _ => rights.may(Verb::Read, &target.field(format!("params.{}", param.name))),
+                Some(Kept::Sealed(_)) => permissions.may(Verb::Secrets, &target),
+                _ => permissions.may(Verb::Read, &target.field(format!("params.{}", param.name))),
             }
         });
         let holders = holders.take(LOOKED_AT_MAX).cloned().collect();

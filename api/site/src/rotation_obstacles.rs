@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use muster_raft::Cluster;
-use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::command::Admission;
 use muster_storage::listing::some_of;
 use muster_storage::model::{Bootenv, Credential, InstallPhase, Machine, ObjectKind, TimelineStep};
@@ -22,8 +22,8 @@ const NAMED_MAX: usize = 20;
 /// For so long after its boot script, a machine may still be on its way to its agent's first call.
 const BOOT_SECS: u64 = 300;
 
-/// The systems in memory that start an agent.
-const AGENT_SYSTEMS: [&str; 2] = [DISCOVERY, "rescue"];
+/// The OSes in memory that start an agent.
+const AGENT_OSES: [&str; 2] = [DISCOVERY, "rescue"];
 
 const HIDDEN: &str = "<hidden>";
 
@@ -38,7 +38,7 @@ pub enum Cause {
     OpenInstall,
     /// A machine is installed, and its agent has not enrolled yet.
     UnbootedInstall,
-    /// A machine boots a system in memory, whose agent has not called yet.
+    /// A machine boots an OS in memory, whose agent has not called yet.
     Booting,
     /// The command of `machines enroll` has not been run yet.
     Invitation,
@@ -111,7 +111,7 @@ pub struct Obstacles(BTreeMap<Cause, Vec<String>>);
 
 impl Obstacles {
     /// Asks all live nodes. Before a rotation has begun, the list says who would not get its keys now.
-    pub async fn find(cluster: &Cluster, rights: &Rights) -> Self {
+    pub async fn find(cluster: &Cluster, permissions: &Permissions) -> Self {
         let next_ca = cluster.read(|state| state.cluster()?.next_ca_sha256());
         let question = Question::AgentsWithCa {
             ca_sha256: next_ca.map(|next| next.to_string()).unwrap_or_default(),
@@ -132,8 +132,8 @@ impl Obstacles {
             if next.is_some_and(|next| next.is_exposed) {
                 found.add(Cause::ExposedCa, String::new());
             }
-            found.add_machines(state, rights, &agents, now);
-            found.add_discovery(state, rights, &sightings, now);
+            found.add_machines(state, permissions, &agents, now);
+            found.add_discovery(state, permissions, &sightings, now);
         });
         found
     }
@@ -145,7 +145,7 @@ impl Obstacles {
     fn add_machines(
         &mut self,
         state: &State,
-        rights: &Rights,
+        permissions: &Permissions,
         agents: &AgentsWithCa,
         now: Timestamp,
     ) {
@@ -155,7 +155,10 @@ impl Obstacles {
             if let Some(cause) = cause {
                 self.add(
                     cause,
-                    shown(rights.sees(&AccessTarget::machine(machine)), &machine.name),
+                    shown(
+                        permissions.sees(&AccessTarget::machine(machine)),
+                        &machine.name,
+                    ),
                 );
             }
         }
@@ -165,11 +168,11 @@ impl Obstacles {
     fn add_discovery(
         &mut self,
         state: &State,
-        rights: &Rights,
+        permissions: &Permissions,
         sightings: &[unknown_machines::Sighting],
         now: Timestamp,
     ) {
-        let is_visible = visible::all(rights, ObjectKind::Machine);
+        let is_visible = visible::all(permissions, ObjectKind::Machine);
         for sighting in sightings {
             let bootenv = sighting.booted_within(state, now, BOOT_SECS);
             if bootenv.is_some_and(|bootenv| starts_agent(state, &bootenv)) {
@@ -281,7 +284,7 @@ fn cause_of_agents(
             agents.is_diskless(&agent.credential) && state.running_diskless(machine.uuid).is_some();
         is_of_os || heard.lacking.contains(agent)
     });
-    let mut known = agents.system.map(id).into_iter().chain(in_memory);
+    let mut known = agents.os.map(id).into_iter().chain(in_memory);
     known.find_map(|agent| match agent {
         _ if heard.having.contains(&agent) => None,
         _ if !heard.lacking.contains(&agent) => Some(Cause::SilentAgent),
@@ -290,8 +293,8 @@ fn cause_of_agents(
 }
 
 fn starts_agent(state: &State, bootenv: &str) -> bool {
-    let system = state
+    let os = state
         .get::<Bootenv>(bootenv)
-        .and_then(|it| it.system.as_deref());
-    system.is_some_and(|system| AGENT_SYSTEMS.contains(&system))
+        .and_then(|it| it.os.as_deref());
+    os.is_some_and(|os| AGENT_OSES.contains(&os))
 }

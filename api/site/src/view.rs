@@ -166,10 +166,10 @@ pub fn object(state: &State, checks: &Checks, record: &StoredRecord<Object>) -> 
 
 /// What the cluster adds to a user.
 pub fn of_user(state: &State, user: &muster_storage::model::User) -> OfUser {
-    let robot = Some(user.is_robot());
+    let service_account = Some(user.is_service_account());
     if user.identity.is_none() {
         return OfUser {
-            robot,
+            service_account,
             effective_roles: None,
             roles_from: None,
         };
@@ -192,7 +192,7 @@ pub fn of_user(state: &State, user: &muster_storage::model::User) -> OfUser {
         .iter()
         .map(|(role, from)| format!("{role} from {from}"));
     OfUser {
-        robot,
+        service_account,
         effective_roles: Some(roles),
         roles_from: Some(from.collect()),
     }

@@ -15,7 +15,7 @@ pub use interfaces::{address_conflict, interfaces, network_omission, network_war
 
 use muster_input::secrets;
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::journal::LeasePeriod;
 use muster_storage::model::{
     Fact, HIDDEN, InstallPhase, Lease, Mac, Object, ObjectKind, StoredRecord, TimelineStep,
@@ -36,26 +36,26 @@ pub const HIDDEN_REASON: &str =
     "the reason is in something that you may not read; ask an administrator";
 
 /// Whether everything of a kind may be read.
-pub fn all(rights: &Rights, scope: impl Into<Scope>) -> bool {
-    rights.may(Verb::Read, &AccessTarget::all(scope))
+pub fn all(permissions: &Permissions, scope: impl Into<Scope>) -> bool {
+    permissions.may(Verb::Read, &AccessTarget::all(scope))
 }
 
 /// Whether everything may be read that decides what a machine boots.
-pub fn booted(rights: &Rights) -> bool {
-    reads_causes(rights, ObjectKind::Machine)
+pub fn booted(permissions: &Permissions) -> bool {
+    reads_causes(permissions, ObjectKind::Machine)
 }
 
 /// A step of a boot of the machine with this UUID, as far as it may be read.
-pub fn step(rights: &Rights, state: &State, uuid: Uuid, fact: &Fact) -> BootStep {
+pub fn step(permissions: &Permissions, state: &State, uuid: Uuid, fact: &Fact) -> BootStep {
     let mut shown = view::fact(state, fact);
-    if hides_reason(rights, &fact.step) {
+    if hides_reason(permissions, &fact.step) {
         HIDDEN_REASON.clone_into(&mut shown.why);
     }
     if let TimelineStep::Install {
         phase: InstallPhase::Failed,
         ..
     } = fact.step
-        && field(rights, &machine(state, uuid), "report")
+        && field(permissions, &machine(state, uuid), "report")
         && let Some(reason) = view::reported_reason(state, uuid, fact.at)
     {
         shown.why = reason;
@@ -64,31 +64,31 @@ pub fn step(rights: &Rights, state: &State, uuid: Uuid, fact: &Fact) -> BootStep
 }
 
 /// The reason for which a machine waits can name any template, param or medium.
-fn hides_reason(rights: &Rights, step: &TimelineStep) -> bool {
-    matches!(step, TimelineStep::Script { why, .. } if !why.is_empty()) && !booted(rights)
+fn hides_reason(permissions: &Permissions, step: &TimelineStep) -> bool {
+    matches!(step, TimelineStep::Script { why, .. } if !why.is_empty()) && !booted(permissions)
 }
 
 /// Whether everything about the site may be read, so that no message about it can name something hidden.
-pub fn site(rights: &Rights) -> bool {
+pub fn site(permissions: &Permissions) -> bool {
     use ObjectKind::{Content, Machine, Reservation, Settings};
-    booted(rights)
-        && all(rights, Scope::Leases)
+    booted(permissions)
+        && all(permissions, Scope::Leases)
         && [Settings, Content, Machine, Reservation]
             .iter()
-            .all(|kind| all(rights, *kind))
+            .all(|kind| all(permissions, *kind))
 }
 
 /// Whether a field may be read. Who sees a thing may read what identifies it and its version.
-pub fn field(rights: &Rights, target: &AccessTarget<'_>, name: &str) -> bool {
-    let may = |name| rights.may(Verb::Read, &target.field(name));
+pub fn field(permissions: &Permissions, target: &AccessTarget<'_>, name: &str) -> bool {
+    let may = |name| permissions.may(Verb::Read, &target.field(name));
     match (target.scope, name) {
-        (Scope::Objects(kind), _) if name == kind.key_field() => rights.sees(target),
+        (Scope::Objects(kind), _) if name == kind.key_field() => permissions.sees(target),
         (_, "kind" | "revision" | "created_at" | "updated_at" | OWNED_BY)
-        | (Scope::MACHINES, "uuid") => rights.sees(target),
+        | (Scope::MACHINES, "uuid") => permissions.sees(target),
         (Scope::MACHINES, "phase" | STATUS | DISK | DISKLESS | HOST_KEYS) => {
             may(name) || may(INSTALL)
         }
-        (Scope::MACHINES, DISKS) => may(HARDWARE) && field(rights, target, DISK),
+        (Scope::MACHINES, DISKS) => may(HARDWARE) && field(permissions, target, DISK),
         (Scope::MACHINES, STATUS_FLAG) => view::FLAG_SOURCES.into_iter().any(may),
         (Scope::MACHINES, ADDRESSES6) => may("address"),
         (Scope::MACHINES, BOOTENV_BY_JOB | CONFIGURED_BOOTENV) => may("bootenv"),
@@ -98,21 +98,26 @@ pub fn field(rights: &Rights, target: &AccessTarget<'_>, name: &str) -> bool {
 }
 
 /// The JSON form of an object, as far as it may be read. None if the object is hidden.
-pub fn object(rights: &Rights, state: &State, object: &Object, shown: Value) -> Option<Value> {
+pub fn object(
+    permissions: &Permissions,
+    state: &State,
+    object: &Object,
+    shown: Value,
+) -> Option<Value> {
     let target = AccessTarget::object(state, object);
-    let mut shown = readable_fields(rights, &target, shown)?;
+    let mut shown = readable_fields(permissions, &target, shown)?;
     if let Some(Value::Array(problems)) = shown.get_mut("problems")
         && !problems.is_empty()
-        && !(rights.may(Verb::Read, &target) && reads_causes(rights, object.kind()))
+        && !(permissions.may(Verb::Read, &target) && reads_causes(permissions, object.kind()))
     {
         *problems = vec![HIDDEN_REASON.into()];
     }
-    if !reads_url(rights, &target) {
+    if !reads_url(permissions, &target) {
         hide_url_paths(object, &mut shown);
     }
     if let Object::Reservation(reservation) = object
         && let Some((uuid, name)) = reservation.machine.zip(shown.get_mut("machine"))
-        && !rights.sees(&machine(state, uuid))
+        && !permissions.sees(&machine(state, uuid))
     {
         // This is what is stored, so the reservation can be written back.
         *name = uuid.to_string().into();
@@ -121,13 +126,13 @@ pub fn object(rights: &Rights, state: &State, object: &Object, shown: Value) -> 
 }
 
 /// Whether the whole URLs of a webhook or a driver may be read. True for all other kinds.
-pub fn reads_url(rights: &Rights, target: &AccessTarget<'_>) -> bool {
+pub fn reads_url(permissions: &Permissions, target: &AccessTarget<'_>) -> bool {
     let Scope::Objects(kind) = target.scope else {
         return true;
     };
     secrets::called_urls(kind)
         .iter()
-        .all(|field| rights.may(Verb::Write, &target.field(*field)))
+        .all(|field| permissions.may(Verb::Write, &target.field(*field)))
 }
 
 /// Leaves of the URLs of a webhook or a driver only their hosts. For many receivers the rest is the password.
@@ -150,18 +155,22 @@ pub fn url_without_path(text: &str) -> String {
     }
 }
 
-fn readable_fields(rights: &Rights, target: &AccessTarget<'_>, mut shown: Value) -> Option<Value> {
-    if rights.may(Verb::Read, target) {
+fn readable_fields(
+    permissions: &Permissions,
+    target: &AccessTarget<'_>,
+    mut shown: Value,
+) -> Option<Value> {
+    if permissions.may(Verb::Read, target) {
         return Some(shown);
     }
-    if !rights.sees(target) {
+    if !permissions.sees(target) {
         return None;
     }
     if let Value::Object(fields) = &mut shown {
         fields.retain(|name, value| {
-            field(rights, target, name)
+            field(permissions, target, name)
                 || value.as_object_mut().is_some_and(|map| {
-                    map.retain(|key, _| field(rights, target, &format!("{name}.{key}")));
+                    map.retain(|key, _| field(permissions, target, &format!("{name}.{key}")));
                     !map.is_empty()
                 })
         });
@@ -170,45 +179,49 @@ fn readable_fields(rights: &Rights, target: &AccessTarget<'_>, mut shown: Value)
 }
 
 /// Whether everything may be read that the problems of such an object can name or quote.
-fn reads_causes(rights: &Rights, kind: ObjectKind) -> bool {
-    kind.causes().iter().all(|kind| all(rights, *kind))
+fn reads_causes(permissions: &Permissions, kind: ObjectKind) -> bool {
+    kind.causes().iter().all(|kind| all(permissions, *kind))
 }
 
 /// A lease, without its machine if that is hidden. None if the lease is hidden.
 pub fn lease(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     record: &StoredRecord<Lease>,
 ) -> Option<leases::Lease> {
-    leases_of(rights, state, record.object.mac).then(|| {
+    leases_of(permissions, state, record.object.mac).then(|| {
         let mut shown = view::lease(state, record);
         shown
             .binding
             .machine
-            .take_if(|_| hides_machine(rights, state, &record.object));
+            .take_if(|_| hides_machine(permissions, state, &record.object));
         shown
     })
 }
 
-fn hides_machine(rights: &Rights, state: &State, lease: &Lease) -> bool {
+fn hides_machine(permissions: &Permissions, state: &State, lease: &Lease) -> bool {
     lease
         .machine
-        .is_some_and(|uuid| !rights.sees(&machine(state, uuid)))
+        .is_some_and(|uuid| !permissions.sees(&machine(state, uuid)))
 }
 
 /// As [`lease`], for a lease that has ended.
-pub fn tenure(rights: &Rights, state: &State, mut tenure: LeasePeriod) -> Option<LeasePeriod> {
+pub fn tenure(
+    permissions: &Permissions,
+    state: &State,
+    mut tenure: LeasePeriod,
+) -> Option<LeasePeriod> {
     tenure.machine.take_if(|name| {
         let labels = state.machine(name).map(|it| &it.labels);
-        !rights.sees(&AccessTarget::named(Scope::MACHINES, name.as_str()).labelled(labels))
+        !permissions.sees(&AccessTarget::named(Scope::MACHINES, name.as_str()).labelled(labels))
     });
-    leases_of(rights, state, tenure.mac).then_some(tenure)
+    leases_of(permissions, state, tenure.mac).then_some(tenure)
 }
 
 /// Whether the leases of a client may be read.
-pub fn leases_of(rights: &Rights, state: &State, mac: Option<Mac>) -> bool {
+pub fn leases_of(permissions: &Permissions, state: &State, mac: Option<Mac>) -> bool {
     let machine = mac.and_then(|mac| state.machine_with_mac(mac));
-    rights.sees(&AccessTarget::all(Scope::Leases).labelled(machine.map(|it| &it.labels)))
+    permissions.sees(&AccessTarget::all(Scope::Leases).labelled(machine.map(|it| &it.labels)))
 }
 
 /// A machine as a target. One that was deleted could have been any.

@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::access::Sender;
 
 pub fn act(state: &State, sender: &Sender, problem: &Problem, method: &Method, path: &str) -> Act {
-    // A missing right names its verb, kind and key.
+    // A missing permission names its verb, kind and key.
     let said = |name: &str| {
         problem
             .more
@@ -87,7 +87,7 @@ pub fn act(state: &State, sender: &Sender, problem: &Problem, method: &Method, p
     }
 }
 
-/// The action, the kind and the key for things that rules cannot name: their rights are those of machines. An order has
+/// The action, the kind and the key for things that rules cannot name: their permissions are those of machines. An order has
 /// no number yet.
 fn of_own_thing<'a>(
     method: &Method,
@@ -143,7 +143,7 @@ fn of_route(method: &Method, route: &[&str]) -> Option<(&'static str, &'static s
     })
 }
 
-/// The action of any other request. `verb` is that of the right that was missing.
+/// The action of any other request. `verb` is that of the permission that was missing.
 fn action<'a>(method: &Method, route: &[&str], verb: Option<&'a str>, exists: bool) -> &'a str {
     match (method.as_str(), route, verb) {
         (.., Some(verb @ ("read" | "use" | "render"))) => verb,

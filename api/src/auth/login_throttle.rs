@@ -80,7 +80,7 @@ pub struct LoginThrottle {
     names: RandomState,
 }
 
-/// The right to check one password. It counts as wrong when it is dropped, so also if the client hangs up.
+/// The permission to check one password. It counts as wrong when it is dropped, so also if the client hangs up.
 pub struct Turn<'a> {
     guesses: &'a LoginThrottle,
     keys: Vec<ThrottleKey>,

@@ -32,7 +32,7 @@ pub fn is_informed(app: &App) -> bool {
         .is_some_and(|at| at.elapsed() < COUNTS_FOR)
 }
 
-/// Fails unless this node knows that the sender still has its rights. Nobody can take those of root.
+/// Fails unless this node knows that the sender still has its permissions. Nobody can take those of root.
 pub async fn informed_for(app: &App, sender: &Sender) -> Result<(), Problem> {
     if matches!(sender.credential, Credential::Socket) {
         return Ok(());
@@ -41,7 +41,11 @@ pub async fn informed_for(app: &App, sender: &Sender) -> Result<(), Problem> {
         confirm(app).await?;
     }
     let now = app.cluster.now();
-    match app.cluster.read(|state| sender.rights_now(state, now))? == sender.rights {
+    match app
+        .cluster
+        .read(|state| sender.permissions_now(state, now))?
+        == sender.permissions
+    {
         true => Ok(()),
         false => Err(Problem::new(
             Code::Unavailable,

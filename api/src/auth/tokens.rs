@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use muster_site::commit;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::journal::{Origin, Proof};
 use muster_storage::model::{Sha256, Token};
 use muster_storage::{Actor, Command, State, Timestamp};
@@ -38,7 +38,7 @@ pub fn by_token(app: &App, hash: Sha256, origin: &Origin) -> Option<Sender> {
                 ..origin.clone()
             },
             credential: Credential::Token(hash),
-            rights: Rights::of_token(state, token)?,
+            permissions: Permissions::of_token(state, token)?,
         })
     })
 }

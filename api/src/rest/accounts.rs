@@ -1,4 +1,4 @@
-//! Who may use the API: passwords, tokens, rights and sign-on.
+//! Who may use the API: passwords, tokens, permissions and sign-on.
 
 pub mod sign_on;
 pub mod tokens;

@@ -91,7 +91,7 @@ fn described(asked: &AuditQuery) -> Result<String, Problem> {
     Ok(words.join(", "))
 }
 
-/// An action such as `deleted`, or the verb of a right that was missing, such as `delete`.
+/// An action such as `deleted`, or the verb of a permission that was missing, such as `delete`.
 fn action(word: &str) -> Result<String, Problem> {
     let done = event_kinds().flat_map(|(_, actions)| actions).copied();
     let known: Vec<&str> = done
@@ -173,7 +173,7 @@ impl Cursor {
 
 async fn admit(app: &App, access: &Access) -> Result<(), Problem> {
     access
-        .rights
+        .permissions
         .require(Verb::Read, &AccessTarget::all(Scope::Audit))?;
     auth::informed_for(app, access).await
 }
@@ -226,7 +226,7 @@ async fn list(
         .as_mut()
         .filter(|it| it.parse::<Ipv4Addr>().is_err())
     {
-        *key = super::lookup::name(&access.rights, &app, ObjectKind::Machine, key);
+        *key = super::lookup::name(&access.permissions, &app, ObjectKind::Machine, key);
     }
     let again = asked.again.as_ref().and_then(|it| hex::decode(it).ok());
     let shown = [cursor.as_ref().map(|it| &it.proof[..]), again.as_deref()];
@@ -244,7 +244,7 @@ async fn list(
     while let Some(found) = search.peek().await? {
         if let Some(item) = app
             .cluster
-            .read(|state| journal::shown(&access.rights, state, found))
+            .read(|state| journal::shown(&access.permissions, state, found))
         {
             if items.len() >= limit || octets >= PAGE_OCTETS {
                 next = Some(
@@ -263,7 +263,7 @@ async fn list(
         search.advance();
         tokio::task::yield_now().await;
     }
-    let partial = !journal::reads_everything(&access.rights);
+    let partial = !journal::reads_everything(&access.permissions);
     let lost = search.lost().into_iter().cloned().collect();
     Ok(Json(AuditPage {
         items,
@@ -282,7 +282,7 @@ async fn verify(
     admit(&app, &access).await?;
     let head = noted.head.as_deref().map(str::parse::<Head>).transpose();
     let head = head.map_err(|why| Problem::of_parameter("head", why))?;
-    let streams: &[Stream] = if journal::reads_everything(&access.rights) {
+    let streams: &[Stream] = if journal::reads_everything(&access.permissions) {
         &Stream::ALL
     } else {
         &RECORD

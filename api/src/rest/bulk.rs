@@ -70,13 +70,13 @@ async fn change<C: BulkChange>(
 ) -> Result<Json<BulkResult>, Problem> {
     let unselected = || Problem::invalid("select", "must have `where`, `label` or `keys`");
     let selector: Selector = muster_input::read_as(body.take("select").ok_or_else(unselected)?)?;
-    let rights = caller.rights();
+    let permissions = caller.permissions();
     let condition = Condition::selector(
         resource,
         selector.r#where.as_deref(),
         selector.label.as_deref(),
     )?;
-    query::require(rights, resource, condition.fields())?;
+    query::require(permissions, resource, condition.fields())?;
     let mut work = BulkWork {
         app: &app,
         caller: &caller,
@@ -103,20 +103,21 @@ async fn change<C: BulkChange>(
     match selector.keys {
         Some(keys) => {
             Problem::if_too_many("select.keys", keys.len(), PIECE_MAX)?;
-            let mut reader = ItemReader::new(rights, &app.cluster, resource, condition.fields());
+            let mut reader =
+                ItemReader::new(permissions, &app.cluster, resource, condition.fields());
             reader.hear_agents(&app.cluster, None).await;
             for key in keys
                 .into_iter()
                 .filter(|key| Some(key) > selector.after.as_ref())
             {
-                let item = match lookup::item(rights, &app, resource, &key) {
+                let item = match lookup::item(permissions, &app, resource, &key) {
                     Some(item) if reader.matches(&app.cluster, &item, &condition) => Ok(Some(item)),
                     Some(_) => Err(Problem::new(
                         Code::Conflict,
                         "it does not match the selector",
                     )),
                     None if matches!(work.action, BulkAction::Delete) => Ok(None),
-                    None => Err(lookup::missing(rights, &app, resource, &key)),
+                    None => Err(lookup::missing(permissions, &app, resource, &key)),
                 };
                 work.take(key, item).await;
             }
@@ -124,7 +125,7 @@ async fn change<C: BulkChange>(
         None if condition.is_empty() => return Err(unselected()),
         None => {
             let mut scan = Scan::new(
-                rights,
+                permissions,
                 &app.cluster,
                 resource,
                 condition,
@@ -192,7 +193,7 @@ impl BulkWork<'_> {
             return Decision::Unchanged;
         };
         // A request can name a machine by its MAC, and the first try may have deleted the object.
-        let item = lookup::item(self.caller.rights(), self.app, self.resource, key);
+        let item = lookup::item(self.caller.permissions(), self.app, self.resource, key);
         let key = item.map_or_else(|| key.to_owned(), |item| item.key());
         let warnings = kept_disks::present_warnings(self.app, self.caller, vec![(kind, key)]);
         Decision::Repeated(warnings.await)
@@ -207,7 +208,7 @@ impl BulkWork<'_> {
             return Ok(Decision::Skip(spared));
         }
         self.action
-            .plan(self.app, self.caller.rights(), item, self.force)
+            .plan(self.app, self.caller.permissions(), item, self.force)
             .await
     }
 
@@ -282,7 +283,7 @@ async fn carry_out(app: &App, caller: &Caller, plan: BulkPlan) -> Result<BulkIte
     item.told.trial = plan.report.map(|it| it.trial());
     let dry_run = caller.dry_run.as_ref();
     Ok(BulkItem {
-        changes: dry_run.map(|it| it.differences(app, caller.rights(), &outcome)),
+        changes: dry_run.map(|it| it.differences(app, caller.permissions(), &outcome)),
         plan: plan.overwritten,
         ..item
     })

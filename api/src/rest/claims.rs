@@ -11,7 +11,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use muster_site::{view, visible};
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::ClaimCommand;
 use muster_storage::model::Pooled;
 use muster_storage::{Command, Effect, Revision};
@@ -49,12 +49,16 @@ async fn list(
     Params(query): Params<ClaimsQuery>,
 ) -> Result<Json<Page<Claim>>, Problem> {
     Ok(Json(app.cluster.read(|state| {
-        Page::whole(claims(&access.rights, state, &query), state.revision())
+        Page::whole(claims(&access.permissions, state, &query), state.revision())
     })))
 }
 
 /// The claims that are asked for and may be read, in the order of their holders.
-fn claims(rights: &Rights, state: &muster_storage::State, query: &ClaimsQuery) -> Vec<Claim> {
+fn claims(
+    permissions: &Permissions,
+    state: &muster_storage::State,
+    query: &ClaimsQuery,
+) -> Vec<Claim> {
     let mut held = BTreeMap::<(&str, &str), Vec<&Pooled>>::new();
     for pooled in state
         .all_pooled()
@@ -66,7 +70,7 @@ fn claims(rights: &Rights, state: &muster_storage::State, query: &ClaimsQuery) -
             .push(pooled);
     }
     let shown = held.into_iter().filter_map(|((holder, pool), machines)| {
-        visible::claim(rights, state, state.claim(holder, pool)?, &machines)
+        visible::claim(permissions, state, state.claim(holder, pool)?, &machines)
     });
     shown.collect()
 }
@@ -82,13 +86,13 @@ async fn release(
     body: Document<Release>,
 ) -> Result<Json<PooledMachinePage>, Problem> {
     let command = match caller.repeats(&app) {
-        // The first try has ended the rights on the machines. The cluster answers with its outcome.
+        // The first try has ended the permissions on the machines. The cluster answers with its outcome.
         true => Command::Many(Vec::new()),
         false => release_command(&app, &caller, body.read()?)?,
     };
     let spared = app
         .cluster
-        .read(|state| spared_by(caller.rights(), state, &command));
+        .read(|state| spared_by(caller.permissions(), state, &command));
     let released = match write(&app, caller.clone(), None, command).await?.result {
         Ok(Effect::Claimed(released)) => released,
         _ => Vec::new(),
@@ -118,7 +122,7 @@ async fn release(
 
 /// The machines that a release by holder leaves out, because they are no longer the holder's to erase.
 fn spared_by(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &muster_storage::State,
     command: &Command,
 ) -> Vec<PlannedMachine> {
@@ -137,7 +141,7 @@ fn spared_by(
         .named_by_release(machines, Some(holder), *claim)
         .into_iter();
     named
-        .filter(|pooled| !pooled.is_held() && visible::pooled(rights, state, pooled))
+        .filter(|pooled| !pooled.is_held() && visible::pooled(permissions, state, pooled))
         .filter_map(|pooled| {
             Some(view::spared(
                 state,
@@ -162,13 +166,16 @@ fn release_command(app: &App, caller: &Caller, release: Release) -> Result<Comma
             ));
         }
         (true, Some(_)) => (Vec::new(), claim.map(Revision)),
-        (false, _) => (named(app, caller.rights(), &machines)?, claim.map(Revision)),
+        (false, _) => (
+            named(app, caller.permissions(), &machines)?,
+            claim.map(Revision),
+        ),
     };
     Ok(app.cluster.read(|state| {
         let named = state.named_by_release(&machines, holder.as_deref(), None);
         let is_by_name = claim.is_none()
             && named.len() == machines.len()
-            && is_operator_release(caller.rights(), state, &named);
+            && is_operator_release(caller.permissions(), state, &named);
         let holder = holder.filter(|_| !is_by_name);
         let meant = state.meant_by_release(&machines, holder.as_deref(), claim);
         // Whoever knows the id of a claim may learn that it has ended. The provider asks this when it sees no claim.
@@ -186,11 +193,17 @@ fn release_command(app: &App, caller: &Caller, release: Release) -> Result<Comma
 
 /// Whether some of these machines are only for an operator to release, and the caller is one. The console names their holder
 /// too, which must not spare them.
-fn is_operator_release(rights: &Rights, state: &muster_storage::State, named: &[&Pooled]) -> bool {
+fn is_operator_release(
+    permissions: &Permissions,
+    state: &muster_storage::State,
+    named: &[&Pooled],
+) -> bool {
     named
         .iter()
         .any(|pooled| state.why_operator_releases(pooled).is_some())
-        && named.iter().all(|pooled| rights.may_release(state, pooled))
+        && named
+            .iter()
+            .all(|pooled| permissions.may_release(state, pooled))
 }
 
 async fn finish(
@@ -224,7 +237,7 @@ fn changed(app: &App, caller: &Caller, machines: &[Uuid]) -> PooledMachinePage {
 }
 
 /// The UUIDs of the machines that a request names, each once.
-fn named(app: &App, rights: &Rights, keys: &[String]) -> Result<Vec<Uuid>, Problem> {
+fn named(app: &App, permissions: &Permissions, keys: &[String]) -> Result<Vec<Uuid>, Problem> {
     if keys.is_empty() {
         return Err(Problem::invalid(
             "machines",
@@ -233,17 +246,23 @@ fn named(app: &App, rights: &Rights, keys: &[String]) -> Result<Vec<Uuid>, Probl
     }
     Problem::if_too_many("machines", keys.len(), NAMED_MAX)?;
     let found: Result<BTreeSet<Uuid>, Problem> = app.read_for(keys.len(), |state| {
-        keys.iter().map(|key| uuid_of(rights, state, key)).collect()
+        keys.iter()
+            .map(|key| uuid_of(permissions, state, key))
+            .collect()
     });
     found.map(Vec::from_iter)
 }
 
 /// Who has released a machine no longer sees it, but may name it to release it again.
-fn uuid_of(rights: &Rights, state: &muster_storage::State, key: &str) -> Result<Uuid, Problem> {
+fn uuid_of(
+    permissions: &Permissions,
+    state: &muster_storage::State,
+    key: &str,
+) -> Result<Uuid, Problem> {
     let pooled = state.machine(key).and_then(|it| state.pooled(it.uuid));
-    match pooled.filter(|it| visible::pooled(rights, state, it)) {
+    match pooled.filter(|it| visible::pooled(permissions, state, it)) {
         Some(pooled) => Ok(pooled.machine),
-        None => lookup::machine(rights, state, key).map(|it| it.uuid),
+        None => lookup::machine(permissions, state, key).map(|it| it.uuid),
     }
 }
 

@@ -54,7 +54,7 @@ pub fn bind(handlers: &mut Handlers) {
 async fn status(State(app): State<SharedApp>, access: Access) -> Json<ClusterAnswer> {
     let status = app.cluster.status();
     let mut warnings = [app.node.reachability_warnings(), status.latency_warnings()].concat();
-    if visible::all(&access.rights, ObjectKind::Reservation) {
+    if visible::all(&access.permissions, ObjectKind::Reservation) {
         warnings.extend(app.cluster.reservation_warnings());
     }
     let nodes = status
@@ -81,7 +81,7 @@ async fn status(State(app): State<SharedApp>, access: Access) -> Json<ClusterAns
         }),
         nodes: nodes.collect(),
         rooms: view::rooms(&app.cluster),
-        service_addresses: app.node.service_addresses(),
+        virtual_ips: app.node.virtual_ips(),
         console_url: app
             .cluster
             .read(|state| Some(state.member(app.cluster.node_id())?.console_url())),
@@ -211,13 +211,13 @@ async fn upgrade(
     let mut upgrade = app.cluster.upgrade(to);
     upgrade
         .warnings
-        .extend(upgrade_steps::outdated_common(&app, &access.rights));
+        .extend(upgrade_steps::outdated_common(&app, &access.permissions));
     let impact = match upgrade.left.first().map(|name| app.cluster.find(name)) {
         Some(Ok(next)) => nodes::impact(&app, &access, next).await.warnings,
         _ => Vec::new(),
     };
     Json(Upgrade {
-        steps: upgrade_steps::remaining(&app, &access.rights, &upgrade).await,
+        steps: upgrade_steps::remaining(&app, &access.permissions, &upgrade).await,
         impact,
         to: upgrade.to,
         schema: upgrade.schema,

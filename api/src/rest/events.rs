@@ -15,7 +15,7 @@ use axum::response::sse::{Event, KeepAlive, Sse};
 use futures::stream::{self, Stream, StreamExt as _};
 use muster_raft::Follow;
 use muster_site::visible;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::model::ObjectKind;
 use muster_storage::{Revision, StateChange};
 use muster_types::events::{self as api, EventQuery};
@@ -76,10 +76,10 @@ async fn get(
         access,
         event_kinds().filter(|kind| wants_kind(&filter, kind)),
     );
-    let rights = listener.rights(&app)?;
+    let permissions = listener.permissions(&app)?;
     let accepted = text(&headers, header::ACCEPT)?.unwrap_or_default();
     if accepted.contains("application/json") && !accepted.contains("text/event-stream") {
-        return history(&rights, &app, &filter).map(|page| Encoded::with((), page));
+        return history(&permissions, &app, &filter).map(|page| Encoded::with((), page));
     }
     let (after, permit) = start(&app, resumed(&headers)?.or(filter.after))?;
     let follow = app.cluster.follow(after);
@@ -147,7 +147,11 @@ pub async fn cut_off(app: &App) -> Problem {
     }
 }
 
-fn history(rights: &Rights, app: &App, filter: &EventQuery) -> Result<Page<api::Event>, Problem> {
+fn history(
+    permissions: &Permissions,
+    app: &App,
+    filter: &EventQuery,
+) -> Result<Page<api::Event>, Problem> {
     let limit = filter.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let after = Revision(filter.after.unwrap_or_default());
     let now = app.cluster.now();
@@ -166,7 +170,7 @@ fn history(rights: &Rights, app: &App, filter: &EventQuery) -> Result<Page<api::
             })?;
         let (mut page, mut octets) = (Page::<api::Event>::whole(Vec::new(), state.revision()), 0);
         let changes = changes.filter(|change| wants(filter, change) && is_recent(change));
-        for event in changes.filter_map(|change| visible::change(rights, state, change)) {
+        for event in changes.filter_map(|change| visible::change(permissions, state, change)) {
             // A page never ends in the middle of a revision, because the next one starts after it.
             let last = page.items.last().map(|it| it.revision);
             if (page.items.len() >= limit || octets >= PAGE_OCTETS) && last != Some(event.revision)
@@ -237,14 +241,14 @@ impl Following {
                 return vec![Event::default().event("gone").data(gone.to_string())];
             }
         };
-        let Ok(rights) = self.listener.rights(&self.app) else {
+        let Ok(permissions) = self.listener.permissions(&self.app) else {
             self.ended = true;
             return Vec::new();
         };
         let show = |change: &StateChange| {
             self.app
                 .cluster
-                .read(|state| visible::change(&rights, state, change))
+                .read(|state| visible::change(&permissions, state, change))
         };
         let mut wanted: Vec<_> = changes
             .iter()

@@ -10,7 +10,7 @@ mod versions;
 use axum::Json;
 use axum::extract::State;
 use muster_site::{view, visible};
-use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::model::Object;
 use muster_types::Problem;
 use muster_types::audit::{self as api, History, ObjectVersion};
@@ -41,10 +41,10 @@ async fn list(
     KeyInPath(key): KeyInPath,
     Params(page): Params<Paging>,
 ) -> Result<Json<History>, Problem> {
-    let rights = &access.rights;
+    let permissions = &access.permissions;
     let limit = page.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let revision = app.cluster.read(muster_storage::State::revision);
-    let (newest, mut versions) = Versions::of(&app, rights, kind, &key).await?;
+    let (newest, mut versions) = Versions::of(&app, permissions, kind, &key).await?;
     if let Some(cursor) = &page.after {
         versions.continue_after(cursor)?;
     }
@@ -52,7 +52,7 @@ async fn list(
     while let Some(version) = versions.next().await? {
         let Some(item) = app
             .cluster
-            .read(|state| shown(rights, state, &newest.object, &version))
+            .read(|state| shown(permissions, state, &newest.object, &version))
         else {
             continue;
         };
@@ -74,14 +74,14 @@ async fn list(
 
 /// What may be read of a version: what could be read of it then, and can still be read of the newest one.
 fn shown(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &muster_storage::State,
     newest: &Object,
     version: &Version,
 ) -> Option<ObjectVersion> {
     if let Object::Machine(machine) = newest
         && let Some(now) = state.machine(&machine.name)
-        && visible::is_before_claim(rights, state, now.uuid, version.revision)
+        && visible::is_before_claim(permissions, state, now.uuid, version.revision)
     {
         return None;
     }
@@ -90,16 +90,20 @@ fn shown(
         if let Some(fields) = fields.as_object_mut() {
             muster_input::secrets::hide(object.kind(), fields);
         }
-        let then = visible::object(rights, state, object, fields)?;
-        visible::object(rights, state, newest, then).map(OpenFields)
+        let then = visible::object(permissions, state, object, fields)?;
+        visible::object(permissions, state, newest, then).map(OpenFields)
     };
     let act = version.act.as_ref();
     let before = act.and_then(|it| it.before.as_deref());
     let compared = [newest, &version.object].into_iter().chain(before);
     let targets = Vec::from_iter(compared.map(|it| AccessTarget::object(state, it)));
     let fields = act.into_iter().flat_map(|it| &it.fields);
-    let fields = fields.filter(|name| targets.iter().all(|it| visible::field(rights, it, name)));
-    let audits = rights.may(Verb::Read, &AccessTarget::all(Scope::Audit));
+    let fields = fields.filter(|name| {
+        targets
+            .iter()
+            .all(|it| visible::field(permissions, it, name))
+    });
+    let audits = permissions.may(Verb::Read, &AccessTarget::all(Scope::Audit));
     Some(ObjectVersion {
         kind: newest.kind().singular().to_owned(),
         key: newest.key(),

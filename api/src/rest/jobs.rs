@@ -15,7 +15,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use muster_site::view;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::{JobCommand, Steering};
 use muster_storage::model::{self, JobStatus, Run, RunPhase};
 use muster_types::jobs::{
@@ -50,22 +50,25 @@ fn missing(key: &str) -> Problem {
 
 /// The job with this number, unless it is hidden.
 fn find<'a>(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &'a muster_storage::State,
     key: &str,
 ) -> Result<(&'a Arc<model::Job>, &'a JobStatus), Problem> {
-    let id = key.parse().ok().filter(|id| rights.sees_job(state, *id));
+    let id = key
+        .parse()
+        .ok()
+        .filter(|id| permissions.sees_job(state, *id));
     id.and_then(|id| state.job(id)).ok_or_else(|| missing(key))
 }
 
 /// A machine of a job. It may have been deleted since.
 fn run_in<'a>(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &'a muster_storage::State,
     job: u64,
     key: &str,
 ) -> Result<&'a Arc<Run>, Problem> {
-    let known = lookup::machine(rights, state, key)
+    let known = lookup::machine(permissions, state, key)
         .ok()
         .and_then(|it| state.run_of(job, it.uuid));
     known
@@ -107,13 +110,13 @@ async fn list(
     app.cluster.read(|state| {
         let machine = query
             .machine
-            .map(|key| lookup::machine(&access.rights, state, &key))
+            .map(|key| lookup::machine(&access.permissions, state, &key))
             .transpose()?;
         let jobs = state.all_jobs().rev().filter(|(job, status)| {
             job.id < below
                 && (status.phase.is_open() || !query.open)
                 && machine.is_none_or(|it| state.run_of(job.id, it.uuid).is_some())
-                && access.rights.sees_job(state, job.id)
+                && access.permissions.sees_job(state, job.id)
         });
         let jobs = jobs.map(|(job, status)| view::job(state, job, status));
         Ok(Json(page(jobs, query.limit, |it| it.id.to_string(), state)))
@@ -126,7 +129,8 @@ async fn show(
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<JobAnswer>, Problem> {
     app.cluster.read(|state| {
-        find(&access.rights, state, &key).map(|(job, status)| Json(view::job(state, job, status)))
+        find(&access.permissions, state, &key)
+            .map(|(job, status)| Json(view::job(state, job, status)))
     })
 }
 
@@ -143,11 +147,11 @@ async fn machines(
             .is_none_or(|all| all.split(',').any(|it| it.trim() == phase.to_string()))
     };
     app.cluster.read(|state| {
-        let (job, status) = find(&access.rights, state, &key)?;
+        let (job, status) = find(&access.permissions, state, &key)?;
         let only = query
             .machine
             .as_ref()
-            .map(|it| run_in(&access.rights, state, job.id, it))
+            .map(|it| run_in(&access.permissions, state, job.id, it))
             .transpose()?;
         let runs = RunPhase::ALL
             .into_iter()
@@ -161,7 +165,7 @@ async fn machines(
         runs.sort_by_key(|it| &it.name);
         let shown = runs
             .into_iter()
-            .map(|run| view::job_machine(&access.rights, state, job, run));
+            .map(|run| view::job_machine(&access.permissions, state, job, run));
         Ok(Json(page(
             shown,
             query.limit,
@@ -177,17 +181,17 @@ async fn steer(
     KeyInPath(key): KeyInPath,
     body: Document<JobDecision>,
 ) -> Result<Json<JobAnswer>, Problem> {
-    let (JobDecision { action, machines }, rights) = (body.read()?, caller.rights());
+    let (JobDecision { action, machines }, permissions) = (body.read()?, caller.permissions());
     let command = app.cluster.read(|state| {
-        let (found, _) = find(rights, state, &key)?;
+        let (found, _) = find(permissions, state, &key)?;
         // Whoever resumes the job of another may become its user.
         if matches!(action, Steering::Resume) && *state.user_of_job(found) != caller.access.actor {
-            tokens::check(rights, state, found)?;
+            tokens::check(permissions, state, found)?;
         }
         let job = found.id;
         let machines = machines
             .iter()
-            .map(|it| run_in(rights, state, job, it).map(|it| it.machine));
+            .map(|it| run_in(permissions, state, job, it).map(|it| it.machine));
         Ok::<_, Problem>(JobCommand::Steer {
             job,
             how: action,
@@ -196,7 +200,7 @@ async fn steer(
     })?;
     write(&app, caller.clone(), None, command.into()).await?;
     caller.read_written(&app, |state| {
-        find(rights, state, &key).map(|(job, status)| Json(view::job(state, job, status)))
+        find(permissions, state, &key).map(|(job, status)| Json(view::job(state, job, status)))
     })
 }
 
@@ -209,7 +213,7 @@ async fn delete(
     // A request that comes again finds the job gone, and gets its first answer.
     if !caller.repeats(&app) {
         app.cluster
-            .read(|state| find(caller.rights(), state, &key).map(drop))?;
+            .read(|state| find(caller.permissions(), state, &key).map(drop))?;
     }
     write(&app, caller, None, JobCommand::Delete { job }.into()).await?;
     Ok(DONE)

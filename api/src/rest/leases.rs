@@ -11,7 +11,7 @@ use axum::extract::State;
 use axum::http::{StatusCode, header};
 use muster_site::visible;
 use muster_storage::Command;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_types::Problem;
 use muster_types::leases::{self as api, Lease};
 use muster_types::values::to_json;
@@ -33,10 +33,10 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&muster_types::dhcp::COMPARE_DHCP, compare::with_old_server);
 }
 
-fn address(app: &App, rights: &Rights, key: &str) -> Result<Ipv4Addr, Problem> {
+fn address(app: &App, permissions: &Permissions, key: &str) -> Result<Ipv4Addr, Problem> {
     key.parse().map_err(|_| {
         app.cluster
-            .read(|state| lookup::no_lease(rights, state, key))
+            .read(|state| lookup::no_lease(permissions, state, key))
     })
 }
 
@@ -45,11 +45,11 @@ async fn get_one(
     access: Access,
     KeyInPath(key): KeyInPath,
 ) -> Result<Encoded<Lease>, Problem> {
-    let address = address(&app, &access.rights, &key)?;
+    let address = address(&app, &access.permissions, &key)?;
     let vouched = app.cluster.vouched_by_all();
     let found = app.cluster.read(|state| {
         let record = state.lease(address)?;
-        let mut body = visible::lease(&access.rights, state, record)?;
+        let mut body = visible::lease(&access.permissions, state, record)?;
         body.kept = kept::of(state, record, &vouched);
         Some((body, record.revision))
     });
@@ -65,7 +65,7 @@ async fn end(
     KeyInPath(key): KeyInPath,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
-    let address = address(&app, caller.rights(), &key)?;
+    let address = address(&app, caller.permissions(), &key)?;
     write(
         &app,
         caller,

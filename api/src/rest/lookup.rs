@@ -7,7 +7,7 @@ use std::sync::Arc;
 use muster_site::query::Item;
 use muster_site::{view, visible};
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::model::{
     ClientKey, Lease, LeaseState, Mac, Machine, Object, ObjectKind, StoredRecord,
 };
@@ -23,57 +23,61 @@ const COMPARED_MAX: usize = 1000;
 
 /// An object by its key, unless it is hidden.
 pub fn stored<'a>(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &'a State,
     kind: ObjectKind,
     key: &str,
 ) -> Option<&'a Arc<StoredRecord<Object>>> {
     state
         .object(kind, key)
-        .filter(|record| rights.sees(&AccessTarget::object(state, &record.object)))
+        .filter(|record| permissions.sees(&AccessTarget::object(state, &record.object)))
 }
 
 /// As [`stored`]. Finds a machine also by UUID, MAC or address.
 pub fn find<'a>(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &'a State,
     kind: ObjectKind,
     key: &str,
 ) -> Option<&'a Arc<StoredRecord<Object>>> {
     match kind {
-        ObjectKind::Machine => record(rights, state, key),
-        _ => stored(rights, state, kind, key),
+        ObjectKind::Machine => record(permissions, state, key),
+        _ => stored(permissions, state, kind, key),
     }
 }
 
 /// As [`find`], but a missing object is a problem.
 pub fn there<'a>(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &'a State,
     kind: ObjectKind,
     key: &str,
 ) -> Result<&'a Arc<StoredRecord<Object>>, Problem> {
-    find(rights, state, kind, key).ok_or_else(|| not_found(rights, state, kind, key))
+    find(permissions, state, kind, key).ok_or_else(|| not_found(permissions, state, kind, key))
 }
 
 /// The name of a machine that is given by UUID, MAC or address. Other keys stay as they are.
-pub fn name(rights: &Rights, app: &App, kind: ObjectKind, key: &str) -> String {
+pub fn name(permissions: &Permissions, app: &App, kind: ObjectKind, key: &str) -> String {
     if kind != ObjectKind::Machine {
         return key.to_owned();
     }
-    let found = |state: &_| record(rights, state, key).map(|record| record.object.key());
+    let found = |state: &_| record(permissions, state, key).map(|record| record.object.key());
     app.cluster.read(found).unwrap_or_else(|| key.to_owned())
 }
 
 /// The record of a machine.
 pub fn record<'a>(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &'a State,
     key: &str,
 ) -> Option<&'a Arc<StoredRecord<Object>>> {
     // To find a machine by a field is to read that field.
     let by = |field, record: &StoredRecord<Object>| {
-        visible::field(rights, &AccessTarget::object(state, &record.object), field)
+        visible::field(
+            permissions,
+            &AccessTarget::object(state, &record.object),
+            field,
+        )
     };
     let named = state.machine_record(key).filter(|it| {
         by("macs", it) || by("name", it) && (it.object.key() == key || key.parse::<Mac>().is_err())
@@ -92,11 +96,11 @@ pub fn record<'a>(
 }
 
 /// The problem that there is no such object, with a similar one if there is any.
-pub fn not_found(rights: &Rights, state: &State, kind: ObjectKind, key: &str) -> Problem {
+pub fn not_found(permissions: &Permissions, state: &State, kind: ObjectKind, key: &str) -> Problem {
     let problem = Problem::not_found(kind.singular(), key);
     let known = state.objects_after(kind, None).take(COMPARED_MAX + 1);
     let known: Vec<&Object> = known.map(|record| &record.object).collect();
-    let sees = |object: &Object| rights.sees(&AccessTarget::object(state, object));
+    let sees = |object: &Object| permissions.sees(&AccessTarget::object(state, object));
     let advice = match (kind, key.parse::<IpAddr>(), key.parse::<Mac>()) {
         (ObjectKind::Machine, Ok(IpAddr::V6(_)), _) => {
             Some("DHCPv6 gives this address to no machine".to_owned())
@@ -130,17 +134,19 @@ pub fn not_found(rights: &Rights, state: &State, kind: ObjectKind, key: &str) ->
 }
 
 /// An object, a lease or a node.
-pub fn item(rights: &Rights, app: &App, resource: Resource, key: &str) -> Option<Item> {
+pub fn item(permissions: &Permissions, app: &App, resource: Resource, key: &str) -> Option<Item> {
     let cluster = &app.cluster;
     match resource {
-        Resource::Objects(kind) => {
-            cluster.read(|state| find(rights, state, kind, key).cloned().map(Item::Object))
-        }
+        Resource::Objects(kind) => cluster.read(|state| {
+            find(permissions, state, kind, key)
+                .cloned()
+                .map(Item::Object)
+        }),
         Resource::Leases => cluster.read(|state| {
             let lease = Item::Lease(Arc::clone(state.lease(key.parse().ok()?)?));
-            rights.sees(&lease.target(state)).then_some(lease)
+            permissions.sees(&lease.target(state)).then_some(lease)
         }),
-        Resource::Nodes if !visible::all(rights, Scope::Cluster) => None,
+        Resource::Nodes if !visible::all(permissions, Scope::Cluster) => None,
         Resource::Nodes => {
             let id = cluster.find(key).ok()?;
             let node = view::nodes(cluster)
@@ -152,11 +158,13 @@ pub fn item(rights: &Rights, app: &App, resource: Resource, key: &str) -> Option
 }
 
 /// The problem that [`item`] finds nothing.
-pub fn missing(rights: &Rights, app: &App, resource: Resource, key: &str) -> Problem {
+pub fn missing(permissions: &Permissions, app: &App, resource: Resource, key: &str) -> Problem {
     app.cluster.read(|state| match resource {
-        Resource::Objects(kind) => not_found(rights, state, kind, key),
-        Resource::Leases => no_lease(rights, state, key),
-        Resource::Nodes if !visible::all(rights, Scope::Cluster) => Problem::not_found("node", key),
+        Resource::Objects(kind) => not_found(permissions, state, kind, key),
+        Resource::Leases => no_lease(permissions, state, key),
+        Resource::Nodes if !visible::all(permissions, Scope::Cluster) => {
+            Problem::not_found("node", key)
+        }
         Resource::Nodes => {
             let advice = advice(key, &Vec::from_iter(state.members().map(|it| &it.name)));
             Problem::new(
@@ -168,11 +176,14 @@ pub fn missing(rights: &Rights, app: &App, resource: Resource, key: &str) -> Pro
 }
 
 /// The problem that there is no such lease. For an IPv6 address it says whose that is.
-pub fn no_lease(rights: &Rights, state: &State, key: &str) -> Problem {
+pub fn no_lease(permissions: &Permissions, state: &State, key: &str) -> Problem {
     let Ok(address) = key.parse::<Ipv6Addr>() else {
         return Problem::not_found("lease", key);
     };
-    let advice = match (machine(rights, state, key), nic_at6(rights, state, address)) {
+    let advice = match (
+        machine(permissions, state, key),
+        nic_at6(permissions, state, address),
+    ) {
         (Ok(Machine { name, .. }), _) => {
             format!("{address} is that of machine `{name}`; see `muster machines timeline {name}`")
         }
@@ -189,39 +200,43 @@ pub fn no_lease(rights: &Rights, state: &State, key: &str) -> Problem {
 }
 
 /// The NIC to which DHCPv6 gives an address, unless the subnet is hidden.
-fn nic_at6(rights: &Rights, state: &State, address: Ipv6Addr) -> Option<Mac> {
+fn nic_at6(permissions: &Permissions, state: &State, address: Ipv6Addr) -> Option<Mac> {
     let subnet = AccessTarget::named(ObjectKind::Subnet6, &state.subnet6_with(address)?.name);
-    state.nic_at6(address).filter(|_| rights.sees(&subnet))
+    state.nic_at6(address).filter(|_| permissions.sees(&subnet))
 }
 
 /// A machine.
-pub fn machine<'a>(rights: &Rights, state: &'a State, key: &str) -> Result<&'a Machine, Problem> {
-    match record(rights, state, key).map(|record| &record.object) {
+pub fn machine<'a>(
+    permissions: &Permissions,
+    state: &'a State,
+    key: &str,
+) -> Result<&'a Machine, Problem> {
+    match record(permissions, state, key).map(|record| &record.object) {
         Some(Object::Machine(machine)) => Ok(machine),
-        _ => Err(not_found(rights, state, ObjectKind::Machine, key)),
+        _ => Err(not_found(permissions, state, ObjectKind::Machine, key)),
     }
 }
 
-/// The network card from which a machine boots. The machine need not be registered. This is the card that was
+/// The NIC from which a machine boots. The machine need not be registered. This is the NIC that was
 /// named, else the one that last got an address.
-pub fn card(rights: &Rights, state: &State, key: &str) -> Result<Mac, Problem> {
+pub fn nic(permissions: &Permissions, state: &State, key: &str) -> Result<Mac, Problem> {
     let lease = key.parse().ok().and_then(|address| bound(state, address));
-    let lease = lease.filter(|it| rights.sees(&AccessTarget::lease(state, it)));
-    let named = key.parse().ok().or_else(|| card_of(lease?));
-    let named = named.or_else(|| nic_at6(rights, state, key.parse().ok()?));
-    let machine = match machine(rights, state, key) {
+    let lease = lease.filter(|it| permissions.sees(&AccessTarget::lease(state, it)));
+    let named = key.parse().ok().or_else(|| nic_of(lease?));
+    let named = named.or_else(|| nic_at6(permissions, state, key.parse().ok()?));
+    let machine = match machine(permissions, state, key) {
         Ok(machine) => machine,
         Err(unknown) => return named.ok_or(unknown),
     };
-    rights.require(Verb::Read, &AccessTarget::machine(machine).field("macs"))?;
+    permissions.require(Verb::Read, &AccessTarget::machine(machine).field("macs"))?;
     let own = |mac: &Mac| machine.macs.contains(mac);
     let last = || {
-        let leases = state.leases_on_cards(machine);
-        card_of(leases.max_by_key(|lease| lease.bound_at)?)
+        let leases = state.leases_on_nics(machine);
+        nic_of(leases.max_by_key(|lease| lease.bound_at)?)
     };
     let last6 = || Mac::in_address(*state.taken_addresses6(machine).first()?);
-    let card = named.filter(own).or_else(|| last().filter(own));
-    card.or_else(last6)
+    let nic = named.filter(own).or_else(|| last().filter(own));
+    nic.or_else(last6)
         .or_else(|| machine.macs.first().copied())
         .ok_or_else(|| Problem::new(Code::Conflict, format!("machine `{key}` has no MAC")))
 }
@@ -234,7 +249,7 @@ fn holder(state: &State, address: Ipv4Addr) -> Option<&Machine> {
         return Some(machine);
     }
     if let Some(lease) = bound(state, address) {
-        return by_mac(card_of(lease)).or_else(|| by_uuid(lease.machine));
+        return by_mac(nic_of(lease)).or_else(|| by_uuid(lease.machine));
     }
     let key = address.to_string();
     match &state.object(ObjectKind::Reservation, &key)?.object {
@@ -248,7 +263,7 @@ fn bound(state: &State, address: Ipv4Addr) -> Option<&Lease> {
     (lease.state == LeaseState::Bound).then_some(lease)
 }
 
-fn card_of(lease: &Lease) -> Option<Mac> {
+fn nic_of(lease: &Lease) -> Option<Mac> {
     match &lease.client {
         ClientKey::Mac(mac) => Some(*mac),
         _ => lease.mac,

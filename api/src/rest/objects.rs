@@ -9,7 +9,7 @@ use muster_input::Draft;
 use muster_site::prepare::{Warning, warnings_for};
 use muster_site::view::{self, Checks};
 use muster_site::{prepare, visible};
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind};
 use muster_storage::{Command, Effect, Revision};
@@ -64,7 +64,7 @@ impl Told {
 
 /// The object as an answer.
 pub async fn show(
-    rights: &Rights,
+    permissions: &Permissions,
     app: &App,
     kind: ObjectKind,
     key: &str,
@@ -74,7 +74,7 @@ pub async fn show(
     let checks = Checks::of(&app.cluster, kind);
     let placement = view::placement(&app.cluster, kind);
     let (said, mut body, record) = app.cluster.read(|state| {
-        let record = there(rights, state, kind, key)?;
+        let record = there(permissions, state, kind, key)?;
         let said = view::object(state, &checks, record);
         let body = view::placed(state, said.clone(), &record.object, &placement);
         Ok::<_, Problem>((said, body, Arc::clone(record)))
@@ -90,9 +90,9 @@ pub async fn show(
     // An ETag of all fields would tell whether a guess of a hidden one is right.
     let (said, mut body) = app.cluster.read(|state| {
         let [said, body] =
-            [said, body].map(|it| visible::object(rights, state, &record.object, it));
+            [said, body].map(|it| visible::object(permissions, state, &record.object, it));
         said.zip(body)
-            .ok_or_else(|| lookup::not_found(rights, state, kind, key))
+            .ok_or_else(|| lookup::not_found(permissions, state, kind, key))
     })?;
     let headers = [(header::ETAG, etag(record.revision, &said, &body))];
     told.add_to(&mut body);
@@ -108,7 +108,7 @@ async fn get_one(
     KeyInPath(key): KeyInPath,
 ) -> Result<Encoded<Item>, Problem> {
     show(
-        &access.rights,
+        &access.permissions,
         &app,
         kind,
         &key,
@@ -128,15 +128,15 @@ async fn create(
     // A new object does not depend on anything that was read.
     let mut draft = Draft::new(Some(kind), body)?;
     draft.read_at = None;
-    let (rights, mode) = (caller.rights(), PutMode::Create);
+    let (permissions, mode) = (caller.permissions(), PutMode::Create);
     let key = draft.key().unwrap_or_default().to_owned();
-    let draft = admitted(&app, rights, &key, draft, mode).await?;
-    let settled = settle(&app, rights, draft, mode, force)?;
-    let report = trial::before_write(&app, rights, settled.objects(), &[], force).await?;
+    let draft = admitted(&app, permissions, &key, draft, mode).await?;
+    let settled = settle(&app, permissions, draft, mode, force)?;
+    let report = trial::before_write(&app, permissions, settled.objects(), &[], force).await?;
     caller.tried(report.as_ref());
     let written = put_object(&app, caller.clone(), None, settled, mode).await?;
     written
-        .show(rights, &app, StatusCode::CREATED, report)
+        .show(permissions, &app, StatusCode::CREATED, report)
         .await
 }
 
@@ -150,7 +150,7 @@ async fn put(
     Document { node: body, .. }: Document<ObjectBody>,
 ) -> Result<Encoded<Item>, Problem> {
     let draft = Draft::new(Some(kind), body)?;
-    let known = name(caller.rights(), &app, kind, &key);
+    let known = name(caller.permissions(), &app, kind, &key);
     // An address in the path may be the name of a new machine, unless the machine that has it was sent.
     let key = match key.parse::<Ipv4Addr>() {
         Ok(_) if draft.key() != Some(&known) => key,
@@ -178,15 +178,15 @@ async fn put_draft(
     mode: PutMode,
     force: Force,
 ) -> Result<Encoded<Item>, Problem> {
-    let rights = caller.rights();
+    let permissions = caller.permissions();
     draft.read_at = draft.read_at.filter(|_| !caller.repeats(app));
     // Hashing takes long, so do it once and not for each attempt.
-    let draft = admitted(app, rights, key, draft.with_key(key)?, mode).await?;
+    let draft = admitted(app, permissions, key, draft.with_key(key)?, mode).await?;
     // Secrets that are put back belong to the revision that was read.
     let prepare = || {
         let mut draft = draft.clone();
         let kept = app.cluster.read(|state| draft.keep_newer_fields(state));
-        let settled = settle(app, rights, draft, mode, force);
+        let settled = settle(app, permissions, draft, mode, force);
         std::future::ready(settled.map(|it| Settled {
             read: kept.or(it.read),
             ..it
@@ -194,7 +194,7 @@ async fn put_draft(
     };
     let (written, report) = put_over(app, &caller, meant, mode, force, prepare).await?;
     written
-        .show(rights, app, created(written.new), report)
+        .show(permissions, app, created(written.new), report)
         .await
 }
 
@@ -237,7 +237,7 @@ pub async fn put_over<F: Future<Output = Result<Settled, Problem>>>(
         let settled = prepare().await?;
         let read = settled.read;
         let report =
-            trial::before_write(app, caller.rights(), settled.objects(), &[], force).await?;
+            trial::before_write(app, caller.permissions(), settled.objects(), &[], force).await?;
         caller.tried(report.as_ref());
         match put_object(app, caller.clone(), meant.or(read), settled, mode).await {
             Err(problem) if problem.code == Code::Stale && meant.is_none() => {}
@@ -256,16 +256,16 @@ async fn delete(
     Forced(force): Forced,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
-    let rights = caller.rights();
-    let key = name(rights, &app, kind, &key);
+    let permissions = caller.permissions();
+    let key = name(permissions, &app, kind, &key);
     let command = Command::Delete {
         kind,
         key: key.clone(),
     };
     if !caller.repeats(&app) {
-        permit::command(&app, rights, &command)?;
+        permit::command(&app, permissions, &command)?;
         let deleted = [(kind, key)];
-        let report = trial::before_write(&app, rights, &[], &deleted, force).await?;
+        let report = trial::before_write(&app, permissions, &[], &deleted, force).await?;
         caller.tried(report.as_ref());
         // Only the answer of a dry run has a body that can say it.
         if caller.dry_run.is_some() {
@@ -291,7 +291,7 @@ impl WrittenObject {
     /// The answer: the object as it is now. If somebody has deleted it since, the object as it was written.
     pub async fn show(
         &self,
-        rights: &Rights,
+        permissions: &Permissions,
         app: &App,
         status: StatusCode,
         report: Option<WriteTrialReport>,
@@ -299,14 +299,14 @@ impl WrittenObject {
         let (kind, key) = (self.object.kind(), self.object.key());
         let of_object = app
             .cluster
-            .read(|state| warnings_for(rights, state, [&self.object]));
+            .read(|state| warnings_for(permissions, state, [&self.object]));
         let warnings = [self.hurts.clone(), of_object].concat();
         let told = Told { report, warnings };
-        match show(rights, app, kind, &key, status, &told).await {
+        match show(permissions, app, kind, &key, status, &told).await {
             Err(problem) if problem.code == Code::NotFound => {
                 let mut body = app.cluster.read(|state| {
                     let written = view::written(state, &self.object, self.revision);
-                    visible::object(rights, state, &self.object, written).unwrap_or_default()
+                    visible::object(permissions, state, &self.object, written).unwrap_or_default()
                 });
                 let headers = [(header::ETAG, etag(self.revision, &body, &body))];
                 told.add_to(&mut body);

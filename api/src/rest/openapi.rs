@@ -109,7 +109,7 @@ fn operation(components: &mut Components, route: &Route) -> Value {
         Needs::Anywhere(verb) | Needs::OfKind(verb) => {
             format!("Needs the permission `{verb}` on each object.")
         }
-        Needs::Right(verb, scope) => format!("Needs the permission `{verb}` on `{scope}`."),
+        Needs::Permission(verb, scope) => format!("Needs the permission `{verb}` on `{scope}`."),
     };
     operation["description"] = needs.into();
     operation["parameters"] = parameters::all(components, route);

@@ -10,7 +10,7 @@ use muster_site::cluster_error::OrProblem as _;
 use muster_site::dhcp_notes;
 use muster_site::param_schemas::Declared;
 use muster_site::prepare::misspelt_params;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::model::{HIDDEN, MachineClaim, Sealed};
 use muster_storage::state::INSTALL_MEDIUM;
 use muster_types::query::Force;
@@ -30,7 +30,7 @@ pub type Values = BTreeMap<String, Value>;
 /// The inputs of a request as params that fit their schemas, and the warnings about them.
 pub fn read(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     params: &Values,
     ssh_keys: &[String],
     user_data: Option<&str>,
@@ -40,7 +40,7 @@ pub fn read(
     let values = typed_values(app, values)?;
     warnings.extend(
         app.cluster
-            .read(|state| misspelt_params(rights, state, values.keys())),
+            .read(|state| misspelt_params(permissions, state, values.keys())),
     );
     Ok((values, warnings))
 }
@@ -182,7 +182,7 @@ pub fn opened(app: &App, claim: &MachineClaim) -> Result<Values, Problem> {
 /// Tries the install of the first machines with these values, instead of those of their claims. Returns its warnings.
 pub async fn try_install(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     machines: &[Uuid],
     bootenv: &str,
     values: &Values,
@@ -202,7 +202,7 @@ pub async fn try_install(
     for &machine in machines.iter().take(TRIED_MAX) {
         let report = trial::before_install_with(
             app,
-            rights,
+            permissions,
             trial::TriedMachine::Stored(machine),
             bootenv,
             values,
@@ -211,7 +211,7 @@ pub async fn try_install(
         )
         .await?;
         warnings.extend(report.iter().flat_map(trial::WriteTrialReport::warnings));
-        let of_dhcp = dhcp_notes::before_install(&app.cluster, rights, machine, bootenv);
+        let of_dhcp = dhcp_notes::before_install(&app.cluster, permissions, machine, bootenv);
         warnings.extend(of_dhcp.iter().map(ToString::to_string));
     }
     Ok(warnings)

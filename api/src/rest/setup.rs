@@ -39,7 +39,7 @@ async fn networks(
     Params(NetworksQuery { interface }): Params<NetworksQuery>,
 ) -> Result<Json<NodeNetworks>, Problem> {
     access
-        .rights
+        .permissions
         .require(Verb::Write, &AccessTarget::all(ObjectKind::Subnet))?;
     let mut networks = app.node.networks();
     networks.retain(|network| {
@@ -116,7 +116,7 @@ async fn make_site_file(
     body: Document<SiteAnswers>,
 ) -> Result<Json<SiteFile>, Problem> {
     access
-        .rights
+        .permissions
         .require(Verb::Write, &AccessTarget::all(ObjectKind::Subnet))?;
     let answers: SiteAnswers = body.read()?;
     app.cluster

@@ -22,7 +22,7 @@ use in_use::{Assessment, UseWarnings};
 use kept_disks::KeptDiskCheck;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare::{self, Proposed, Warning};
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::model::{Object, ObjectKind, Sha256};
 use muster_storage::{
     Command, Proposal, ProposalOutcome, Rejection, Remember, RequestId, Revision,
@@ -44,7 +44,7 @@ const WRITE_WAIT: Duration = Duration::from_secs(10);
 /// The user of a request, and its idempotency key.
 #[derive(Clone, Debug)]
 pub struct Caller {
-    /// The user, and its rights.
+    /// The user, and its permissions.
     pub access: Access,
     /// Set when the client may send the request again, and wants it to be applied only once.
     pub key: Option<IdempotencyKey>,
@@ -71,8 +71,8 @@ pub struct IdempotencyKey {
 
 impl Caller {
     /// What the user could do when the request was let in.
-    pub fn rights(&self) -> &Rights {
-        &self.access.rights
+    pub fn permissions(&self) -> &Permissions {
+        &self.access.permissions
     }
 
     /// The same caller without its key. For requests that cannot be answered a second time: the answer contains a
@@ -132,7 +132,7 @@ impl Caller {
         deleted: &[(ObjectKind, String)],
     ) -> Vec<Warning> {
         let proposed = Proposed::new(written, deleted);
-        let mut hurts = prepare::hurts(self.rights(), &app.cluster, &proposed).await;
+        let mut hurts = prepare::hurts(self.permissions(), &app.cluster, &proposed).await;
         hurts.extend(second_server::warnings(app, written).await);
         if let Some(dry_run) = &self.dry_run {
             dry_run.would_hurt(&hurts);
@@ -163,17 +163,17 @@ pub async fn write(
 ) -> Result<ProposalOutcome, Problem> {
     let (access, now) = (&caller.access, app.cluster.now());
     let (request, remember) = caller.identity(app);
-    let (rights, command, assessment) = app.cluster.read(|state| {
-        let rights = access.rights_now(state, now)?;
-        let command = match permit::check(&rights, state, &command) {
+    let (permissions, command, assessment) = app.cluster.read(|state| {
+        let permissions = access.permissions_now(state, now)?;
+        let command = match permit::check(&permissions, state, &command) {
             // The first try has deleted the object. The cluster answers with that outcome, whatever is proposed.
             Err(problem) if problem.code == Code::NotFound && state.remembers(request) => {
                 Command::Many(Vec::new())
             }
             checked => checked.map(|()| command)?,
         };
-        let assessment = Assessment::of(&caller, &rights, state, &command);
-        Ok::<_, Problem>((rights, command, assessment))
+        let assessment = Assessment::of(&caller, &permissions, state, &command);
+        Ok::<_, Problem>((permissions, command, assessment))
     })?;
     let disk_check = KeptDiskCheck::before(app, &caller, &command).await;
     let proposal = Proposal {
@@ -202,7 +202,7 @@ pub async fn write(
     })??;
     match (outcome.result.as_ref().err().cloned(), assessment.refusal) {
         (None, _) => {
-            let lost_disks = disk_check.warnings(app, &caller, &rights).await;
+            let lost_disks = disk_check.warnings(app, &caller, &permissions).await;
             caller
                 .use_warnings
                 .add([lost_disks, assessment.warnings].concat());
@@ -211,7 +211,7 @@ pub async fn write(
         (Some(Rejection::Protected { .. }), Some(refusal)) => Err(refusal),
         (Some(rejection), _) => Err(app
             .cluster
-            .read(|state| rejected::problem(&rights, state, rejection))),
+            .read(|state| rejected::problem(&permissions, state, rejection))),
     }
 }
 

@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use muster_storage::Timestamp;
-use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::model::{ObjectKind, RecordType, Zone};
 use muster_storage::state::{ListedName, NameOwner, NameSource};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
@@ -30,8 +30,8 @@ async fn handover(
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<NameHandover>, Problem> {
     let key = Zone::key_for(&key);
-    require(&access.rights, &key)?;
-    if !access.rights.is_administrator() {
+    require(&access.permissions, &key)?;
+    if !access.permissions.is_administrator() {
         let why = "only an administrator may have a node use the key of a zone";
         return Err(Problem::new(Code::Forbidden, why));
     }
@@ -66,7 +66,7 @@ async fn names(
     Params(asked): Params<NamesQuery>,
 ) -> Result<Json<Page<ZoneName>>, Problem> {
     let key = Zone::key_for(&key);
-    require(&access.rights, &key)?;
+    require(&access.permissions, &key)?;
     let cluster = &app.cluster;
     let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let mut after = asked.after.as_deref().map(read_cursor).transpose()?;
@@ -92,14 +92,14 @@ async fn names(
 }
 
 /// Why one host has no name tells of others, so the list is only for those who may read all.
-fn require(rights: &Rights, zone: &str) -> Result<(), Problem> {
-    rights.require(Verb::Read, &AccessTarget::named(ObjectKind::Zone, zone))?;
+fn require(permissions: &Permissions, zone: &str) -> Result<(), Problem> {
+    permissions.require(Verb::Read, &AccessTarget::named(ObjectKind::Zone, zone))?;
     for scope in [
         Scope::MACHINES,
         Scope::Objects(ObjectKind::Reservation),
         Scope::Leases,
     ] {
-        rights.require(Verb::Read, &AccessTarget::all(scope))?;
+        permissions.require(Verb::Read, &AccessTarget::all(scope))?;
     }
     Ok(())
 }

@@ -168,9 +168,9 @@ async fn sign_on(api: &Api, from: &str, user: &str, password: &str) -> RouterAns
 }
 
 #[tokio::test]
-async fn no_password_fits_a_robot_or_a_disabled_user() {
+async fn no_password_fits_a_service_account_or_a_disabled_user() {
     let api = Api::new().await;
-    api.robot("bot", json!([])).await;
+    api.service_account("bot", json!([])).await;
     person(&api, "eve", "viewer").await;
     sign_on(&api, "127.0.0.2", "eve", PASSWORD)
         .await
@@ -221,7 +221,7 @@ async fn a_write_does_not_tell_whether_a_password_was_guessed() {
     let api = Api::new().await;
     person(&api, "boss", "admin").await;
     let desk = api
-        .robot("desk", json!([{"verbs": ["admin"], "kinds": ["users"]}]))
+        .service_account("desk", json!([{"verbs": ["admin"], "kinds": ["users"]}]))
         .await;
     for request in [
         "PATCH /users/boss",

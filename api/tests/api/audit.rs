@@ -62,7 +62,7 @@ async fn orders_through_a_follower_name_the_person() {
     let first = three.leader();
     let [leader, dead, follower] = [0, 1, 2].map(|i| three.nodes[(first + i) % 3].clone());
     let api = Api::on(follower.clone());
-    let ann = api.robot("ann", rule("admin", "cluster")).await;
+    let ann = api.service_account("ann", rule("admin", "cluster")).await;
     let (here, gone, led) = (follower.node_name(), dead.node_name(), leader.node_name());
     api.by(&ann, "POST /cluster/join-tokens", json!({"ttl_secs": 60}))
         .await
@@ -116,7 +116,7 @@ async fn orders_through_a_follower_name_the_person() {
 #[tokio::test]
 async fn orders_and_backups_are_recorded_first_and_failures_after() {
     let api = Api::new().await;
-    let ann = api.robot("ann", rule("admin", "*")).await;
+    let ann = api.service_account("ann", rule("admin", "*")).await;
     api.call("GET", BACKUP, &[&ann, PASSPHRASE], "")
         .await
         .expect(200);
@@ -150,9 +150,9 @@ async fn orders_and_backups_are_recorded_first_and_failures_after() {
 async fn without_a_quorum_only_root_goes_on_and_nothing_is_lost() {
     let mut three = Three::start().await;
     let api = Api::on(three.nodes[0].clone());
-    let ann = api.robot("ann", rule("secrets", "backups")).await;
+    let ann = api.service_account("ann", rule("secrets", "backups")).await;
     api.by(&ann, "GET /machines", Value::Null).await.expect(403);
-    let auditor = api.robot("auditor", rule("read", "*")).await;
+    let auditor = api.service_account("auditor", rule("read", "*")).await;
     three.nodes[1].stop().await;
     three.nodes[2].stop().await;
     until("the quorum is lost", || !api.cluster.has_quorum()).await;
@@ -190,7 +190,7 @@ fn refusals(api: &Api) -> u64 {
 #[tokio::test]
 async fn refusals_of_one_cause_get_one_entry_a_minute() {
     let api = Api::new().await.working();
-    let eve = api.robot("eve", rule("read", "leases")).await;
+    let eve = api.service_account("eve", rule("read", "leases")).await;
     let refuse = async |request: &str| api.by(&eve, request, Value::Null).await.expect(403);
     refuse("DELETE /machines/m0").await;
     until("the first one is written", || refusals(&api) == 1).await;
@@ -223,7 +223,7 @@ async fn refusals_of_one_cause_get_one_entry_a_minute() {
 #[tokio::test]
 async fn strangers_can_neither_fill_the_record_nor_crowd_out_users() {
     let api = Api::new().await;
-    let eve = api.robot("eve", rule("read", "leases")).await;
+    let eve = api.service_account("eve", rule("read", "leases")).await;
     for host in 1..=100 {
         guess(&api, &format!("2001:db8::{host}")).await;
     }
@@ -306,9 +306,9 @@ async fn diagnosis_and_logs_are_for_those_who_may_read_what_they_name() {
         .await
         .expect(201);
     let users = [
-        api.robot("narrow", rule("read", "cluster")).await,
+        api.service_account("narrow", rule("read", "cluster")).await,
         api.token("viewer").await,
-        api.robot("auditor", rule("read", "*")).await,
+        api.service_account("auditor", rule("read", "*")).await,
     ];
     for (request, statuses) in [
         ("GET /diagnosis", [403, 200, 200]),
@@ -341,7 +341,7 @@ async fn what_was_not_done_has_the_words_of_what_was() {
     )
     .await
     .expect(201);
-    let viewer = api.robot("eve", rule("read", "machines")).await;
+    let viewer = api.service_account("eve", rule("read", "machines")).await;
     for request in [
         "DELETE /machines/m1",
         "DELETE /machines/m1/install",
@@ -379,7 +379,7 @@ async fn what_was_not_done_has_the_words_of_what_was() {
 #[tokio::test]
 async fn tokens_are_named_by_id_and_never_shown() {
     let api = Api::new().await;
-    let header = api.robot("ci", rule("read", "machines")).await;
+    let header = api.service_account("ci", rule("read", "machines")).await;
     let token = header.rsplit(' ').next().unwrap();
     let refusal = api
         .delete(&format!("/api/v1/users/{token}"))

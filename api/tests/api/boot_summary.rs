@@ -73,7 +73,7 @@ async fn the_last_wait_is_told_until_the_machine_changes() {
 async fn a_reason_is_hidden_from_those_who_read_only_machines() {
     let api = waiting().await;
     let reader = api
-        .robot(
+        .service_account(
             "reader",
             json!([{"verbs": ["read"], "kinds": ["machines"]}]),
         )

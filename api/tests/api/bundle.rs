@@ -308,7 +308,7 @@ async fn a_reservation_names_a_machine_of_its_file_by_whatever_it_has() {
             let kept = api.get("/api/v1/reservations/10.77.0.50").await.json();
             assert_eq!(kept["machine"], "m1", "{named}");
         }
-        // The card has gone to another machine in the meantime.
+        // The NIC has gone to another machine in the meantime.
         let file = json!([
             {"kind": "machine", "name": "m1", "macs": ["52:54:00:00:00:50"]},
             {"kind": "machine", "name": "m2", "macs": ["52:54:00:00:00:51"]},

@@ -63,7 +63,7 @@ async fn free(api: &Api, holder: &str) {
 
 pub async fn claimer(api: &Api, name: &str) -> String {
     let rules = json!([{"verbs": ["claim"], "kinds": ["pools"], "names": ["ci"], "limit": 2}]);
-    api.robot(name, rules).await
+    api.service_account(name, rules).await
 }
 
 #[tokio::test]
@@ -437,7 +437,7 @@ async fn a_colleague_is_denied_a_release_only_for_a_claim_that_exists() {
     let bob = claimer(&api, "bob").await;
     let held = claim(&api, "a", json!({})).await.expect(200).json();
     let rules = json!([{"verbs": ["read"], "kinds": ["machines"], "fields": ["labels"]}, {"verbs": ["read"], "kinds": ["pools"]}]);
-    let reader = api.robot("reader", rules).await;
+    let reader = api.service_account("reader", rules).await;
     for (id, status) in [(held["id"].clone(), 403), (json!(1), 200)] {
         let release = json!({"holder": "a", "claim": id});
         for user in [&bob, &reader] {
@@ -461,7 +461,10 @@ async fn scripts_carry_neither_a_claim_to_an_operator_nor_a_secret_of_the_site_t
     api.change("m1", json!({"params": {"install-agent": true}}))
         .await;
     let rules = json!([{"verbs": ["claim", "run"], "kinds": ["pools"]}, {"verbs": ["read", "use"], "kinds": ["*"]}]);
-    let (ana, admin) = (api.robot("ana", rules).await, api.token("admin").await);
+    let (ana, admin) = (
+        api.service_account("ana", rules).await,
+        api.token("admin").await,
+    );
     let brings = order("a", json!({"params": {"motd": "tenant"}}));
     api.by(&ana, "POST /claims", brings).await.expect(200);
     for (user, line) in [(&ana, "echo tenant false"), (&admin, "echo site true")] {
@@ -564,7 +567,10 @@ async fn a_boot_step_is_checked_with_the_params_of_a_claim_only_for_its_holder()
         .await
         .expect(200);
     let rules = json!([{"verbs": ["admin"], "kinds": ["*"]}]);
-    let (holder, other) = (api.token("admin").await, api.robot("ops", rules).await);
+    let (holder, other) = (
+        api.token("admin").await,
+        api.service_account("ops", rules).await,
+    );
     for (user, words) in [
         (&holder, "motd of the holder"),
         (&other, "motd of the site"),

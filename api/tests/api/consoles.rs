@@ -28,9 +28,9 @@ async fn is_let_in(api: &Api, user: &str) -> [bool; 2] {
 async fn a_console_needs_its_own_permission_and_is_audited() {
     let api = site().await;
     let rules = |verbs: &[&str]| json!([{"verbs": verbs, "kinds": ["machines"]}]);
-    let old = api.robot("old", rules(&["admin", "power"])).await;
+    let old = api.service_account("old", rules(&["admin", "power"])).await;
     assert_eq!(is_let_in(&api, &old).await, [false; 2]);
-    let ana = api.robot("ana", rules(&["console"])).await;
+    let ana = api.service_account("ana", rules(&["console"])).await;
     for _ in 0..2 {
         assert_eq!(is_let_in(&api, &ana).await, [true; 2]);
     }
@@ -42,7 +42,7 @@ async fn a_console_needs_its_own_permission_and_is_audited() {
         crate::common::rack::column(&audit.json(), "action"),
         "opened typed"
     );
-    let bob = api.robot("bob", rules(&["console"])).await;
+    let bob = api.service_account("bob", rules(&["console"])).await;
     assert_eq!(is_let_in(&api, &bob).await, [true, false]);
     api.patch("/api/v1/users/ana", &json!({"roles": []}))
         .await
@@ -58,8 +58,8 @@ async fn the_console_goes_with_the_claim() {
     let offer = json!({"pool": "ci", "machines": ["m1"]});
     api.post("/api/v1/pooled/offer", &offer).await.expect(200);
     let rules = json!([{"verbs": ["claim", "console"], "kinds": ["pools"]}]);
-    let ana = api.robot("ana", rules.clone()).await;
-    let bob = api.robot("bob", rules).await;
+    let ana = api.service_account("ana", rules.clone()).await;
+    let bob = api.service_account("bob", rules).await;
     api.by(&ana, "POST /claims", json!({"pool": "ci", "holder": "a"}))
         .await
         .expect(200);

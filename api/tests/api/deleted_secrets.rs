@@ -83,7 +83,7 @@ async fn they_need_the_permission_for_secrets_and_are_gone_after_a_purge() {
     let api = site().await;
     let request = json!({"with_secrets": true});
     let writer = api
-        .robot(
+        .service_account(
             "ben",
             json!([{"verbs": ["write", "power"], "kinds": ["*"]}]),
         )

@@ -156,11 +156,13 @@ async fn a_reservation_gives_no_more_power_over_a_machine_than_its_writer_has() 
         .await
         .expect(201);
     let rule = |kinds| json!([{"verbs": ["read", "write"], "kinds": kinds}]);
-    let addresses = api.robot("addresses", rule(json!(["reservations"]))).await;
-    let machines = api
-        .robot("machines", rule(json!(["reservations", "machines"])))
+    let addresses = api
+        .service_account("addresses", rule(json!(["reservations"])))
         .await;
-    for (robot, fields, status) in [
+    let machines = api
+        .service_account("machines", rule(json!(["reservations", "machines"])))
+        .await;
+    for (service_account, fields, status) in [
         (&addresses, json!({"name": "leaf1", "lease_secs": 60}), 201),
         (&addresses, json!({"options": {"67": "own.efi"}}), 403),
         (&addresses, json!({"next_server": "10.77.0.9"}), 403),
@@ -172,20 +174,24 @@ async fn a_reservation_gives_no_more_power_over_a_machine_than_its_writer_has() 
         (&machines, json!({"options": {"67": "own.efi"}}), 200),
     ] {
         let body = joined(&[&json!({"mac": mac(1)}), &fields]);
-        api.by(robot, "PUT /reservations/10.77.0.50", body)
+        api.by(service_account, "PUT /reservations/10.77.0.50", body)
             .await
             .expect(status);
     }
 }
 
 #[tokio::test]
-async fn a_comparison_needs_the_right_to_read_all_that_an_answer_shows() {
+async fn a_comparison_needs_the_permission_to_read_all_that_an_answer_shows() {
     const KINDS: [&str; 5] = ["leases", "subnets", "reservations", "machines", "settings"];
     let api = Api::new().await;
     let compare = async |name: &str, rules, exchanges: usize| {
         let body = json!({"exchanges": vec![json!({"request": "010106"}); exchanges]});
-        api.by(&api.robot(name, rules).await, "POST /dhcp/compare", body)
-            .await
+        api.by(
+            &api.service_account(name, rules).await,
+            "POST /dhcp/compare",
+            body,
+        )
+        .await
     };
     for lacking in KINDS {
         let others = Vec::from_iter(KINDS.into_iter().filter(|it| *it != lacking));

@@ -114,7 +114,7 @@ async fn a_warning_that_depends_on_the_firmware_or_the_network_says_so() {
 async fn the_other_server_is_hidden_from_those_who_read_only_machines() {
     let api = migrating().await;
     let rules = json!([{"verbs": ["read"], "kinds": ["machines"]}]);
-    let reader = api.robot("reader", rules).await;
+    let reader = api.service_account("reader", rules).await;
     let answer = api
         .by(&reader, "GET /boot/explain?machine=m1", Value::Null)
         .await;

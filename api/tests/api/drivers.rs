@@ -28,7 +28,7 @@ async fn site() -> Api {
 /// A team that has `m1`, and this verb on these kinds.
 async fn team(api: &Api, name: &str, verb: &str, kind: &str) -> String {
     let rules = json!([{"verbs": ["write", "power"], "kinds": ["machines"], "names": ["m1"]}, {"verbs": [verb], "kinds": [kind]}]);
-    api.robot(name, rules).await
+    api.service_account(name, rules).await
 }
 
 async fn refusal(api: &Api, machine: &str, action: &str) -> String {

@@ -49,7 +49,7 @@ async fn what_cannot_be_a_command_is_refused() {
 }
 
 #[tokio::test]
-async fn a_command_needs_both_rights_and_is_in_the_record() {
+async fn a_command_needs_both_permissions_and_is_in_the_record() {
     let api = site().await;
     let runs = json!({"verbs": ["read", "run"], "kinds": ["machines"]});
     let reads = json!({"verbs": ["read"], "kinds": ["machines"]});
@@ -59,7 +59,7 @@ async fn a_command_needs_both_rights_and_is_in_the_record() {
         ("ben", json!([reads, writes]), 403),
         ("cai", json!([runs, writes]), 200),
     ] {
-        let user = api.robot(name, rules).await;
+        let user = api.service_account(name, rules).await;
         let answer = api.by(&user, "POST /exec", order(&["echo", "{{"])).await;
         answer.expect(status);
     }

@@ -43,7 +43,7 @@ async fn reads_need_their_field_and_the_locator_needs_power() {
         {"verbs": ["read"], "kinds": ["machines"], "fields": ["firmware"]},
         {"verbs": ["power"], "kinds": ["machines"], "names": ["m1"]},
     ]);
-    let user = api.robot("night", rules).await;
+    let user = api.service_account("night", rules).await;
     for (request, body, status) in [
         ("GET /machines/m2/firmware", Value::Null, 200),
         ("GET /machines/m2/health", Value::Null, 403),

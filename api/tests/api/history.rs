@@ -261,7 +261,7 @@ async fn an_artifact_comes_back_only_with_its_bytes() {
 }
 
 #[tokio::test]
-async fn the_past_needs_the_same_rights_as_the_present() {
+async fn the_past_needs_the_same_permissions_as_the_present() {
     let api = site().await;
     let foreign = change(&api, M1, json!({"description": "private"})).await;
     let own = change(
@@ -273,13 +273,13 @@ async fn the_past_needs_the_same_rights_as_the_present() {
     let last = change(&api, M1, json!({"description": "b"})).await;
     let rack = |rack: &str| json!([{"verbs": ["write"], "kinds": ["machines"], "selector": {"rack": rack}}]);
     let (former, owner) = (
-        api.robot("former", rack("r1")).await,
-        api.robot("owner", rack("r2")).await,
+        api.service_account("former", rack("r1")).await,
+        api.service_account("owner", rack("r2")).await,
     );
     let labels = json!({"verbs": ["write"], "kinds": ["machines"], "fields": ["labels.*"]});
-    let narrow = api.robot("narrow", json!([labels])).await;
+    let narrow = api.service_account("narrow", json!([labels])).await;
     let reader = api
-        .robot(
+        .service_account(
             "reader",
             json!([labels, {"verbs": ["read"], "kinds": ["machines"]}]),
         )
@@ -401,14 +401,14 @@ async fn the_record_tells_who_had_an_address_and_when_it_does_not_know() {
 
     let first = path(times[1].0);
     for (rack, mac) in [("r1", Some(MAC)), ("r2", None)] {
-        let robot = api
-            .robot(
+        let service_account = api
+            .service_account(
                 rack,
                 json!([{"verbs": ["read"], "kinds": ["leases"], "selector": {"rack": rack}}]),
             )
             .await;
         let answer = api
-            .by(&robot, &format!("GET /{first}"), Value::Null)
+            .by(&service_account, &format!("GET /{first}"), Value::Null)
             .await
             .expect(200)
             .json();

@@ -39,9 +39,9 @@ async fn hosts_come_in_pages_with_what_their_reader_may_read() {
     );
 
     let rule = json!({"verbs": ["read"], "kinds": ["machines"], "selector": {"rack": "r1"}, "fields": ["params.*"]});
-    let robot = api.robot("narrow", json!([rule])).await;
+    let service_account = api.service_account("narrow", json!([rule])).await;
     let page = api
-        .by(&robot, "GET /hosts", Value::Null)
+        .by(&service_account, "GET /hosts", Value::Null)
         .await
         .expect(200)
         .json();
@@ -67,7 +67,7 @@ async fn the_params_of_a_tenant_are_told_apart_from_those_of_the_site() {
     let claim = json!({"pool": "ci", "holder": "web", "params": {"port": 81}});
     api.post("/api/v1/claims", &claim).await.expect(200);
     let other = api
-        .robot("ops", json!([{"verbs": ["read"], "kinds": ["machines"]}]))
+        .service_account("ops", json!([{"verbs": ["read"], "kinds": ["machines"]}]))
         .await;
     for (token, foreign) in [
         (api.token("admin").await, Value::Null),

@@ -16,7 +16,7 @@ fn lab(changes: &Value) -> Value {
     lab
 }
 
-/// A subnet with three clients in its pool, a zone, forwarders and a service address.
+/// A subnet with three clients in its pool, a zone, forwarders and a virtual IP.
 async fn site() -> Api {
     let api = Api::new().await;
     let zone = json!({"kind": "zone", "name": "lab.example"});
@@ -214,8 +214,8 @@ async fn removing_a_class_of_the_site_names_the_subnets_that_need_it() {
 async fn hidden_clients_are_neither_named_nor_counted() {
     let api = site().await;
     let rules = json!([{"verbs": ["read", "write", "delete"], "kinds": ["subnets"]}]);
-    let robot = api.robot("network", rules).await;
-    let answer = api.by(&robot, "DELETE /dry-run/subnets/lab", Value::Null);
+    let service_account = api.service_account("network", rules).await;
+    let answer = api.by(&service_account, "DELETE /dry-run/subnets/lab", Value::Null);
     assert_eq!(
         answer.await.expect(200).json()["hurts"],
         json!(["subnet `lab`: without the subnet, clients cannot renew their leases"])

@@ -57,7 +57,7 @@ async fn the_timeline_has_the_installers_reason_for_who_may_read_its_report() {
     api.finish_install("m1", InstallStatus::Failed, "\n2 disks found\nits log")
         .await;
     let rules = json!([{"verbs": ["read"], "kinds": ["machines"], "fields": ["timeline"]}]);
-    let reader = api.robot("reader", rules).await;
+    let reader = api.service_account("reader", rules).await;
     for path in ["/machines/m1/timeline", "/boots"] {
         let whole = api.get(&format!("/api/v1{path}")).await.expect(200).text;
         assert!(whole.contains("\"2 disks found\""), "{whole}");

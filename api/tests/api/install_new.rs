@@ -101,7 +101,7 @@ async fn it_needs_the_permissions_to_write_and_to_install() {
     ] {
         api.get("/api/v1/machines/web1").await.expect(404);
         let rules = json!([{"verbs": verbs, "kinds": ["machines"]}, {"verbs": ["read"], "kinds": ["machines"]}, {"verbs": ["read", "use"], "kinds": ["bootenvs"]}]);
-        let header = api.robot(user, rules).await;
+        let header = api.service_account(user, rules).await;
         api.by(&header, "POST /machines/web1/install", order(9))
             .await
             .expect(status);

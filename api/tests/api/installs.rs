@@ -421,7 +421,7 @@ async fn boots_are_listed_while_they_are_recent_and_only_to_who_may_read_them() 
 
     let rules = json!([{"verbs": ["read"], "kinds": ["machines"], "names": ["m3"]},
         {"verbs": ["read"], "kinds": ["machines"], "fields": ["labels.*"]}]);
-    let narrow = api.robot("narrow", rules).await;
+    let narrow = api.service_account("narrow", rules).await;
     let seen = api.by(&narrow, "GET /boots", Value::Null).await;
     assert_eq!(names(&seen.expect(200).json()), "m3");
 }

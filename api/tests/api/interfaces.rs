@@ -177,7 +177,7 @@ async fn a_claim_reports_its_static_address_and_takes_none_from_others() {
 async fn the_static_addresses_of_a_team_block_no_pool_and_name_no_other_machine() {
     let api = Api::with_machines(2).await;
     let rules = json!([{"verbs": ["read", "write"], "kinds": ["machines"], "names": ["m1"]}]);
-    let team = api.robot("team", rules).await;
+    let team = api.service_account("team", rules).await;
     api.change("m2", with_network(fixed(4))).await;
     let set = async |host| {
         let change = with_network(fixed(host));
@@ -304,7 +304,7 @@ async fn a_team_cannot_reserve_the_static_address_of_another_machine() {
         {"verbs": ["read", "write"], "kinds": ["machines"], "names": ["m1"]},
         {"verbs": ["read", "write"], "kinds": ["reservations"], "names": ["10.77.0.4", "10.77.0.5"]},
     ]);
-    let team = api.robot("team", rules).await;
+    let team = api.service_account("team", rules).await;
     api.change("m2", with_network(fixed(4))).await;
     for (address, status) in [("10.77.0.4", 403), ("10.77.0.5", 201)] {
         let reservation = json!({"address": address, "machine": "m1"});
@@ -361,7 +361,7 @@ async fn what_does_not_count_of_a_network_is_named_by_the_write_and_the_list() {
 async fn the_addresses_of_a_team_stay_its_own_when_an_administrator_brings_them_back() {
     let api = Api::with_machines(1).await;
     let rules = json!([{"verbs": ["read", "write"], "kinds": ["machines"], "names": ["m1"]}]);
-    let team = api.robot("team", rules).await;
+    let team = api.service_account("team", rules).await;
     let revert = async |version: &Value| {
         let to = json!({"to": version["revision"]});
         api.post("/api/v1/revert/machines/m1", &to)

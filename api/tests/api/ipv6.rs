@@ -148,7 +148,7 @@ async fn ipv6_addresses_have_fields_of_their_own() {
 async fn a_reader_of_some_fields_learns_no_ipv6_address() {
     let api = site().await;
     let rules = json!([{"verbs": ["read"], "kinds": ["machines"], "fields": ["labels"]}]);
-    let reader = api.robot("reader", rules).await;
+    let reader = api.service_account("reader", rules).await;
     let get = async |path: &str| api.by(&reader, &format!("GET /{path}"), Value::Null).await;
     let found = get("search/machines?fields=name,addresses6")
         .await

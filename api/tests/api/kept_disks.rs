@@ -231,9 +231,9 @@ async fn an_install_whose_disks_are_unknown_is_warned_of_at_each_change_of_their
 #[tokio::test]
 async fn a_disk_that_only_the_pending_install_keeps_is_warned_of_with_and_without_an_inventory() {
     let default = |layout: Value| ("PATCH /params/install-storage", json!({"default": layout}));
-    let keeps_remaining = |system: &str, mount: &str| {
+    let keeps_remaining = |os: &str, mount: &str| {
         json!([
-            {"disks": {"serial": system}, "volumes": [{"mount": "/"}]},
+            {"disks": {"serial": os}, "volumes": [{"mount": "/"}]},
             {"disks": "remaining", "keep": true, "volumes": [{"mount": mount}]},
         ])
     };
@@ -385,7 +385,7 @@ async fn many_machines_are_counted() {
 async fn a_user_who_may_not_read_the_disks_is_warned_without_their_names() {
     let api = reinstalling(1, &json!([param(&layout())])).await;
     let rules = json!([{"verbs": ["write"], "kinds": ["machines"], "fields": ["params"]}]);
-    let user = api.robot("params", rules).await;
+    let user = api.service_account("params", rules).await;
     let change = json!({"params": {"install-storage": erasing()}});
     let answer = api.by(&user, "PATCH /machines/m1", change).await;
     let told = answer.expect(200).json()["warnings"].to_string();

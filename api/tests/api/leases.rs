@@ -66,15 +66,15 @@ async fn a_lease_has_a_story() {
 }
 
 #[tokio::test]
-async fn an_import_needs_the_right_to_write_all_leases_and_leaves_those_of_the_cluster() {
+async fn an_import_needs_the_permission_to_write_all_leases_and_leaves_those_of_the_cluster() {
     let api = Api::with_machines(1).await;
     api.lease(1, 100).await;
     let lease = |host: u8| json!({"address": format!("10.77.0.{host}"), "mac": "52:54:00:99:00:01", "until_secs": u32::MAX});
     let body = json!({"leases": [lease(100), lease(101)]});
     let rule = json!({"verbs": ["read", "write"], "kinds": ["leases"], "selector": {"rack": "r1"}});
-    let robot = api.robot("rack", json!([rule])).await;
+    let service_account = api.service_account("rack", json!([rule])).await;
     for path in ["/dry-run/import/leases", "/import/leases"] {
-        api.by(&robot, &format!("POST {path}"), body.clone())
+        api.by(&service_account, &format!("POST {path}"), body.clone())
             .await
             .expect(403);
         let answer = api

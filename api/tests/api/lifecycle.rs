@@ -122,7 +122,7 @@ async fn a_selector_skips_a_machine_in_maintenance_and_its_name_does_not() {
 async fn maintenance_can_be_permitted_without_retirement() {
     let api = Api::with_machines(1).await;
     let technician = api
-        .robot(
+        .service_account(
             "tech",
             json!([{"verbs": ["write"], "kinds": ["machines"], "fields": ["maintenance"]}]),
         )

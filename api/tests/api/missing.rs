@@ -25,7 +25,7 @@ async fn every_route_with_a_name_refuses_one_that_does_not_exist() {
             // These create what they name, or tell of an address that nobody has.
             "PUT_OBJECT" | "UPLOAD_ARTIFACT" | "EXPLAIN_LEASE" | "GET_PAST_LEASE" => continue,
             _ if path.ends_with("/apply") => continue,
-            "CHECK_RIGHT" => (Value::Null, "?verb=read&kind=machines"),
+            "CHECK_PERMISSION" => (Value::Null, "?verb=read&kind=machines"),
             _ => {
                 let (_, schema) = (route.endpoint.body)();
                 (

@@ -52,13 +52,13 @@ async fn a_machine_is_known_by_name_uuid_mac_and_address() {
             .expect(200)
             .json();
         assert_eq!(told["machine"], "m1", "{key}");
-        // By the card that has an address, unless another one is named.
-        let card = if key.ends_with("-4F") {
+        // By the NIC that has an address, unless another one is named.
+        let nic = if key.ends_with("-4F") {
             "52:54:00:00:00:4f"
         } else {
             MAC
         };
-        assert_eq!(told["mac"], card, "{key}");
+        assert_eq!(told["mac"], nic, "{key}");
     }
     let reserved = api.get("/api/v1/machines/10.77.0.51").await.expect(200);
     assert_eq!(reserved.json()["name"], "m2");
@@ -115,7 +115,7 @@ async fn a_machine_is_written_by_its_address() {
 }
 
 #[tokio::test]
-async fn the_story_of_a_machine_is_that_of_the_card_it_boots_by() {
+async fn the_story_of_a_machine_is_that_of_the_nic_it_boots_by() {
     let api = Api::new().await;
     let objects = json!([
         {"kind": "subnet", "name": "lab", "cidr": "10.77.0.0/24",

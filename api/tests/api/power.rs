@@ -1,4 +1,4 @@
-//! Who may switch machines, name their controllers, and write rules. No controller is asked here.
+//! Who may switch machines, name their BMCs, and write rules. No BMC is asked here.
 
 use serde_json::{Value, json};
 
@@ -10,7 +10,7 @@ fn bmc(number: u8) -> Value {
     json!({"address": format!("ipmi://127.0.0.{number}:9"), "user": "root", "password": PASSWORD})
 }
 
-/// The machines `m1` and `m2`, in racks of their own, with controllers.
+/// The machines `m1` and `m2`, in racks of their own, with BMCs.
 pub async fn site() -> Api {
     let api = Api::new().await;
     api.call("PUT", "/api/v1/artifacts/kernel", &[], "x")
@@ -36,10 +36,10 @@ async fn order_of(api: &Api, machine: &str) -> Value {
 }
 
 #[tokio::test]
-async fn no_right_of_an_earlier_version_switches_a_machine() {
+async fn no_permission_of_an_earlier_version_switches_a_machine() {
     let api = site().await;
     let rules = json!([{"verbs": ["admin"], "kinds": ["machines", "bootenvs"]}]);
-    let old = api.robot("old", rules).await;
+    let old = api.service_account("old", rules).await;
     let all = json!({"select": {"keys": ["m1"]}, "action": "off"});
     for (request, body) in [
         ("POST /machines/m1/power", json!({"action": "off"})),
@@ -68,10 +68,10 @@ async fn no_right_of_an_earlier_version_switches_a_machine() {
 }
 
 #[tokio::test]
-async fn the_right_holds_only_for_its_machines() {
+async fn the_permission_holds_only_for_its_machines() {
     let api = site().await;
     let rules = json!([{"verbs": ["read"], "kinds": ["machines"]}, {"verbs": ["power"], "kinds": ["machines"], "names": ["m1"]}]);
-    let night = api.robot("night", rules).await;
+    let night = api.service_account("night", rules).await;
     for (machine, status) in [("m1", 201), ("m2", 403)] {
         let request = format!("POST /machines/{machine}/power");
         api.by(&night, &request, json!({"action": "cycle"}))
@@ -83,7 +83,7 @@ async fn the_right_holds_only_for_its_machines() {
 }
 
 #[tokio::test]
-async fn a_program_that_knows_no_controllers_keeps_them() {
+async fn a_program_that_knows_no_bmcs_keeps_them() {
     let api = site().await;
     let machine = json!({"macs": ["52:54:00:00:00:01"], "description": "new"});
     let written = api.put("/api/v1/machines/m1", &machine).await.expect(200);
@@ -127,7 +127,7 @@ async fn the_password_shows_nowhere() {
 async fn only_administrators_write_rules() {
     let api = site().await;
     let rules = json!([{"verbs": ["admin"], "kinds": ["rules", "machines", "profiles"]}]);
-    let nearly = api.robot("nearly", rules).await;
+    let nearly = api.service_account("nearly", rules).await;
     api.by(&nearly, "PUT /rules/all", json!({}))
         .await
         .expect(403);
@@ -135,7 +135,7 @@ async fn only_administrators_write_rules() {
 }
 
 #[tokio::test]
-async fn machines_with_the_same_controller_are_not_switched() {
+async fn machines_with_the_same_bmc_are_not_switched() {
     let api = site().await;
     let same = json!({"bmc": {"address": "127.0.0.1:9", "password": PASSWORD}});
     api.patch("/api/v1/machines/m2", &same).await.expect(200);

@@ -152,7 +152,7 @@ async fn a_revert_keeps_the_new_name() {
 async fn a_rename_is_one_audit_entry_and_one_event() {
     let api = Api::with_machines(2).await;
     let ann = api
-        .robot("ann", json!([rule(&["read", "write"], &["m1", "web"])]))
+        .service_account("ann", json!([rule(&["read", "write"], &["m1", "web"])]))
         .await;
     let mut stream = Stream::open(&api, "/api/v1/events", None).await;
     rename_with(&api, &ann, "m1", "web").await.expect(200);
@@ -188,7 +188,7 @@ async fn a_rename_needs_write_for_both_names() {
         ("both", vec!["m1", "web"], 200),
     ] {
         let rules = json!([rule(&["read"], &["m1", "web"]), rule(&["write"], &writable)]);
-        let header = api.robot(user, rules).await;
+        let header = api.service_account(user, rules).await;
         let answer = rename_with(&api, &header, "m1", "web").await;
         assert_eq!(answer.status, status, "{user}: {}", answer.text);
     }
@@ -202,7 +202,7 @@ async fn nobody_gains_a_permission_by_a_rename() {
             rule(&["read", "write"], &["m1", "web"]),
             rule(&[verb], &["web"])
         ]);
-        let header = api.robot(&format!("gains-{verb}"), rules).await;
+        let header = api.service_account(&format!("gains-{verb}"), rules).await;
         let (_, detail) = rename_with(&api, &header, "m1", "web").await.problem(403);
         assert!(detail.contains("could give you"), "{verb}: {detail}");
     }

@@ -32,7 +32,7 @@ impl<'a> User<'a> {
     async fn new(api: &'a Api, name: &str, rules: Value) -> Self {
         Self {
             api,
-            header: api.robot(name, rules).await,
+            header: api.service_account(name, rules).await,
         }
     }
 
@@ -309,7 +309,7 @@ async fn reasons_do_not_name_hidden_objects() {
 }
 
 #[tokio::test]
-async fn metrics_have_a_right_of_their_own() {
+async fn metrics_have_a_permission_of_their_own() {
     let api = Api::new().await;
     let (own, monitoring) = (
         User::new(&api, "own", rack("r1")).await,
@@ -327,9 +327,9 @@ async fn metrics_have_a_right_of_their_own() {
 }
 
 #[tokio::test]
-async fn users_say_whether_they_are_robots() {
+async fn users_say_whether_they_are_service_accounts() {
     let api = Api::new().await;
-    api.robot("ci", rack("r1")).await;
+    api.service_account("ci", rack("r1")).await;
     let person = api
         .post(
             "/api/v1/users",
@@ -337,13 +337,13 @@ async fn users_say_whether_they_are_robots() {
         )
         .await;
     assert_eq!(person.expect(201).json()["robot"], false);
-    let robots = api
+    let service_accounts = api
         .get("/api/v1/search/users?where=robot+and+name!=admin")
         .await
         .expect(200)
         .json();
-    assert_eq!(column(&robots, "name"), "ci");
-    api.put("/api/v1/users/ci", &robots["items"][0])
+    assert_eq!(column(&service_accounts, "name"), "ci");
+    api.put("/api/v1/users/ci", &service_accounts["items"][0])
         .await
         .expect(200);
 }

@@ -1,4 +1,4 @@
-//! Writes by users with few rights: every way in gives one answer, and none tells of what is hidden.
+//! Writes by users with few permissions: every way in gives one answer, and none tells of what is hidden.
 
 mod fields;
 mod files;
@@ -62,7 +62,7 @@ async fn one_act_has_one_answer_by_every_way_in() {
     let mut some = in_rack(&["write"]);
     some["fields"] = json!(["labels.*", "params.motd", "bootenv"]);
     let user = api
-        .robot("motd", json!([rule("read", &["machines"]), some]))
+        .service_account("motd", json!([rule("read", &["machines"]), some]))
         .await;
     let original = api.get("/api/v1/machines/m1").await.json();
     for (name, changes, expected) in [
@@ -100,10 +100,10 @@ async fn one_act_has_one_answer_by_every_way_in() {
 }
 
 #[tokio::test]
-async fn a_robot_installs_its_rack_and_its_refusals_are_recorded() {
+async fn a_service_account_installs_its_rack_and_its_refusals_are_recorded() {
     let api = Api::with_machines(4).await;
     let user = api
-        .robot(
+        .service_account(
             "deploy",
             json!([
                 in_rack(&["install"]),
@@ -143,11 +143,11 @@ async fn a_robot_installs_its_rack_and_its_refusals_are_recorded() {
 }
 
 #[tokio::test]
-async fn rights_come_before_trials_and_other_checks() {
+async fn permissions_come_before_trials_and_other_checks() {
     let api = Api::with_machines(2).await;
     api.install("m2").await;
     let user = api
-        .robot(
+        .service_account(
             "team",
             json!([in_rack(&["write"]), rule("write", &["bootenvs"])]),
         )
@@ -174,7 +174,9 @@ async fn rights_come_before_trials_and_other_checks() {
 #[tokio::test]
 async fn a_repeated_delete_gets_its_first_answer() {
     let api = Api::with_machines(1).await;
-    let user = api.robot("team", json!([in_rack(&["delete"])])).await;
+    let user = api
+        .service_account("team", json!([in_rack(&["delete"])]))
+        .await;
     for _ in 0..2 {
         api.call(
             "DELETE",

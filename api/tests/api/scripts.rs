@@ -212,7 +212,7 @@ async fn groups_have_what_the_user_may_read_and_no_secrets() {
         {"verbs": ["read", "run"], "kinds": ["machines"], "selector": {"rack": "r1"}},
         {"verbs": ["read", "use"], "kinds": ["tasks", "workflows"]},
     ]);
-    let ann = api.robot("ann", rules).await;
+    let ann = api.service_account("ann", rules).await;
     let job = api
         .by(&ann, "POST /dry-run/jobs", order)
         .await
@@ -322,7 +322,7 @@ async fn a_job_that_misses_the_param_of_a_claim_warns() {
     .await
     .expect(200);
     let tenant = api
-        .robot("tenant", json!([{"verbs": ["claim"], "kinds": ["pools"]}]))
+        .service_account("tenant", json!([{"verbs": ["claim"], "kinds": ["pools"]}]))
         .await;
     let claim = json!({"pool": "ci", "holder": "db", "params": {"color": "mauve"}});
     api.by(&tenant, "POST /claims", claim).await.expect(200);

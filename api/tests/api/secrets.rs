@@ -354,7 +354,7 @@ async fn a_right_guess_is_a_change_for_who_may_not_read_the_secret() {
     api.put(M1, &guess).await.expect(201);
     for (verb, changes) in [("read", true), ("secrets", false)] {
         let rules = json!([{"verbs": ["write", verb], "kinds": "machines"}]);
-        let token = api.robot(verb, rules).await;
+        let token = api.service_account(verb, rules).await;
         let before = revision(&api).await;
         api.by(&token, "PUT /machines/m1", guess.clone())
             .await

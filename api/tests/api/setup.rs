@@ -114,7 +114,7 @@ async fn the_setup_needs_write_on_all_subnets() {
             200,
         ),
     ] {
-        let header = api.robot(user, json!([rule])).await;
+        let header = api.service_account(user, json!([rule])).await;
         for (request, body) in [
             ("GET /setup/networks", Value::Null),
             ("POST /setup/site-file", answers()),

@@ -189,7 +189,7 @@ async fn a_token_chooses_neither_its_algorithm_nor_its_key() {
 }
 
 #[tokio::test]
-async fn a_name_gives_nobody_the_rights_of_another() {
+async fn a_name_gives_nobody_the_permissions_of_another() {
     let (api, issuer) = site().await;
     session(&api, &issuer, json!({})).await;
     api.patch("/api/v1/users/sso:alice", &json!({"roles": ["admin"]}))

@@ -56,7 +56,7 @@ async fn the_plan_is_hidden_from_whoever_may_not_read_the_layout() {
         ("wide", json!(["machines", "templates", "profiles"]), true),
     ] {
         let rules = json!([{"verbs": ["read"], "kinds": kinds}, {"verbs": ["render"], "kinds": ["machines"]}]);
-        let reader = api.robot(name, rules).await;
+        let reader = api.service_account(name, rules).await;
         let storage = api.by(&reader, STORAGE, Value::Null).await;
         assert_eq!(
             storage

@@ -147,13 +147,13 @@ async fn a_token_may_what_both_it_and_its_user_may_now() {
 }
 
 #[tokio::test]
-async fn no_token_leads_to_more_rights_or_outlasts_its_revocation() {
+async fn no_token_leads_to_more_permissions_or_outlasts_its_revocation() {
     let api = Api::new().await;
     person(&api, "eve", "operator").await;
     let (narrow, _) = create(&api, ROOT, "eve", json!({"roles": ["viewer"]})).await;
-    let bot = api.robot("bot", json!([])).await;
+    let bot = api.service_account("bot", json!([])).await;
     let desk = api
-        .robot("desk", json!([{"verbs": ["admin"], "kinds": ["users"]}]))
+        .service_account("desk", json!([{"verbs": ["admin"], "kinds": ["users"]}]))
         .await;
     for (by, user) in [
         (&password_of("eve"), "admin"),
@@ -176,12 +176,12 @@ async fn no_token_leads_to_more_rights_or_outlasts_its_revocation() {
         .await
         .problem(403);
     }
-    // The token of a robot does not end with who made it.
+    // The token of a service account does not end with who made it.
     let (made, _) = create(&api, &desk, "bot", json!({})).await;
     api.delete("/api/v1/users/desk").await.expect(204);
     assert_eq!(read(&api, &made, "/whoami").await["robot"], true);
     api.delete("/api/v1/users/bot").await.expect(204);
-    api.robot("bot", json!([])).await;
+    api.service_account("bot", json!([])).await;
     assert_eq!(status(&api, &made, "GET /whoami").await, 401);
 }
 
@@ -255,7 +255,7 @@ async fn the_tokens_of_a_person_end_with_the_session_at_the_provider() {
 async fn the_token_of_an_upload_is_hidden_and_ends_with_its_parent() {
     let api = Api::new().await;
     let bot = api
-        .robot(
+        .service_account(
             "bot",
             json!([{"verbs": ["write"], "kinds": ["artifacts"], "names": ["own/*"]}]),
         )
@@ -297,7 +297,12 @@ async fn the_first_use_is_stored_and_later_ones_wait() {
     let now = api.cluster.now();
     until("time passes", || api.cluster.now() > now).await;
     read(&api, &token, "/machines").await;
-    read(&api, &api.robot("bot", json!([])).await, "/whoami").await;
+    read(
+        &api,
+        &api.service_account("bot", json!([])).await,
+        "/whoami",
+    )
+    .await;
     until("the first use of another token is stored", is_stored).await;
     assert_ne!(last_use(&api).await, first);
     assert_eq!(last_use(&other).await, first);
@@ -317,7 +322,7 @@ async fn can_answers_as_the_request_would_be_answered() {
         {"verbs": ["install", "write"], "kinds": ["machines"], "selector": {"rack": "r1"}},
         {"verbs": ["write"], "kinds": ["profiles"]},
     ]);
-    let bot = api.robot("bot", rules).await;
+    let bot = api.service_account("bot", rules).await;
     for (query, allowed, reason) in [
         ("verb=install&kind=machines&key=m1", true, "by role `bot`"),
         (

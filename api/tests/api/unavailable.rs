@@ -122,7 +122,7 @@ async fn skipping_hides_no_other_error() {
         {"verbs": ["read", "use"], "kinds": ["tasks"]},
         {"verbs": ["run"], "kinds": ["machines"], "selector": {"team": "a"}},
     ]);
-    let ann = api.robot("ann", rules).await;
+    let ann = api.service_account("ann", rules).await;
     for (machines, status) in [(&["m1", "m2"][..], 403), (&["m1"][..], 200)] {
         let answer = api.by(&ann, "POST /jobs", order("t", machines)).await;
         answer.expect(status);

@@ -64,7 +64,7 @@ async fn a_typo_is_suspected_only_of_a_machine_that_has_never_booted() {
 async fn the_list_needs_the_permission_to_read_all_machines() {
     let api = Api::with_machines(1).await;
     let team = api
-        .robot(
+        .service_account(
             "team",
             json!([{"verbs": ["read"], "kinds": ["machines"], "names": ["m1"]}]),
         )

@@ -148,7 +148,7 @@ async fn a_tenant_sees_the_findings_about_its_own_input_and_no_others() {
     ]);
     api.apply(&objects).await.expect(200);
     let rules = json!([{"verbs": ["claim"], "kinds": ["pools"]}, {"verbs": ["use"], "kinds": ["bootenvs"]}]);
-    let tenant = api.robot("ana", rules).await;
+    let tenant = api.service_account("ana", rules).await;
     let mut order = order(&multipart(&["#cloud-config\ndisable_root: true\n", "echo"]));
     order["bootenv"] = "picky".into();
     let of_parts = ["part 1, line 2: `disable_root`", "part 2, line 1"];

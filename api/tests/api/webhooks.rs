@@ -161,7 +161,7 @@ async fn a_receiver_that_hangs_delays_no_other_and_a_new_url_gets_what_it_missed
 async fn a_webhook_sees_what_its_owner_may_read_now_and_ends_with_him() {
     let api = isolated().await.working();
     let rules = |rack: &str| json!([{"verbs": "read", "kinds": "machines", "selector": {"rack": rack}, "fields": "labels"}]);
-    let token = api.robot("cmdb", rules("r1")).await;
+    let token = api.service_account("cmdb", rules("r1")).await;
     let mut receiver = subscribe(&api, "hook", json!({"owner": "cmdb", "events": []})).await;
     machine(&api, 1, "r2").await;
     machine(&api, 2, "r1").await;
@@ -204,7 +204,7 @@ async fn a_webhook_sees_what_its_owner_may_read_now_and_ends_with_him() {
 async fn streams_come_in_one_order_and_leases_only_by_name() {
     let api = isolated().await;
     let token = api
-        .robot("reader", json!([{"verbs": "read", "kinds": "machines"}]))
+        .service_account("reader", json!([{"verbs": "read", "kinds": "machines"}]))
         .await;
     let subnet = json!({"cidr": "10.77.0.0/24", "pools": ["10.77.0.100-10.77.0.109"]});
     api.put("/api/v1/subnets/lab", &subnet).await.expect(201);

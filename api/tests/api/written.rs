@@ -46,7 +46,7 @@ async fn what_is_sent_twice_is_refused() {
 }
 
 #[tokio::test]
-async fn macs_that_no_card_has_are_refused_where_they_are_new() {
+async fn macs_that_no_nic_has_are_refused_where_they_are_new() {
     let api = Api::new().await;
     let machine = |macs: Value| json!({"kind": "machine", "name": "m1", "macs": macs});
     for (macs, field) in [
@@ -263,7 +263,7 @@ async fn all_that_others_have_is_listed() {
     let mut routed = subnet("s5", "10.5.0.0/16");
     routed["routers"] = json!(["10.5.0.1"]);
     let file = json!([
-        // Both cards of one that has another name now.
+        // Both NICs of one that has another name now.
         machine("n1", &[9, 1, 2]),
         machine("n2", &[3]),
         subnet("s3", "10.1.7.0/24"),

@@ -136,7 +136,7 @@ async fn a_file_applies_again_without_a_change_and_can_end_the_publishing() {
 async fn only_administrators_decide_where_a_zone_publishes() {
     let api = site().await;
     let writer = api
-        .robot("writer", json!([{"verbs": ["admin"], "kinds": ["zones"]}]))
+        .service_account("writer", json!([{"verbs": ["admin"], "kinds": ["zones"]}]))
         .await;
     let own =
         json!({"update_servers": ["192.0.2.54"], "tsig_key": "muster", "tsig_secret": SECRET});
@@ -160,7 +160,7 @@ async fn only_administrators_decide_where_a_zone_publishes() {
 async fn only_an_administrator_adopts_names_or_asks_the_server() {
     let api = site().await;
     let rules = json!([{"verbs": ["read", "write"], "kinds": ["zones", "machines", "reservations", "leases"]}]);
-    let team = api.robot("team", rules).await;
+    let team = api.service_account("team", rules).await;
     api.by(
         &team,
         "PATCH /zones/lab.example",
@@ -184,7 +184,7 @@ async fn a_team_does_not_get_the_name_that_the_os_of_another_machine_has() {
     let gpu = json!({"macs": ["52:54:00:00:00:01"]});
     api.put("/api/v1/machines/gpu_01", &gpu).await.expect(201);
     let rules = json!([{"verbs": ["read", "write"], "kinds": ["machines"], "names": ["gpu-*"]}]);
-    let team = api.robot("team", rules).await;
+    let team = api.service_account("team", rules).await;
     let own = json!({"macs": ["52:54:00:00:00:02"]});
     api.by(&team, "PUT /machines/gpu-01", own.clone())
         .await

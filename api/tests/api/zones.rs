@@ -85,11 +85,13 @@ async fn names_come_in_pages_with_their_sources_and_reasons() {
             200,
         ),
     ] {
-        let robot = api
-            .robot(name, json!([{"verbs": ["read"], "kinds": kinds}]))
+        let service_account = api
+            .service_account(name, json!([{"verbs": ["read"], "kinds": kinds}]))
             .await;
         let request = "GET /zones/lab.example/names";
-        api.by(&robot, request, Value::Null).await.expect(status);
+        api.by(&service_account, request, Value::Null)
+            .await
+            .expect(status);
     }
 }
 
@@ -159,7 +161,7 @@ async fn a_record_that_hides_a_machine_or_is_never_asked_for_gets_a_warning() {
 }
 
 #[tokio::test]
-async fn the_address_of_a_host_is_not_that_of_the_card_that_asked_last() {
+async fn the_address_of_a_host_is_not_that_of_the_nic_that_asked_last() {
     let api = site(json!([
         {"kind": "machine", "name": "web", "macs": [mac(50), mac(101), mac(100)]},
         {"kind": "reservation", "address": "10.77.0.50", "mac": mac(50), "name": "web-storage"},

@@ -1,4 +1,4 @@
-//! Who somebody is and what they may do: tokens, passwords, rights, and sign-on with a provider.
+//! Who somebody is and what they may do: tokens, passwords, permissions, and sign-on with a provider.
 
 use muster_model::access::Verb::{Admin, Read, Write};
 use muster_model::{Provider, journal};
@@ -21,7 +21,8 @@ endpoints! {
     /// Who sends this request, and with which rights.
     pub const WHOAMI: Endpoint<Account> = get("/whoami", Needs::Account);
     /// Whether a user may do something.
-    pub const CHECK_RIGHT: Endpoint<Decision, (), RightQuery> = get("/users/{name}/can", Owner(Read));
+    pub const CHECK_PERMISSION: Endpoint<Decision, (), PermissionQuery> =
+        get("/users/{name}/can", Owner(Read)).known_as("check_right");
     /// Set the password of a user.
     pub const SET_PASSWORD: Endpoint<Done, NewPassword> =
         put("/users/{name}/password", Owner(Write)).dry(Dry::Report).conditional();
@@ -53,7 +54,7 @@ endpoints! {
 
 queries! {
     /// What a user wants to do.
-    pub struct RightQuery {
+    pub struct PermissionQuery {
         /// A verb, as in the rules of a role.
         pub verb: String = "install",
         /// A kind, as in the rules of a role.
@@ -295,7 +296,8 @@ answers! {
         /// The user.
         pub user: String = "deploy",
         /// Whether it gets in by tokens only.
-        pub robot: bool,
+        #[serde(rename = "robot")]
+        pub service_account: bool,
         /// The roles of the user.
         pub roles: Vec<String> = ["operator"],
         /// Whether the sender may do everything.

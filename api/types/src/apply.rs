@@ -7,7 +7,7 @@ use schemars::{JsonSchema, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::endpoint::Needs::{Anywhere, Right};
+use crate::endpoint::Needs::{Anywhere, Permission};
 use crate::endpoint::{Dry, Endpoint, delete, get, post};
 use crate::schema;
 use crate::values::{Done, Page, REVISION};
@@ -25,12 +25,12 @@ endpoints! {
         post("/sets/{name}/apply", Anywhere(Write)).takes_bundle().dry(Dry::OwnAnswer).with_trial().refuses(&[412, 423]);
     /// Install or upgrade content that belongs together: all of it, or none.
     pub const INSTALL_CONTENT: Endpoint<ContentResult, ContentOrder> =
-        post("/apply/content", Right(Write, Objects(ObjectKind::Content))).dry(Dry::OwnAnswer).with_trial().refuses(&[412, 423]);
+        post("/apply/content", Permission(Write, Objects(ObjectKind::Content))).dry(Dry::OwnAnswer).with_trial().refuses(&[412, 423]);
     /// List the content that this node carries.
-    pub const LIST_BUILT_IN: Endpoint<Page<BuiltIn>> = get("/built-in", Right(Read, Objects(ObjectKind::Content)));
+    pub const LIST_BUILT_IN: Endpoint<Page<BuiltIn>> = get("/built-in", Permission(Read, Objects(ObjectKind::Content)));
     /// What the cluster lacks of built-in content and of all that it requires. Send the answer to `/apply/content`.
     pub const GET_BUILT_IN: Endpoint<ContentOrder> =
-        get("/built-in/{name}", Right(Write, Objects(ObjectKind::Content))).refuses(&[409]);
+        get("/built-in/{name}", Permission(Write, Objects(ObjectKind::Content))).refuses(&[409]);
     /// List the sets that were applied.
     pub const LIST_SETS: Endpoint<Page<SetSummary>> = get("/sets", Anywhere(Read));
     /// The objects of a set.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::access::{Arrival, TOKEN_ID};
-use crate::endpoint::Needs::{OfKind, Right};
+use crate::endpoint::Needs::{OfKind, Permission};
 use crate::endpoint::{Dry, Endpoint, get, post};
 use crate::objects::{ETAG, Item, is_kind};
 use crate::query::{Order, Paging};
@@ -19,9 +19,9 @@ const LOST: &str = "no node has the entries 1 to 2000";
 
 endpoints! {
     /// List entries of the audit record.
-    pub const LIST_AUDIT: Endpoint<AuditPage, (), AuditQuery> = get("/audit", Right(Read, Audit)).refuses(&[409]);
+    pub const LIST_AUDIT: Endpoint<AuditPage, (), AuditQuery> = get("/audit", Permission(Read, Audit)).refuses(&[409]);
     /// Check that the journal has no gap and no changed entry.
-    pub const VERIFY_AUDIT: Endpoint<Verification, (), VerifyQuery> = get("/audit/verify", Right(Read, Audit)).refuses(&[409]);
+    pub const VERIFY_AUDIT: Endpoint<Verification, (), VerifyQuery> = get("/audit/verify", Permission(Read, Audit)).refuses(&[409]);
     /// List the versions of the {one} with this key.
     pub const GET_HISTORY: Endpoint<History, (), Paging> =
         get("/history/{all}/{key}", OfKind(Read)).for_each(is_kind, "get_history_of_{one}").refuses(&[409]);

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::endpoint::Needs::{Anywhere, Right};
+use crate::endpoint::Needs::{Anywhere, Permission};
 use crate::endpoint::{Dry, Endpoint, get, post};
 use crate::machines::{Install, UUID};
 pub use crate::machines::{PoolState, PooledMachine};
@@ -19,16 +19,16 @@ use crate::writes::{CHECK_WARNING, IN_USE};
 endpoints! {
     /// Claim free machines of a pool: all that are asked for, or none. The same claim again gives the same machines.
     pub const CLAIM_MACHINES: Endpoint<Claim, NewClaim> =
-        post("/claims", Right(Verb::Claim, Scope::POOLS)).dry(Dry::OwnAnswer).with_trial().refuses(&[404]);
+        post("/claims", Permission(Verb::Claim, Scope::POOLS)).dry(Dry::OwnAnswer).with_trial().refuses(&[404]);
     /// Say that a claim with `creation` is stored by its program, so that no other creation takes it over.
     pub const FINISH_CLAIM: Endpoint<Done, FinishedClaim> =
-        post("/claims/finish", Right(Verb::Claim, Scope::POOLS)).dry(Dry::Report);
+        post("/claims/finish", Permission(Verb::Claim, Scope::POOLS)).dry(Dry::Report);
     /// Set when a claim expires. Needs `claim` on the pool, or `write` for those of others and beyond the pool's limit.
     pub const EXTEND_CLAIM: Endpoint<PooledMachinePage, ClaimExtension> =
         post("/claims/extend", Anywhere(Verb::Read)).dry(Dry::OwnAnswer).refuses(&[404]);
     /// Give the claims of a holder to another user, without erasing their machines. The claims get a new `id`.
     pub const TRANSFER_CLAIMS: Endpoint<PooledMachinePage, ClaimTransfer> =
-        post("/claims/transfer", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[404, 423]);
+        post("/claims/transfer", Permission(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[404, 423]);
     /// Install the machines of a claim again, with new inputs. This erases their OS disks, and no others. Needs `claim` on
     /// the pool, or `write` for the claims of others.
     pub const REBUILD_CLAIM: Endpoint<Claim, Rebuild> =
@@ -40,14 +40,14 @@ endpoints! {
         post("/claims/release", Anywhere(Verb::Read)).dry(Dry::OwnAnswer).refuses(&[404, 423]);
     /// Put machines into a pool, where they can be claimed at once. A pool that does not exist is created.
     pub const OFFER_MACHINES: Endpoint<PooledMachinePage, Offer> =
-        post("/pooled/offer", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).with_trial().refuses(&[404, 423]);
+        post("/pooled/offer", Permission(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).with_trial().refuses(&[404, 423]);
     /// Take machines that nobody holds out of their pools.
     pub const WITHDRAW_MACHINES: Endpoint<PooledMachinePage, Withdrawal> =
-        post("/pooled/withdraw", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[404]);
+        post("/pooled/withdraw", Permission(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[404]);
     /// The machines in pools. Those that you have held are listed until they are free again.
     pub const LIST_POOLED: Endpoint<PooledMachinePage, (), ClaimsQuery> = get("/pooled", Anywhere(Verb::Read));
     /// How many machines of each pool are free.
-    pub const LIST_POOL_USAGE: Endpoint<Page<PoolUsage>> = get("/pool-usage", Right(Verb::Read, Scope::POOLS));
+    pub const LIST_POOL_USAGE: Endpoint<Page<PoolUsage>> = get("/pool-usage", Permission(Verb::Read, Scope::POOLS));
 }
 
 queries! {

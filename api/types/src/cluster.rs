@@ -10,14 +10,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::endpoint::Media::{File, Text};
-use crate::endpoint::Needs::{self, Right};
+use crate::endpoint::Needs::{self, Permission};
 use crate::endpoint::{Endpoint, delete, get, post};
 use crate::objects::Stored;
 use crate::query::Paging;
 use crate::values::{Done, OpenFields, Page, REVISION, Raw, Time};
 
-const READ: Needs = Right(Read, Whole);
-const ADMIN: Needs = Right(Admin, Whole);
+const READ: Needs = Permission(Read, Whole);
+const ADMIN: Needs = Permission(Admin, Whole);
 
 /// An example.
 const CA_SHA256: &str = "6b1f0c2d9e8a47355a0e7c41d2b9f86307c5e1a4b3d2f0968e7a5c4b3d2e1f00";
@@ -69,7 +69,7 @@ endpoints! {
     /// Replace the keyring, encrypt all secrets with a new key, and delete the older keys. `force` goes on despite installs.
     pub const ROTATE_KEYS: Endpoint<Rotation> = post("/cluster/rotate-keys", ADMIN);
     /// A backup of the cluster. Its keys are encrypted with the passphrase in Muster-Passphrase.
-    pub const GET_BACKUP: Endpoint<Raw, (), BackupQuery> = get("/cluster/backup", Right(Secrets, Backups))
+    pub const GET_BACKUP: Endpoint<Raw, (), BackupQuery> = get("/cluster/backup", Permission(Secrets, Backups))
         .sends(File("application/x-tar")).headers(&["Muster-Passphrase"], &["Content-Disposition"]).refuses(&[422]);
     /// Problems of the site, with the facts behind them.
     pub const DIAGNOSE: Endpoint<Diagnosis, (), Probe> = get("/diagnosis", READ);
@@ -86,7 +86,7 @@ endpoints! {
     pub const GET_NODE_FACTS: Endpoint<NodeFacts, (), Probe> = get("/nodes/{key}/facts", READ).refuses(&[409, 504]);
     /// Metrics of a node, in the Prometheus text format.
     pub const GET_NODE_METRICS: Endpoint<Raw> =
-        get("/nodes/{key}/metrics", Right(Read, Metrics)).sends(Text("text/plain")).refuses(&[409, 504]);
+        get("/nodes/{key}/metrics", Permission(Read, Metrics)).sends(Text("text/plain")).refuses(&[409, 504]);
     /// The latest log lines of a node.
     pub const GET_NODE_LOG: Endpoint<NodeLog> = get("/nodes/{key}/log", READ).refuses(&[409, 504]);
     /// Make a node fail, for a drill.
@@ -246,7 +246,8 @@ answers! {
         /// The rooms that nodes have named.
         pub rooms?: Vec<Room>,
         /// The virtual IPs, if the site has any.
-        pub service_addresses?: Vec<ServiceAddress>,
+        #[serde(rename = "service_addresses")]
+        pub virtual_ips?: Vec<VirtualIp>,
         /// The URL of the web console on the node that answers.
         pub console_url?: Option<String> = "https://10.77.0.11:8092/",
         /// Slow disks and links, nodes that machines do not reach, and blocked addresses of reservations.
@@ -302,7 +303,8 @@ answers! {
 
     /// An address that one live node holds.
     #[derive(Eq)]
-    pub struct ServiceAddress {
+    #[serde(rename = "ServiceAddress")]
+    pub struct VirtualIp {
         /// The address with its prefix.
         pub address: String = "10.77.0.10/24",
         /// The node that holds it. Two hold it for a moment when it moves, and all hold a routed one.

@@ -9,14 +9,14 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::endpoint::Needs::Right;
+use crate::endpoint::Needs::Permission;
 use crate::endpoint::{Endpoint, post};
 use crate::values::{ADDRESS, ADDRESS6, MAC};
 
 endpoints! {
     /// Compare what another DHCP server has answered with what this cluster would answer. Subnets that are off count as
     /// on. Nothing is sent or written.
-    pub const COMPARE_DHCP: Endpoint<Comparison, Exchanges> = post("/dhcp/compare", Right(Read, Scope::Leases));
+    pub const COMPARE_DHCP: Endpoint<Comparison, Exchanges> = post("/dhcp/compare", Permission(Read, Scope::Leases));
 }
 
 /// Requests of clients, with the answers of another server.

@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::endpoint::Needs::{OfKind, Right};
+use crate::endpoint::Needs::{OfKind, Permission};
 use crate::endpoint::{Dry, Endpoint, delete, get, post};
 use crate::query::Paging;
 use crate::values::{ADDRESS, ADDRESS6, Done, MAC, Page, Time};
@@ -17,26 +17,26 @@ use crate::writes::Told;
 
 endpoints! {
     /// List the machines that have booted the discovery system, and that nobody has accepted.
-    pub const LIST_DISCOVERED: Endpoint<Page<Discovered>, (), Paging> = get("/discovered", Right(Read, Scope::MACHINES));
+    pub const LIST_DISCOVERED: Endpoint<Page<Discovered>, (), Paging> = get("/discovered", Permission(Read, Scope::MACHINES));
     /// Return a discovered machine, by its MAC, serial, address or suggested name.
-    pub const GET_DISCOVERED: Endpoint<Discovered> = get("/discovered/{key}", Right(Read, Scope::MACHINES));
+    pub const GET_DISCOVERED: Endpoint<Discovered> = get("/discovered/{key}", Permission(Read, Scope::MACHINES));
     /// Make a discovered machine a known one.
     pub const ACCEPT_DISCOVERED: Endpoint<Accepted, Acceptance> =
-        post("/discovered/{key}/accept", Right(Write, Scope::MACHINES)).dry(Dry::Report);
+        post("/discovered/{key}/accept", Permission(Write, Scope::MACHINES)).dry(Dry::Report);
     /// Let a discovered machine boot its disk from now on.
     pub const IGNORE_DISCOVERED: Endpoint<Done, crate::cluster::Nothing> =
-        post("/discovered/{key}/ignore", Right(Write, Scope::MACHINES)).dry(Dry::Report);
+        post("/discovered/{key}/ignore", Permission(Write, Scope::MACHINES)).dry(Dry::Report);
     /// Take a machine off the list. It comes back when it next reports.
-    pub const FORGET_DISCOVERED: Endpoint<Done> = delete("/discovered/{key}", Right(Write, Scope::MACHINES)).dry(Dry::Report);
+    pub const FORGET_DISCOVERED: Endpoint<Done> = delete("/discovered/{key}", Permission(Write, Scope::MACHINES)).dry(Dry::Report);
     /// Count the MACs and serials that machines once had, and by which discovery rules recognise them.
-    pub const COUNT_MARKS: Endpoint<MarkCounts> = get("/marks", Right(Admin, Scope::Cluster));
+    pub const COUNT_MARKS: Endpoint<MarkCounts> = get("/marks", Permission(Admin, Scope::Cluster));
     /// Forget up to 10,000 of the MACs and serials that machines once had. Discovery rules may then install such machines.
     pub const FORGET_MARKS: Endpoint<ForgottenMarks, MarksToForget> =
-        post("/marks/forget", Right(Admin, Scope::Cluster)).dry(Dry::OwnAnswer);
+        post("/marks/forget", Permission(Admin, Scope::Cluster)).dry(Dry::OwnAnswer);
     /// What a machine is made of, and what has changed.
     pub const GET_HARDWARE: Endpoint<Inventory> = get("/machines/{key}/hardware", OfKind(Read));
     /// Create and update machines from a sheet. If a row is wrong, nothing is written.
-    pub const IMPORT_MACHINES: Endpoint<Imported, Import> = post("/import/machines", Right(Write, Scope::MACHINES)).dry(Dry::OwnAnswer).with_trial();
+    pub const IMPORT_MACHINES: Endpoint<Imported, Import> = post("/import/machines", Permission(Write, Scope::MACHINES)).dry(Dry::OwnAnswer).with_trial();
 }
 
 /// What a discovered machine becomes.

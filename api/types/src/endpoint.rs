@@ -1,4 +1,4 @@
-//! How an endpoint is declared. The router, the check of rights, the OpenAPI document and the client all read the
+//! How an endpoint is declared. The router, the check of permissions, the OpenAPI document and the client all read the
 //! same declaration. [`crate::routes`] has the routes that follow from it.
 
 use std::borrow::Cow;
@@ -33,16 +33,16 @@ pub struct Endpoint<A, B = (), Q = ()> {
 pub enum Needs {
     /// No credentials.
     Nothing,
-    /// No right: the request is about the user's own account. For other accounts the handler asks.
+    /// No permission: the request is about the user's own account. For other accounts the handler asks.
     Account,
-    /// To be the user that the path names, or this right on some user.
+    /// To be the user that the path names, or this permission on some user.
     Owner(Verb),
-    /// This right on something of any kind.
+    /// This permission on something of any kind.
     Anywhere(Verb),
-    /// This right on something of the kind in the path.
+    /// This permission on something of the kind in the path.
     OfKind(Verb),
-    /// This right on something of this kind.
-    Right(Verb, Scope),
+    /// This permission on something of this kind.
+    Permission(Verb, Scope),
 }
 
 /// What a body is sent as.
@@ -77,7 +77,7 @@ pub enum Dry {
     Always,
 }
 
-/// The method, the path, the right and the rest of an endpoint.
+/// The method, the path, the permission and the rest of an endpoint.
 #[derive(Clone, Copy, Debug)]
 pub struct Declaration {
     /// The name of its constant.
@@ -146,6 +146,8 @@ impl Declaration {
     setters! {
         /// One route for each of these resources. In the id and the summary, `{one}` and `{all}` stand for its name.
         for_each(family: fn(Resource) -> bool, id: &'static str) => family = Some(family), id = id;
+        /// The id of its operation, if that is not the name of its constant.
+        known_as(id: &'static str) => id = id;
         at_root() => is_versioned = false;
         dry(dry: Dry) => dry = dry;
         conditional() => is_conditional = true;

@@ -5,13 +5,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::endpoint::Needs::Right;
+use crate::endpoint::Needs::Permission;
 use crate::endpoint::{Dry, Endpoint, post};
 use crate::jobs::JobAnswer;
 
 endpoints! {
     /// Run a command on machines, as a job that goes on when machines fail. It also needs the right to write tasks.
-    pub const EXEC_JOB: Endpoint<JobAnswer, NewCommand> = post("/exec", Right(Verb::Run, Scope::MACHINES)).dry(Dry::OwnAnswer).with_trial().takes_bundle().refuses(&[404]);
+    pub const EXEC_JOB: Endpoint<JobAnswer, NewCommand> = post("/exec", Permission(Verb::Run, Scope::MACHINES)).dry(Dry::OwnAnswer).with_trial().takes_bundle().refuses(&[404]);
 }
 
 /// A command, and where to run it.

@@ -44,7 +44,7 @@ pub const LOCKED: &str = "locked";
 /// What is added to a machine that was offered to a pool.
 pub const CLAIM: &str = "claim";
 
-/// The state of a machine that has a controller.
+/// The state of a machine that has a BMC.
 pub const POWER: &str = "power";
 
 /// What a machine is made of.

@@ -11,13 +11,13 @@ use serde_json::{Value, json};
 
 use crate::cluster::Nothing;
 use crate::endpoint::Media::File;
-use crate::endpoint::Needs::{OfKind, Right};
+use crate::endpoint::Needs::{OfKind, Permission};
 use crate::endpoint::{Dry, Endpoint, Needs, delete, get, post};
 use crate::plan::PlannedMachine;
 use crate::values::{DIGEST, Done, Page, REVISION, Raw, Time};
 
-const READS: Needs = Right(Verb::Read, Scope::MACHINES);
-const RUNS: Needs = Right(Verb::Run, Scope::MACHINES);
+const READS: Needs = Permission(Verb::Read, Scope::MACHINES);
+const RUNS: Needs = Permission(Verb::Run, Scope::MACHINES);
 
 endpoints! {
     /// Run a task or a workflow on machines. The answer comes when the job is committed. That of a dry run has the scripts.
@@ -32,7 +32,7 @@ endpoints! {
     pub const GET_JOB_LOG: Endpoint<JobLog, (), JobLogQuery> = get("/jobs/{key}/log", READS);
     /// A file that a script has sent back. It needs `secrets` on its machine, and on the delegate that has made it.
     pub const GET_JOB_FILE: Endpoint<Raw, (), JobFileQuery> =
-        get("/jobs/{key}/file", Right(Verb::Secrets, Scope::MACHINES)).sends(File("application/octet-stream"));
+        get("/jobs/{key}/file", Permission(Verb::Secrets, Scope::MACHINES)).sends(File("application/octet-stream"));
     /// Pause, resume or cancel a job, or retry, skip or approve steps of it.
     pub const STEER_JOB: Endpoint<JobAnswer, JobDecision> = post("/jobs/{key}/steer", RUNS).dry(Dry::OwnAnswer);
     /// Delete a job that has ended, with its logs and files.

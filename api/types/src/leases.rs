@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::dhcp::Dhcp6Answer;
 use crate::dhcp::DhcpNote;
-use crate::endpoint::Needs::{OfKind, Right};
+use crate::endpoint::Needs::{OfKind, Permission};
 use crate::endpoint::{Dry, Endpoint, delete, get, post};
 use crate::objects::{ETAG, Stored};
 use crate::query::Paging;
@@ -30,7 +30,7 @@ endpoints! {
     pub const GET_PAST_LEASE: Endpoint<PastAddress, (), When> = get("/leases/{key}/at", OfKind(Read)).refuses(&[409, 410]);
     /// Take over leases of another DHCP server. No client loses an address that Muster has given to it.
     pub const IMPORT_LEASES: Endpoint<LeaseImport, OldLeases> =
-        post("/import/leases", Right(Write, Scope::Leases)).dry(Dry::OwnAnswer);
+        post("/import/leases", Permission(Write, Scope::Leases)).dry(Dry::OwnAnswer);
 }
 
 /// Leases to import.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::bulk::{Bulk, BulkResult};
-use crate::endpoint::Needs::{OfKind, Right};
+use crate::endpoint::Needs::{OfKind, Permission};
 use crate::endpoint::{Dry, Endpoint, get, post};
 use crate::machines::UUID;
 pub use crate::plan::{PlannedEffect, PlannedMachine};
@@ -24,12 +24,12 @@ endpoints! {
         post("/bulk/machines/retire", OfKind(Verb::Write)).dry(Dry::OwnAnswer);
     /// The machines in maintenance, unless this condition asks for them. A client that acts on the matches one by one skips these.
     pub const LIST_SKIPPED_MACHINES: Endpoint<Page<PlannedMachine>, (), SkippedQuery> =
-        get("/skipped-machines", Right(Verb::Read, Scope::MACHINES));
+        get("/skipped-machines", Permission(Verb::Read, Scope::MACHINES));
     /// The deleted machines whose secrets are still kept. The answer has only the names of the secrets.
-    pub const LIST_DELETED_SECRETS: Endpoint<Page<DeletedSecrets>> = get("/deleted-secrets", Right(Verb::Read, Scope::MACHINES));
+    pub const LIST_DELETED_SECRETS: Endpoint<Page<DeletedSecrets>> = get("/deleted-secrets", Permission(Verb::Read, Scope::MACHINES));
     /// Delete the kept secrets of deleted machines for good. The answer lists them.
     pub const PURGE_DELETED_SECRETS: Endpoint<Page<DeletedSecrets>, SecretPurge> =
-        post("/deleted-secrets/purge", Right(Verb::Delete, Scope::MACHINES)).dry(Dry::OwnAnswer).refuses(&[404]);
+        post("/deleted-secrets/purge", Permission(Verb::Delete, Scope::MACHINES)).dry(Dry::OwnAnswer).refuses(&[404]);
 }
 
 /// A request to start or end maintenance.
@@ -154,7 +154,8 @@ answers! {
         /// Since when.
         pub since: Option<Time>,
         /// Whether the last install has chosen it for the OS.
-        pub system: bool = true,
+        #[serde(rename = "system")]
+        pub os: bool = true,
         /// Whether a storage layout keeps its data.
         pub kept: bool = false,
     }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::dhcp::Dhcp6Answer;
 use crate::dhcp::DhcpNote;
 use crate::endpoint::Media::Text;
-use crate::endpoint::Needs::{OfKind, Right};
+use crate::endpoint::Needs::{OfKind, Permission};
 use crate::endpoint::{Dry, Endpoint, delete, get, patch, post, put};
 use crate::values::{ADDRESS, ADDRESS6, DIGEST, Done, MAC, OpenFields, Page, REVISION, Raw, Time};
 use crate::writes::CHECK_WARNING;
@@ -44,18 +44,18 @@ endpoints! {
     /// The timeline of a machine: what nodes recorded of its latest boots.
     pub const GET_TIMELINE: Endpoint<Page<BootStep>> = get("/machines/{key}/timeline", OfKind(Read));
     /// The latest steps of all machines that are booting or have booted lately.
-    pub const LIST_BOOTS: Endpoint<Page<Boot>, (), BootsQuery> = get("/boots", Right(Read, Scope::MACHINES));
+    pub const LIST_BOOTS: Endpoint<Page<Boot>, (), BootsQuery> = get("/boots", Permission(Read, Scope::MACHINES));
     /// The MACs that have recently asked a live node to boot, and belong to no known or discovered machine. Newest first.
-    pub const LIST_UNKNOWN_MACHINES: Endpoint<Page<UnknownMachine>> = get("/unknown-machines", Right(Read, Scope::MACHINES));
+    pub const LIST_UNKNOWN_MACHINES: Endpoint<Page<UnknownMachine>> = get("/unknown-machines", Permission(Read, Scope::MACHINES));
     /// The params of a machine, each with its value and where that is set.
     pub const GET_MACHINE_PARAMS: Endpoint<Page<EffectiveParam>> = get("/machines/{key}/params", OfKind(Read));
     /// Machines with their addresses and all their params but the secure ones, for tools such as Ansible.
-    pub const LIST_HOSTS: Endpoint<Page<InventoryHost>, (), HostsQuery> = get("/hosts", Right(Read, Scope::MACHINES));
+    pub const LIST_HOSTS: Endpoint<Page<InventoryHost>, (), HostsQuery> = get("/hosts", Permission(Read, Scope::MACHINES));
     /// The values of a machine's secure params.
     pub const GET_MACHINE_SECRETS: Endpoint<Page<Secret>, (), SecretQuery> = get("/machines/{key}/secrets", OfKind(Secrets));
     /// The values of the secure params that a profile sets. Its name may have slashes, so the path ends with it.
     pub const GET_PROFILE_SECRETS: Endpoint<Page<Secret>, (), SecretQuery> =
-        get("/profile-secrets/{key}", Right(Secrets, Scope::Objects(muster_model::ObjectKind::Profile)));
+        get("/profile-secrets/{key}", Permission(Secrets, Scope::Objects(muster_model::ObjectKind::Profile)));
     /// Render a template for a machine.
     pub const RENDER_TEMPLATE: Endpoint<Raw, (), RenderQuery> =
         get("/machines/{key}/render", OfKind(Render)).sends(Text("text/plain")).refuses(&[422]);
@@ -64,7 +64,7 @@ endpoints! {
         post("/machines/{key}/render", OfKind(Render)).sends(Text("text/plain"));
     /// What a machine would boot now, and why.
     pub const EXPLAIN_BOOT: Endpoint<BootPlan, (), BootQuery> =
-        get("/boot/explain", Right(Read, Scope::MACHINES)).refuses(&[404]);
+        get("/boot/explain", Permission(Read, Scope::MACHINES)).refuses(&[404]);
 }
 
 queries! {

@@ -192,7 +192,8 @@ answers! {
     /// What the cluster adds to a user.
     pub struct OfUser {
         /// Whether it has no password, and gets in by tokens only.
-        pub robot?: Option<bool>,
+        #[serde(rename = "robot")]
+        pub service_account?: Option<bool>,
         /// Of a person from a provider: all roles that count, also those of its groups.
         pub effective_roles?: Option<Vec<String>> = ["operator"],
         /// Where each of them comes from.

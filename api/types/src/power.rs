@@ -1,4 +1,4 @@
-//! The controllers of machines, and orders to switch them.
+//! The BMCs of machines, and orders to switch them.
 
 use muster_model::access::{Scope, Verb};
 use muster_model::{
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::cluster::Nothing;
-use crate::endpoint::Needs::{OfKind, Right};
+use crate::endpoint::Needs::{OfKind, Permission};
 use crate::endpoint::{Dry, Endpoint, delete, get, post, put};
 use crate::values::{DIGEST, Done, REVISION, Time};
 
@@ -47,7 +47,7 @@ endpoints! {
     /// Ask the BMC of a machine which features it offers. This only reads, and can take a minute.
     pub const CHECK_BMC: Endpoint<BmcCheck> = get("/machines/{key}/bmc/check", OfKind(Verb::Firmware)).refuses(&[409]);
     /// Let a cluster that was restored switch machines and apply rules again.
-    pub const RESUME_CLUSTER: Endpoint<Done, Nothing> = post("/cluster/resume", Right(Verb::Admin, Scope::Cluster));
+    pub const RESUME_CLUSTER: Endpoint<Done, Nothing> = post("/cluster/resume", Permission(Verb::Admin, Scope::Cluster));
 }
 
 queries! {
@@ -180,7 +180,8 @@ answers! {
     /// One RAID volume.
     pub struct RaidVolume {
         /// The id of its controller.
-        pub controller: String = "RAID.SL.3-1",
+        #[serde(rename = "controller")]
+        pub raid_controller: String = "RAID.SL.3-1",
         /// Its name.
         pub name: String = "os",
         /// Its level.
@@ -198,9 +199,11 @@ answers! {
     /// One drive of a RAID controller.
     pub struct RaidDrive {
         /// The id of its controller.
-        pub controller: String = "RAID.SL.3-1",
+        #[serde(rename = "controller")]
+        pub raid_controller: String = "RAID.SL.3-1",
         /// The model of its controller.
-        pub controller_model: String = "PERC H755 Front",
+        #[serde(rename = "controller_model")]
+        pub raid_controller_model: String = "PERC H755 Front",
         /// Its id.
         pub id: String = "Disk.Bay.0",
         /// Its serial.

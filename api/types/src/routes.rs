@@ -100,7 +100,11 @@ impl Route {
     /// The id of its operation.
     pub fn id(&self) -> String {
         let prefix = if self.is_dry_run { "dry_run_" } else { "" };
-        let id = self.family.map_or(self.name, |_| self.id);
+        let id = if self.id.is_empty() {
+            self.name
+        } else {
+            self.id
+        };
         prefix.to_owned() + &filled(id, self.resource).to_lowercase()
     }
 
@@ -122,7 +126,7 @@ impl Route {
     pub fn needs(&self) -> Needs {
         match self.needs {
             Needs::OfKind(verb) => {
-                Needs::Right(verb, self.resource.map_or(Scope::Cluster, Resource::scope))
+                Needs::Permission(verb, self.resource.map_or(Scope::Cluster, Resource::scope))
             }
             needs => needs,
         }

@@ -4,7 +4,7 @@ use muster_model::access::{Scope, Verb};
 use schemars::json_schema;
 
 use crate::endpoint::Media::Text;
-use crate::endpoint::Needs::{Nothing, Right};
+use crate::endpoint::Needs::{Nothing, Permission};
 use crate::endpoint::{Endpoint, get};
 use crate::values::Raw;
 
@@ -15,7 +15,7 @@ endpoints! {
     pub const GET_READINESS: Endpoint<Health> = get("/readyz", Nothing).at_root().refuses(&[503]);
     /// Metrics of this node, for Prometheus.
     pub const GET_METRICS: Endpoint<Raw> =
-        get("/metrics", Right(Verb::Read, Scope::Metrics)).at_root().sends(Text("text/plain")).refuses(&[401, 403, 429, 503]);
+        get("/metrics", Permission(Verb::Read, Scope::Metrics)).at_root().sends(Text("text/plain")).refuses(&[401, 403, 429, 503]);
     /// The certificate of the cluster's authority.
     pub const GET_AUTHORITY: Endpoint<Raw> =
         get("/ca.pem", Nothing).at_root().sends(Text("application/x-pem-file")).refuses(&[503]);

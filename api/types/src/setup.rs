@@ -9,10 +9,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::endpoint::Needs::{self, Right};
+use crate::endpoint::Needs::{self, Permission};
 use crate::endpoint::{Endpoint, get, post};
 
-const WRITE_SUBNETS: Needs = Right(Write, Scope::Objects(ObjectKind::Subnet));
+const WRITE_SUBNETS: Needs = Permission(Write, Scope::Objects(ObjectKind::Subnet));
 
 endpoints! {
     /// The networks on which the answering node serves DHCP. It probes them for other DHCP servers, which takes four

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::endpoint::Needs::{self, Right};
+use crate::endpoint::Needs::{self, Permission};
 use crate::endpoint::{Endpoint, Media, delete, head, options, patch, post, put};
 use crate::objects::{ETAG, Item};
 use crate::values::{Done, OpenFields, Raw};
@@ -18,7 +18,7 @@ pub const TUS_VERSION: &str = "1.0.0";
 /// The content type for the bytes of an upload.
 pub const TUS_MEDIA_TYPE: &str = "application/offset+octet-stream";
 
-const WRITE: Needs = Right(Write, Objects(ObjectKind::Artifact));
+const WRITE: Needs = Permission(Write, Objects(ObjectKind::Artifact));
 const TUS: &[&str] = &["Tus-Resumable"];
 const PROGRESS: &[&str] = &["Tus-Resumable", "Upload-Offset", "Upload-Expires"];
 
@@ -88,8 +88,8 @@ pub struct UploadedIso {
     /// Its path.
     pub artifact: String,
     /// Take it for this OS, whatever it looks like.
-    #[serde(default)]
-    pub system: Option<String>,
+    #[serde(rename = "system", default)]
+    pub os: Option<String>,
 }
 
 answers! {

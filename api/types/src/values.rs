@@ -162,7 +162,7 @@ impl fmt::Display for Time {
     }
 }
 
-/// A JSON object whose fields depend on what it is about, or on the rights of its reader.
+/// A JSON object whose fields depend on what it is about, or on the permissions of its reader.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct OpenFields(pub Value);
 

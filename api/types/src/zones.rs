@@ -66,7 +66,8 @@ answers! {
         /// The server that has answered.
         pub server: String = "192.0.2.53:53",
         /// What the key may not do. Without a transfer, the names of that zone are neither listed nor counted.
-        pub missing_rights: Vec<MissingRight>,
+        #[serde(rename = "missing_rights")]
+        pub missing_permissions: Vec<MissingPermission>,
         /// How many names and PTR records can be adopted.
         pub adoptable: usize = 2,
         /// How many names and PTR records can be handed back.
@@ -78,13 +79,15 @@ answers! {
     }
 
     /// Something that the key of a zone may not do on the DNS server.
-    pub struct MissingRight {
+    #[serde(rename = "MissingRight")]
+    pub struct MissingPermission {
         /// The zone of the server.
         pub zone: String = "example.org",
         /// Whether that is a reverse zone. Names can then move, but without their PTR records.
         pub is_reverse: bool = false,
         /// `transfer`, or the type of the records that it may not change.
-        pub right: String = "TXT",
+        #[serde(rename = "right")]
+        pub permission: String = "TXT",
     }
 
     /// A name or an address on the DNS server.

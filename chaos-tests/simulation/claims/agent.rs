@@ -18,7 +18,7 @@ use crate::world::Life;
 pub async fn serve(claims: Arc<Claims>, machine: Uuid) {
     let is_enrolled = |state: &State| {
         let agents = state.agents_of(machine);
-        agents.is_some_and(|it| it.system.is_some())
+        agents.is_some_and(|it| it.os.is_some())
     };
     loop {
         sleep(claims.chance.millis(20..400)).await;

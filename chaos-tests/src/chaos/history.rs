@@ -23,7 +23,7 @@ pub enum HistoryRecord {
     Switch(Switch),
     /// An injected fault.
     Fault(InjectedFault),
-    /// How long the service address did not answer during the last fault.
+    /// How long the virtual IP did not answer during the last fault.
     Gaps(Gaps),
     /// A node was asked whether it is ready.
     Readiness(Readiness),
@@ -159,7 +159,7 @@ pub struct Switch {
     pub status: Option<u16>,
     /// How the order has ended, if the cluster has it.
     pub phase: Option<String>,
-    /// What the controller did.
+    /// What the BMC did.
     pub done: Vec<String>,
 }
 

@@ -35,7 +35,7 @@ use serde_json::Value;
 use crate::checks::invariant;
 use crate::clients::one_address::OneAddress;
 use crate::lab::node::binary;
-use crate::lab::{run as run_command, service_address};
+use crate::lab::{run as run_command, virtual_ip};
 use boots::Boots;
 use check::{ChaosRule, Last, Parts, Violation};
 use history::{History, HistoryRecord};
@@ -67,8 +67,8 @@ pub struct ChaosOptions {
     pub steps: Vec<ChaosStep>,
     /// The other binary, to which nodes are upgraded and from which they are rolled back.
     pub other: Option<PathBuf>,
-    /// Whether the site has a service address, and clients that know only that.
-    pub service_address: bool,
+    /// Whether the site has a virtual IP, and clients that know only that.
+    pub virtual_ip: bool,
     /// Where the report goes, and after a violation the plan, history and logs.
     pub report: PathBuf,
 }
@@ -123,12 +123,12 @@ fn work(site: &mut ChaosSite, options: &ChaosOptions, history: &History) -> Resu
     let (steps, seed) = (&options.steps, options.seed);
     let endpoints = site.endpoints.clone();
     let lab = site.cluster.lab().clone();
-    if options.service_address {
-        service_address::set(&site.cluster)?;
+    if options.virtual_ip {
+        virtual_ip::set(&site.cluster)?;
     }
     let boots = Boots::install(&site.cluster, history, leases::SUBNET)?;
     let one_address = options
-        .service_address
+        .virtual_ip
         .then(|| OneAddress::new(&site.cluster))
         .transpose()?;
     let objects = Objects::new(&endpoints, history);
@@ -136,7 +136,7 @@ fn work(site: &mut ChaosSite, options: &ChaosOptions, history: &History) -> Resu
         .map(|number| Leases::new(&lab, &endpoints, history, number, number >= SEGMENTS))
         .collect::<Result<Vec<_>>>()?;
     let length = steps.iter().map(|step| step.rest + step.lasts).sum();
-    // The other binary may be one that knows no controllers.
+    // The other binary may be one that knows no BMCs.
     let switches = options
         .other
         .is_none()

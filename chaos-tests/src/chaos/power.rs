@@ -1,4 +1,4 @@
-//! A client that orders cycles and resets. Each machine gets one order, so all that its controller did is of that order.
+//! A client that orders cycles and resets. Each machine gets one order, so all that its BMC did is of that order.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -9,21 +9,21 @@ use serde_json::Value;
 use super::endpoints::Endpoints;
 use super::history::{History, HistoryRecord, Switch};
 use super::site::TIMEOUT;
+use crate::lab::bmcs::{Health, LabBmcs};
 use crate::lab::cluster::LabCluster;
-use crate::lab::controllers::{Controllers, Health};
 use crate::lab::socket::SocketCall;
 use crate::lab::wait_until;
 
 /// The time between two orders, and the most orders of a run.
 const PACE: (Duration, usize) = (Duration::from_secs(1), 1000);
-/// How long a controller takes for each request, so that faults meet orders on their way.
+/// How long a BMC takes for each request, so that faults meet orders on their way.
 const SLOW: Duration = Duration::from_millis(400);
 /// How long the client waits for the answer to an order.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// The machines, which are on.
 pub struct Switches {
-    controllers: Controllers,
+    bmcs: LabBmcs,
     count: usize,
     pause: Duration,
 }
@@ -32,14 +32,14 @@ impl Switches {
     /// Creates enough machines for a run of this length.
     pub fn install(cluster: &LabCluster, length: Duration) -> Result<Self> {
         let count = (length.div_duration_f64(PACE.0) as usize).clamp(1, PACE.1);
-        let controllers = Controllers::start(cluster.lab(), count)?;
+        let bmcs = LabBmcs::start(cluster.lab(), count)?;
         for number in 0..count {
-            let mut controller = controllers.get(number);
-            (controller.is_on, controller.health) = (true, Health::Slow(SLOW));
+            let mut bmc = bmcs.get(number);
+            (bmc.is_on, bmc.health) = (true, Health::Slow(SLOW));
         }
-        cluster.apply(&controllers.machines())?;
+        cluster.apply(&bmcs.machines())?;
         Ok(Self {
-            controllers,
+            bmcs,
             count,
             pause: length.div_f64(count as f64),
         })
@@ -72,7 +72,7 @@ impl Switches {
         numbers.map(order).collect()
     }
 
-    /// Waits until the orders have ended, and records them with what their controllers did.
+    /// Waits until the orders have ended, and records them with what their BMCs did.
     pub fn record(
         &self,
         cluster: &LabCluster,
@@ -96,7 +96,7 @@ impl Switches {
                     .and_then(|it| it["order"]["phase"].as_str())
                     .map(str::to_owned),
                 done: self
-                    .controllers
+                    .bmcs
                     .get(number)
                     .done
                     .iter()

@@ -1,4 +1,4 @@
-//! Records how far a system is tested. `make proof` makes the table in `docs/start/support-matrix.md` from this.
+//! Records how far an OS is tested. `make proof` makes the table in `docs/start/support-matrix.md` from this.
 
 use std::fs::{self, File};
 use std::io::Write as _;
@@ -12,14 +12,14 @@ use crate::project;
 /// What an emulated machine did. The lower degrees need no machine, and `node/tests/content` finds them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Degree {
-    /// The real system booted, took its answers and reported.
+    /// The real OS booted, took its answers and reported.
     Started,
     /// The machine restarted from the disk that was written, and was reached.
     Installed,
 }
 
 /// Records a proof on a machine with this firmware, and returns its line. Call it after the last assertion of a test.
-pub fn record(system: &str, firmware: Firmware, degree: Degree) -> Result<String> {
+pub fn record(os: &str, firmware: Firmware, degree: Degree) -> Result<String> {
     let arch = match firmware {
         Firmware::Arm64 => Arch::Arm64,
         _ => Arch::X86_64,
@@ -28,7 +28,7 @@ pub fn record(system: &str, firmware: Firmware, degree: Degree) -> Result<String
         Degree::Started => "started",
         Degree::Installed => "installed",
     };
-    let line = format!("{system} {arch} {} {degree}", firmware.boot_method());
+    let line = format!("{os} {arch} {} {degree}", firmware.boot_method());
     // The file has the records until `make proof` takes them.
     let path = project::file("target/proof.txt");
     fs::create_dir_all(project::file("target"))

@@ -38,7 +38,7 @@ const DATAGRAMS: [SockFilter; 7] = [
     SockFilter::new(0x06, 0, 0, 0),
 ];
 
-/// A promiscuous packet socket on one network card.
+/// A promiscuous packet socket on one NIC.
 #[derive(Debug)]
 pub struct PacketSocket {
     socket: Socket,
@@ -60,12 +60,12 @@ pub struct Datagram {
 }
 
 impl PacketSocket {
-    /// Opens the card of a host, which needs no address.
+    /// Opens the NIC of a host, which needs no address.
     pub fn open(host: &LabHost) -> Result<Self> {
         host.inside(|| Self::on("eth0"))
     }
 
-    /// Opens a card of this host. It is promiscuous until this is dropped.
+    /// Opens a NIC of this host. It is promiscuous until this is dropped.
     pub fn on(interface: &str) -> Result<Self> {
         let all = u16::try_from(libc::ETH_P_ALL)?.to_be();
         let protocol = Protocol::from(i32::from(all));

@@ -1,4 +1,4 @@
-//! A client with one URL and a relay with one helper address. Both know only the service address.
+//! A client with one URL and a relay with one helper address. Both know only the virtual IP.
 
 use std::fmt::{self, Display};
 use std::net::Ipv4Addr;
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::dhcp::{LabDhcpClient, Port};
 use super::fleet;
 use crate::lab::cluster::LabCluster;
-use crate::lab::service_address::ADDRESS;
+use crate::lab::virtual_ip::ADDRESS;
 use crate::lab::{LabHost, wait_until};
 
 /// The time between two requests, and how long the relay waits for an answer.

@@ -6,13 +6,13 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::cluster::LabCluster;
-use super::{LabHost, service_address, wait_until};
+use super::{LabHost, virtual_ip, wait_until};
 
 /// The prefix of the lab's link.
 pub const NETWORK: &str = "2001:db8:77::/64";
 
 /// A virtual IP on that link.
-pub const VIRTUAL_IP: Ipv6Addr = twin_of(service_address::ADDRESS);
+pub const VIRTUAL_IP: Ipv6Addr = twin_of(virtual_ip::ADDRESS);
 
 /// The lab's link. Its switch sends no router advertisements, so the nodes do.
 pub const SUBNET: &str = "\
@@ -58,7 +58,7 @@ pub fn serve(cluster: &LabCluster, more: &str) -> Result<()> {
 
 /// Waits until exactly one host has [`VIRTUAL_IP`], and returns the index of its node.
 pub fn holder(cluster: &LabCluster) -> Result<usize> {
-    service_address::holder_of(cluster, VIRTUAL_IP.into())
+    virtual_ip::holder_of(cluster, VIRTUAL_IP.into())
 }
 
 /// Waits until an interface can send from its link-local address.

@@ -36,7 +36,7 @@ pub struct KubernetesMachine {
     mac: String,
     /// The lab must last as long as the machine, whose files are in its folder.
     lab: Lab,
-    /// The folder of `container-lab.sh`, if it boots that in place of the system for Kubernetes.
+    /// The folder of `container-lab.sh`, if it boots that in place of the OS for Kubernetes.
     container_lab: Option<PathBuf>,
 }
 

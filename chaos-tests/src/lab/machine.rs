@@ -19,7 +19,7 @@ use crate::lab::{Lab, wait_until};
 /// The firmware of a machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Firmware {
-    /// SeaBIOS and the network card's iPXE ROM.
+    /// SeaBIOS and the NIC's iPXE ROM.
     Bios,
     /// OVMF with its own PXE client.
     Uefi,
@@ -141,7 +141,7 @@ const NO_IPV6: [&str; 4] = [
     "name=opt/org.tianocore/IPv6HTTPSupport,string=n",
 ];
 
-/// The network card that hypervisors offer, which OVMF drives by itself.
+/// The NIC that hypervisors offer, which OVMF drives by itself.
 pub const VIRTIO: &str = "virtio-net-pci";
 
 /// How long firmware may take to come to its boot order, emulated on a busy host.
@@ -179,26 +179,26 @@ enum Escape {
 }
 
 impl Machine {
-    /// Switches a machine on; its only boot device is a network card with this MAC.
+    /// Switches a machine on; its only boot device is a NIC with this MAC.
     pub fn boot(lab: &Lab, firmware: Firmware, mac: &str) -> Result<Self> {
         Self::start(lab, firmware, mac, &[])
     }
 
     /// As [`Machine::boot`], with further arguments to QEMU, such as a disk.
     pub fn start(lab: &Lab, firmware: Firmware, mac: &str, arguments: &[&str]) -> Result<Self> {
-        Self::with_card(lab, firmware, mac, VIRTIO, arguments)
+        Self::with_nic(lab, firmware, mac, VIRTIO, arguments)
     }
 
-    /// As [`Machine::start`], with another network card than that of virtual machines.
-    pub fn with_card(
+    /// As [`Machine::start`], with another NIC than that of virtual machines.
+    pub fn with_nic(
         lab: &Lab,
         firmware: Firmware,
         mac: &str,
-        card: &str,
+        nic: &str,
         arguments: &[&str],
     ) -> Result<Self> {
         let tap = lab.tap()?;
-        let mut device = format!("{card},netdev=net,mac={mac},bootindex=1");
+        let mut device = format!("{nic},netdev=net,mac={mac},bootindex=1");
         let (emulator, board) = firmware.board();
         let mut qemu = lab.on_switch(emulator);
         qemu.args(board);
@@ -225,8 +225,8 @@ impl Machine {
                 _ => fresh,
             };
             fs::copy(&from, &variables).with_context(|| format!("copying {}", from.display()))?;
-            // Without a ROM on the card it is OVMF's own driver that boots.
-            if card == VIRTIO {
+            // Without a ROM on the NIC it is OVMF's own driver that boots.
+            if nic == VIRTIO {
                 device.push_str(",romfile=");
             }
             for (file, readonly) in [(code, "on"), (variables, "off")] {

@@ -3,11 +3,11 @@
 //! The namespaces of a lab have names that start with `muster-PID-N-`, so labs run side by side and never touch the
 //! host's network. A separate process removes each lab when it is dropped or its test is killed.
 
+pub mod bmcs;
 pub mod cluster;
 pub mod collector;
 pub mod container;
 pub mod content;
-pub mod controllers;
 pub mod daemon;
 pub mod dns_server;
 pub mod install_site;
@@ -20,9 +20,9 @@ pub mod node;
 pub mod payload;
 pub mod prometheus;
 pub mod server;
-pub mod service_address;
 pub mod socket;
 pub mod uplink;
+pub mod virtual_ip;
 
 use std::ffi::OsStr;
 use std::fs::{self, File};

@@ -1,4 +1,4 @@
-//! An emulated machine in a rack: its controller switches it, it starts again after a reboot, and its switch speaks LLDP.
+//! An emulated machine in a rack: its BMC switches it, it starts again after a reboot, and its switch speaks LLDP.
 
 use std::time::{Duration, Instant};
 
@@ -15,12 +15,12 @@ pub const PORT: &str = "Ethernet7";
 /// Real switches take 30 s.
 const LLDP_EVERY: Duration = Duration::from_secs(1);
 
-/// A server with BIOS, which is off at first. It follows its controller while somebody waits for it.
+/// A server with BIOS, which is off at first. It follows its BMC while somebody waits for it.
 pub struct LabServer<'a> {
     lab: &'a Lab,
     mac: &'a str,
     arguments: Vec<String>,
-    /// What its controller has done so far, in order.
+    /// What its BMC has done so far, in order.
     done: Box<dyn Fn() -> Vec<&'static str> + 'a>,
     followed: usize,
     machine: Option<Machine>,
@@ -28,7 +28,7 @@ pub struct LabServer<'a> {
 }
 
 impl<'a> LabServer<'a> {
-    /// `arguments` are for QEMU. `done` says what the controller has done so far: `on`, `off`, `reset` and `pxe`.
+    /// `arguments` are for QEMU. `done` says what the BMC has done so far: `on`, `off`, `reset` and `pxe`.
     pub fn new(
         lab: &'a Lab,
         mac: &'a str,
@@ -46,8 +46,8 @@ impl<'a> LabServer<'a> {
         }
     }
 
-    /// Runs until its controller has done just this, since the beginning.
-    pub fn wait_for_controller(&mut self, done: &[&str], timeout: Duration) -> Result<()> {
+    /// Runs until its BMC has done just this, since the beginning.
+    pub fn wait_for_bmc(&mut self, done: &[&str], timeout: Duration) -> Result<()> {
         let waited = self.run_until(&format!("{done:?}"), timeout, |it| {
             it.followed == done.len() && (it.done)() == done
         });

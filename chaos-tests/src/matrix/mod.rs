@@ -22,7 +22,7 @@ use crate::clients::ethernet;
 use crate::faults::network::{self, NetworkFault};
 use crate::lab::cluster::LabCluster;
 use crate::lab::machine::{Firmware, Machine};
-use crate::lab::{content, service_address, wait_until};
+use crate::lab::{content, virtual_ip, wait_until};
 pub use mode::Mode;
 use traffic::{Sniffer, Traffic};
 
@@ -34,7 +34,7 @@ const MAC: &str = "52:54:00:00:00:50";
 
 /// Download rates in Mbit/s. They are low enough to interrupt the transfer of a loader and of a kernel.
 const SLOW_LOADER: u32 = 1;
-const SLOW_SYSTEM: u32 = 20;
+const SLOW_OS: u32 = 20;
 
 /// A transfer counts as "in the middle" after this number of bytes.
 const MIDDLE_OF_LOADER: usize = 30_000;
@@ -90,8 +90,9 @@ pub struct MatrixCase {
     pub moment: Moment,
     /// How the node fails.
     pub blow: MatrixFailure,
-    /// Whether the site has a service address. The firmware then gets no second try.
-    pub service_address: bool,
+    /// Whether the site has a virtual IP. The firmware then gets no second try.
+    #[serde(rename = "service_address")]
+    pub virtual_ip: bool,
 }
 
 /// The result of a boot, in seconds.
@@ -131,7 +132,7 @@ impl Moment {
 
     fn link(self) -> u32 {
         match self {
-            Self::Initrd | Self::Kernel => SLOW_SYSTEM,
+            Self::Initrd | Self::Kernel => SLOW_OS,
             Self::Loader => SLOW_LOADER,
             _ => 1000,
         }
@@ -179,7 +180,7 @@ impl MatrixFailure {
 impl MatrixCase {
     /// Whether the firmware has no way to go on: UEFI never resumes a download by HTTP, and gets no second try.
     fn may_be_lost(self) -> bool {
-        self.service_address
+        self.virtual_ip
             && self.moment == Moment::Loader
             && matches!(self.mode, Mode::UefiHttp | Mode::UefiHttpCurrent)
     }
@@ -292,8 +293,8 @@ fn machine(mode: Mode) -> String {
 /// Boots one case; the cluster has recovered at the end.
 pub fn boot(cluster: &LabCluster, case: MatrixCase, timeout: Duration) -> Result<MatrixOutcome> {
     cluster.apply(&machine(case.mode))?;
-    match case.service_address {
-        true => lead_by(cluster, service_address::set(cluster)?)?,
+    match case.virtual_ip {
+        true => lead_by(cluster, virtual_ip::set(cluster)?)?,
         false => lead_by(cluster, first_to_answer(cluster)?)?,
     }
     let (mut machine, sniffer) = switch_on(cluster, case)?;
@@ -321,12 +322,12 @@ pub fn boot(cluster: &LabCluster, case: MatrixCase, timeout: Duration) -> Result
 
 /// Starts the machine of a case, and listens to its port.
 pub fn switch_on(cluster: &LabCluster, case: MatrixCase) -> Result<(Machine, Sniffer)> {
-    let machine = Machine::with_card(
+    let machine = Machine::with_nic(
         cluster.lab(),
-        case.mode.firmware(!case.service_address),
+        case.mode.firmware(!case.virtual_ip),
         MAC,
-        &case.mode.card()?,
-        case.mode.arguments(!case.service_address),
+        &case.mode.nic()?,
+        case.mode.arguments(!case.virtual_ip),
     )?;
     let sniffer = Sniffer::new(machine.listen()?);
     machine.slow_link(case.moment.link())?;
@@ -424,7 +425,7 @@ fn boot_with_failure(
     let has_retried =
         case.mode.firmware(false) == Firmware::Uefi && machine.seen("Start HTTP Boot").is_some();
     ensure!(
-        !(case.service_address && has_retried),
+        !(case.virtual_ip && has_retried),
         "a second boot entry was needed\n{}",
         machine.tail()
     );
@@ -461,10 +462,8 @@ pub fn inject(
     })
     .with_context(|| machine.serial())?;
     // Until the machine has its script, the holder is the node whose death hurts most.
-    let node = match victim == service_address::ADDRESS
-        || (case.service_address && moment < Moment::Script)
-    {
-        true => service_address::holder(cluster)?,
+    let node = match victim == virtual_ip::ADDRESS || (case.virtual_ip && moment < Moment::Script) {
+        true => virtual_ip::holder(cluster)?,
         false => cluster
             .node_at(victim)
             .with_context(|| format!("{victim} is no node"))?,

@@ -73,7 +73,7 @@ pub struct Loader {
 }
 
 impl Mode {
-    /// The modes that come up within minutes without a service address. Until they have their configuration, pxelinux
+    /// The modes that come up within minutes without a virtual IP. Until they have their configuration, pxelinux
     /// and the signed GRUB ask only one server.
     pub const QUICK: [Self; 10] = [
         Self::BiosIpxe,
@@ -123,8 +123,8 @@ impl Mode {
         }
     }
 
-    /// Its network card, for QEMU.
-    pub fn card(self) -> Result<String> {
+    /// Its NIC, for QEMU.
+    pub fn nic(self) -> Result<String> {
         Ok(match self {
             Self::BiosIpxeCurrent => {
                 let rom = payload::ipxe_dir()?.join("virtio.rom");

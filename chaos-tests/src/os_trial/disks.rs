@@ -21,10 +21,10 @@ use crate::lab::run;
 /// The first disk of the machine. Nothing names it, so nothing may write to it.
 const SPARE: &str = "spare";
 /// The disk for the OS, if there is no layout.
-const SYSTEM: &str = "system";
+const OS_DISK: &str = "system";
 
 /// What a disk of the OS has beyond the least that its layout needs. The files are sparse.
-const SYSTEM_ROOM_MIB: i64 = 24 * 1024;
+const OS_ROOM_MIB: i64 = 24 * 1024;
 const DATA_ROOM_MIB: i64 = 1024;
 /// The headers of RAID and LUKS take up to this much of a volume.
 const HEADERS_MIB: i64 = 320;
@@ -70,17 +70,17 @@ impl TrialDisks {
             .map(|file| read_layout(site, file))
             .transpose()?;
         let disks = match &layout {
-            None => vec![(SYSTEM.to_owned(), SYSTEM_ROOM_MIB)],
+            None => vec![(OS_DISK.to_owned(), OS_ROOM_MIB)],
             Some((_, plan)) => {
                 let mut groups: Vec<&GroupPlan> = plan.groups.iter().collect();
-                groups.sort_by_key(|group| !group.is_system);
+                groups.sort_by_key(|group| !group.is_for_os);
                 let sized = |group| serials(group).map(move |serial| (serial, disk_mib(group)));
                 groups.into_iter().flat_map(sized).collect()
             }
         };
         let folder = site.file("disks");
         fs::create_dir(&folder)?;
-        for (serial, size_mib) in disks.iter().chain([&(SPARE.to_owned(), SYSTEM_ROOM_MIB)]) {
+        for (serial, size_mib) in disks.iter().chain([&(SPARE.to_owned(), OS_ROOM_MIB)]) {
             File::create(folder.join(serial))
                 .and_then(|file| file.set_len(size_mib.unsigned_abs() << 20))
                 .with_context(|| {
@@ -107,7 +107,7 @@ impl TrialDisks {
     pub fn param(&self) -> (&'static str, Value) {
         match &self.layout {
             Some((value, _)) => (INSTALL_STORAGE, value.clone()),
-            None => ("install-disk", json!({"serial": SYSTEM})),
+            None => ("install-disk", json!({"serial": OS_DISK})),
         }
     }
 
@@ -153,7 +153,7 @@ impl TrialDisks {
             "the install has written to the spare disk, which nothing names"
         );
         if self.layout.is_none() {
-            let found = volumes_on(SYSTEM, shell)?;
+            let found = volumes_on(OS_DISK, shell)?;
             // Fedora CoreOS has an overlay at `/`.
             let has_root = found
                 .iter()
@@ -212,7 +212,7 @@ fn read_layout(site: &InstallSite, file: &Path) -> Result<(Value, StoragePlan)> 
 
     // The group with `/` may leave its disks to `install-disk`. It gets as few as its RAID level allows.
     let plan_with = |count: usize| {
-        let selectors = (0..count).map(|number| json!({"serial": format!("{SYSTEM}{number}")}));
+        let selectors = (0..count).map(|number| json!({"serial": format!("{OS_DISK}{number}")}));
         layout.plan(Some(&selectors.collect()))
     };
     let plan = (1..=ARRAY_DISKS_LEAST).find_map(|count| plan_with(count).ok());
@@ -233,8 +233,8 @@ fn serials(group: &GroupPlan) -> impl Iterator<Item = String> {
 
 fn disk_mib(group: &GroupPlan) -> i64 {
     group.least_mib
-        + if group.is_system {
-            SYSTEM_ROOM_MIB
+        + if group.is_for_os {
+            OS_ROOM_MIB
         } else {
             DATA_ROOM_MIB
         }

@@ -107,8 +107,8 @@ impl OsTrial {
         }
         say(&format!("muster {}", command.join(" ")));
         let added: Value = site.cluster.cli(&command)?.json()?;
-        if let Some(system) = added["system"].as_str().filter(|_| self.iso.is_some()) {
-            say(&format!("these are the install media of {system}"));
+        if let Some(os) = added["system"].as_str().filter(|_| self.iso.is_some()) {
+            say(&format!("these are the install media of {os}"));
         }
         Ok(())
     }

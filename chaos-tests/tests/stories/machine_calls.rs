@@ -1,4 +1,4 @@
-//! The requests that the systems of simulated servers send to nodes.
+//! The requests that the OSes of simulated servers send to nodes.
 
 use std::net::Ipv4Addr;
 use std::time::Duration;

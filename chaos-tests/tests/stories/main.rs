@@ -36,10 +36,10 @@ mod package;
 mod power;
 mod routed_network;
 mod rpm;
-mod service_address;
 mod site;
 mod terraform;
 mod upgrade;
+mod virtual_ip;
 
 use std::path::PathBuf;
 use std::process::Command;

@@ -9,7 +9,7 @@ use anyhow::{Result, anyhow};
 use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::clients::ethernet::Mac;
 use muster_chaos::clients::fleet::machine::{Content, Machine, Model};
-use muster_chaos::clients::fleet::progress::{Journal, System};
+use muster_chaos::clients::fleet::progress::{Journal, Os};
 use muster_chaos::clients::fleet::segment::Segment;
 use muster_chaos::clients::tls::{Credentials, TlsTarget};
 use muster_chaos::lab::LabHost;
@@ -33,7 +33,7 @@ conflict_detection: 'off'
 discovery: true
 ";
 
-/// The installer refuses a system to which nobody can log in.
+/// The installer refuses an OS to which nobody can log in.
 const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPnUhf33KMxPkoWPKNpIU0Zp1deg/fHn9IEpRwxeBP4B site@example.org";
 
 const AGENT_PORT: u16 = 8092;
@@ -41,7 +41,7 @@ const AGENT_PORT: u16 = 8092;
 /// How many servers boot at a time. Each needs a thread for it.
 const BOOTS_MAX: usize = 32;
 
-/// After this time a boot that has not reached a system fails.
+/// After this time a boot that has not reached an OS fails.
 const BOOT: Duration = Duration::from_secs(60);
 
 pub struct RoutedNetwork {
@@ -93,15 +93,15 @@ impl RoutedNetwork {
         Ok(Arc::new(network))
     }
 
-    fn import_medium(&self, cluster: &LabCluster, system: &str, file: &str) -> Result<()> {
-        let folder = cluster.lab().dir().join(format!("medium-{system}"));
+    fn import_medium(&self, cluster: &LabCluster, os: &str, file: &str) -> Result<()> {
+        let folder = cluster.lab().dir().join(format!("medium-{os}"));
         fs::create_dir_all(&folder)?;
         fs::write(folder.join("vmlinuz"), &self.content.kernel)?;
         fs::write(folder.join("initrd.img"), &self.content.initrd)?;
         fs::write(folder.join("about.txt"), "version: lab\n")?;
         fs::write(folder.join(file), "made up")?;
         let folder = folder.display().to_string();
-        let import = ["media", "import", &folder, "--as", system];
+        let import = ["media", "import", &folder, "--as", os];
         cluster.cli(&import)?.ok().map(drop)
     }
 
@@ -123,7 +123,7 @@ impl RoutedNetwork {
     }
 
     /// Boots a server once. None if it boots its disk.
-    pub async fn boot(self: &Arc<Self>, mac: Mac) -> Result<Option<System>> {
+    pub async fn boot(self: &Arc<Self>, mac: Mac) -> Result<Option<Os>> {
         let network = Arc::clone(self);
         let boot = move || {
             let machine = Machine {

@@ -1,6 +1,6 @@
 //! Reads what a machine is made of from the files of Linux, below a root.
 
-mod controller;
+mod bmc;
 mod disks;
 #[cfg(test)]
 mod tests;
@@ -10,7 +10,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use muster_agent_protocol::serials::real_serial;
-use muster_agent_protocol::{Hardware, MemoryModule, NetworkCard};
+use muster_agent_protocol::{Hardware, MemoryModule, Nic};
 
 /// The variable of UEFI that says whether Secure Boot is on. Four bytes of attributes come before its value.
 const SECURE_BOOT: &str =
@@ -113,7 +113,7 @@ pub fn read(root: &Path) -> Hardware {
         .map(|it| it.size_mb)
         .sum::<u64>()
         .max(seen_mb);
-    let (bmc_address, bmc_mac) = controller::read(root).unwrap_or_default();
+    let (bmc_address, bmc_mac) = bmc::read(root).unwrap_or_default();
     let mut hardware = Hardware {
         vendor: first([dmi("sys_vendor"), tree_vendor(root)]),
         model: first([dmi("product_name"), tree("model")]),
@@ -153,18 +153,18 @@ pub fn read(root: &Path) -> Hardware {
 
 /// Reads again what can come late: links and disks.
 pub fn refresh(root: &Path, hardware: &mut Hardware) {
-    let cards = entries(root.join("sys/class/net"))
+    let nics = entries(root.join("sys/class/net"))
         .into_iter()
         .filter(|it| it.join("device").exists());
-    hardware.cards = Vec::from_iter(cards.map(|card| {
-        NetworkCard {
-            name: name(&card),
-            mac: text(card.join("address")),
-            driver: fs::read_link(card.join("device/driver"))
+    hardware.nics = Vec::from_iter(nics.map(|nic| {
+        Nic {
+            name: name(&nic),
+            mac: text(nic.join("address")),
+            driver: fs::read_link(nic.join("device/driver"))
                 .map(|it| name(&it))
                 .unwrap_or_default(),
-            speed_mbps: text(card.join("speed")).parse().unwrap_or(0),
-            ..NetworkCard::default()
+            speed_mbps: text(nic.join("speed")).parse().unwrap_or(0),
+            ..Nic::default()
         }
     }));
     hardware.driverless = disks::driverless(root);

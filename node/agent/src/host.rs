@@ -8,8 +8,8 @@ use muster_agent_protocol::messages::HostIdentity;
 
 use crate::hardware::text;
 
-/// How the cards of containers are named. Their other links come and go with what runs in them.
-const CARDS_OF_CONTAINERS: [&str; 3] = ["eth", "en", "host"];
+/// How the NICs of containers are named. Their other links come and go with what runs in them.
+const NICS_OF_CONTAINERS: [&str; 3] = ["eth", "en", "host"];
 
 /// The range from which Docker has given the same MACs on every host.
 const MACS_OF_DOCKER: &str = "02:42:";
@@ -22,9 +22,9 @@ pub fn read(root: &Path) -> HostIdentity {
         .into_iter()
         .flatten();
     let links = Vec::from_iter(links.flatten().map(|it| it.path()));
-    let cards = Vec::from_iter(links.iter().filter(|it| it.join("device").exists()));
+    let nics = Vec::from_iter(links.iter().filter(|it| it.join("device").exists()));
     // A container sees the firmware of its host, as all others there do.
-    if cards.is_empty() {
+    if nics.is_empty() {
         let macs = links.iter().filter_map(|it| mac_in_container(it));
         return HostIdentity {
             macs: macs.collect(),
@@ -39,25 +39,25 @@ pub fn read(root: &Path) -> HostIdentity {
     HostIdentity {
         uuid: text(root.join("sys/class/dmi/id/product_uuid")),
         serial: serials.find(|it| !it.is_empty()).unwrap_or_default(),
-        macs: cards.into_iter().filter_map(|it| lasting_mac(it)).collect(),
+        macs: nics.into_iter().filter_map(|it| lasting_mac(it)).collect(),
     }
 }
 
 fn mac_in_container(link: &Path) -> Option<String> {
     let name = link.file_name()?.to_str()?;
-    let is_card = CARDS_OF_CONTAINERS.iter().any(|it| name.starts_with(it));
+    let is_nic = NICS_OF_CONTAINERS.iter().any(|it| name.starts_with(it));
     let mac = text(link.join("address"));
-    (is_card && !mac.starts_with(MACS_OF_DOCKER)).then_some(mac)
+    (is_nic && !mac.starts_with(MACS_OF_DOCKER)).then_some(mac)
 }
 
-fn lasting_mac(card: &Path) -> Option<String> {
-    // Many machines have the same MAC on the USB link to their controller.
-    let is_usb = fs::read_link(card.join("device/subsystem")).is_ok_and(|it| it.ends_with("usb"));
-    let is_virtual_function = card.join("device/physfn").exists();
-    if is_usb || is_virtual_function || text(card.join("addr_assign_type")) == RANDOM {
+fn lasting_mac(nic: &Path) -> Option<String> {
+    // Many machines have the same MAC on the USB link to their BMC.
+    let is_usb = fs::read_link(nic.join("device/subsystem")).is_ok_and(|it| it.ends_with("usb"));
+    let is_virtual_function = nic.join("device/physfn").exists();
+    if is_usb || is_virtual_function || text(nic.join("addr_assign_type")) == RANDOM {
         return None;
     }
-    let macs = ["bonding_slave/perm_hwaddr", "address"].map(|it| text(card.join(it)));
+    let macs = ["bonding_slave/perm_hwaddr", "address"].map(|it| text(nic.join(it)));
     macs.into_iter().find(|it| !it.is_empty())
 }
 

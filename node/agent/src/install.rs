@@ -38,9 +38,9 @@ WantedBy=multi-user.target
 pub enum When {
     /// A person waits for the result.
     Now,
-    /// When the system runs. This may be the chroot of an installer.
+    /// When the OS runs. This may be the chroot of an installer.
     Later,
-    /// At once, in a system without systemd.
+    /// At once, in an OS without systemd.
     InBackground,
 }
 

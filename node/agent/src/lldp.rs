@@ -22,7 +22,7 @@ type SwitchPortName = (String, String);
 
 pub struct Listener {
     since: Instant,
-    /// By the index of the card.
+    /// By the index of the NIC.
     heard: Arc<Mutex<BTreeMap<usize, SwitchPortName>>>,
 }
 
@@ -48,18 +48,18 @@ impl Listener {
         }
     }
 
-    /// Adds what was heard so far to the cards.
+    /// Adds what was heard so far to the NICs.
     pub fn fill_in(&self, root: &Path, hardware: &mut Hardware) {
         let heard = self.heard.lock().map(|it| it.clone()).unwrap_or_default();
         let mut is_waiting = false;
-        for card in &mut hardware.cards {
-            let fact = |name| text(root.join("sys/class/net").join(&card.name).join(name));
+        for nic in &mut hardware.nics {
+            let fact = |name| text(root.join("sys/class/net").join(&nic.name).join(name));
             let link = fact("ifindex")
                 .parse()
                 .ok()
                 .and_then(|index: usize| heard.get(&index));
             is_waiting |= link.is_none() && fact("carrier") == "1";
-            (card.switch, card.port) = link.cloned().unwrap_or_default();
+            (nic.switch, nic.port) = link.cloned().unwrap_or_default();
         }
         hardware.awaits_lldp = is_waiting && self.since.elapsed() < PATIENCE;
     }

@@ -42,7 +42,7 @@ fn main() -> ExitCode {
             ["hardware"] => serde_json::to_string_pretty(&hardware::read(Path::new("/")))
                 .map_err(AgentError::from)
                 .and_then(|json| Ok(writeln!(io::stdout(), "{json}")?)),
-            ["discover", card] => discover(card),
+            ["discover", nic] => discover(nic),
             ["install"] => install::run(When::Now),
             ["install", "--later"] => install::run(When::Later),
             ["start"] => install::run(When::InBackground),
@@ -89,11 +89,11 @@ fn given_authority() -> Authorities {
     }
 }
 
-fn discover(card: &str) -> Result<(), AgentError> {
+fn discover(nic: &str) -> Result<(), AgentError> {
     let mut nodes = Nodes::new(&variable("MUSTER_NODES"), given_authority())?;
     let (root, switches) = (Path::new("/"), lldp::Listener::start());
     let mut report = AgentReport {
-        mac: hardware::text(root.join("sys/class/net").join(card).join("address")),
+        mac: hardware::text(root.join("sys/class/net").join(nic).join("address")),
         secret: hex::encode(rand::random::<[u8; 32]>()),
         token: variable("MUSTER_TOKEN"),
         hardware: hardware::read(root),

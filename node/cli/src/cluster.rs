@@ -7,8 +7,8 @@ use muster_client::{ApiCall, Payload};
 use muster_types::cluster::{
     CONFIRM_NODE_OFF, CORRECT_TIME, CREATE_JOIN_TOKEN, ClusterAnswer, ClusterNode, END_DRAIN,
     GET_CLUSTER, GET_OUTAGE, NewJoinToken, NodeChoice, Nothing, OutageQuery, RENEW_CERTIFICATES,
-    REPLACE_NODE, REVOKE_JOIN_TOKENS, ROTATE_KEYS, RemovedNode, Replacement, Room, ServiceAddress,
-    TRANSFER_LEADERSHIP,
+    REPLACE_NODE, REVOKE_JOIN_TOKENS, ROTATE_KEYS, RemovedNode, Replacement, Room,
+    TRANSFER_LEADERSHIP, VirtualIp,
 };
 use serde_json::json;
 
@@ -264,7 +264,7 @@ async fn what_if(context: &Context, nodes: &[String]) -> Result<(), CliError> {
     })
 }
 
-fn holder_lines(status: &ServiceAddress) -> String {
+fn holder_lines(status: &VirtualIp) -> String {
     let holders = match status.holders.is_empty() {
         true => "no node".to_owned(),
         false => status.holders.join(", "),
@@ -321,7 +321,7 @@ fn for_people(status: &ClusterAnswer) -> String {
         ),
         None => String::new(),
     };
-    let addresses: String = status.service_addresses.iter().map(holder_lines).collect();
+    let addresses: String = status.virtual_ips.iter().map(holder_lines).collect();
     format!(
         "cluster {}  leader {}  revision {}  quorum {}{minority}{addresses}\n\n{}{}{}{}",
         status.cluster_id.as_deref().unwrap_or("none"),

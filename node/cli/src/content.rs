@@ -1,4 +1,4 @@
-//! `muster content`: the params, templates and bootenvs that install systems.
+//! `muster content`: the params, templates and bootenvs that install OSes.
 
 mod clashes;
 mod copy;

@@ -1,4 +1,4 @@
-//! `muster media`: brings ISOs and boot files into the cluster. All that it knows of systems is data in their content.
+//! `muster media`: brings ISOs and boot files into the cluster. All that it knows of OSes is data in their content.
 
 mod add;
 mod agent_file;
@@ -31,7 +31,7 @@ use super::{CliError, Context};
 
 pub use agent_file::AgentFile;
 pub use check::before_install;
-pub use rules::built_in_systems;
+pub use rules::built_in_oses;
 
 /// Each file of a folder is an artifact, and all are listed in the medium.
 const FILES_MAX: usize = 1000;
@@ -95,10 +95,10 @@ fn call<A, B>(endpoint: &Endpoint<A, B>, name: &str) -> ApiCall<A, B> {
     ApiCall::to(endpoint, &["media", name])
 }
 
-/// The systems of the cluster, and those of this program.
-async fn systems(context: &Context) -> Result<rules::Systems, CliError> {
+/// The OSes of the cluster, and those of this program.
+async fn oses(context: &Context) -> Result<rules::Oses, CliError> {
     let installed = crate::content::installed(context).await?;
-    Ok(rules::Systems::with_built_in(installed)?)
+    Ok(rules::Oses::with_built_in(installed)?)
 }
 
 /// The files of an ISO or a folder.

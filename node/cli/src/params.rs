@@ -97,7 +97,7 @@ pub async fn read_for_order(
     file: Option<PathBuf>,
 ) -> Result<Value, CliError> {
     let declaration = match stored::find(context, &["params", name]).await {
-        // To give a value, nobody needs a right on its declaration. The node checks the value.
+        // To give a value, nobody needs a permission on its declaration. The node checks the value.
         Err(CliError::Api(ClientError::Problem { status: 403, .. })) => Value::Null,
         found => found?.unwrap_or_default(),
     };
@@ -183,7 +183,7 @@ impl ParamPlace {
         let may_read = match stored::find(context, &["params", &self.name]).await {
             Ok(Some(known)) => return Ok(known),
             Ok(None) => true,
-            // To set a value, nobody needs a right on its declaration. The node checks the value.
+            // To set a value, nobody needs a permission on its declaration. The node checks the value.
             Err(CliError::Api(ClientError::Problem { status: 403, .. })) => false,
             Err(error) => return Err(error),
         };

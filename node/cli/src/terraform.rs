@@ -73,7 +73,7 @@ pub fn install(program: &Path, mirror: &Path) -> io::Result<()> {
 
 /// This system in the words of Go.
 pub fn platform() -> String {
-    let system = match std::env::consts::OS {
+    let os = match std::env::consts::OS {
         "macos" => "darwin",
         other => other,
     };
@@ -82,7 +82,7 @@ pub fn platform() -> String {
         "aarch64" => "arm64",
         other => other,
     };
-    format!("{system}_{processor}")
+    format!("{os}_{processor}")
 }
 
 /// The client of the provider. Its attributes count as flags, so variables and contexts work as for any command.

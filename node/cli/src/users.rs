@@ -7,8 +7,8 @@ use clap::{Args, Subcommand};
 use muster_client::ApiCall;
 use muster_model::ObjectKind;
 use muster_types::access::{
-    CHECK_RIGHT, CREATE_TOKEN, Decision, LIST_TOKENS, NewPassword, NewToken, REVOKE_TOKENS,
-    RightQuery, SET_PASSWORD, WHOAMI,
+    CHECK_PERMISSION, CREATE_TOKEN, Decision, LIST_TOKENS, NewPassword, NewToken, PermissionQuery,
+    REVOKE_TOKENS, SET_PASSWORD, WHOAMI,
 };
 use muster_types::objects::{CREATE_OBJECT, ObjectBody};
 use serde_json::json;
@@ -65,8 +65,8 @@ pub struct AddOptions {
     #[arg(long, required = true, value_name = "A,B", value_delimiter = ',')]
     roles: Vec<String>,
     /// Give it no password, so that it gets in by tokens only.
-    #[arg(long, conflicts_with = "password_file")]
-    robot: bool,
+    #[arg(id = "robot", long = "robot", conflicts_with = "password_file")]
+    service_account: bool,
     /// Read its password from this file; `-` for standard input [default: a random password].
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
@@ -175,10 +175,10 @@ async fn add(context: &Context, options: AddOptions) -> Result<(), CliError> {
     let AddOptions {
         name,
         roles,
-        robot,
+        service_account,
         password_file,
     } = options;
-    let password = (!robot)
+    let password = (!service_account)
         .then(|| new_password(password_file.as_deref()))
         .transpose()?;
     let mut body = json!({"name": name, "roles": roles});
@@ -200,7 +200,7 @@ async fn add(context: &Context, options: AddOptions) -> Result<(), CliError> {
             eprintln!("muster: user {name} is created with a random password");
             printer.text(&format!("{password}\n"))
         }
-        _ if robot => printer.done(&format!(
+        _ if service_account => printer.done(&format!(
             "service account {name} is created; for a token, run `muster tokens create {name} --name PURPOSE`"
         )),
         _ => printer.done(&format!("user {name} is created")),
@@ -217,7 +217,7 @@ async fn can(context: &Context, options: CanOptions) -> Result<(), CliError> {
     let thing = thing.trim_end_matches('/');
     let (kind, key) = thing.split_once('/').unzip();
     let (kind, key) = (kind.unwrap_or(thing).to_owned(), key.map(str::to_owned));
-    let call = ApiCall::to(&CHECK_RIGHT, &[&user]).with(&RightQuery {
+    let call = ApiCall::to(&CHECK_PERMISSION, &[&user]).with(&PermissionQuery {
         verb,
         kind,
         key,

@@ -5,10 +5,10 @@
 
 mod blend;
 mod bootenvs;
-mod cards;
 mod cheetah;
 mod infiniband;
 mod network;
+mod nics;
 mod own;
 mod source;
 mod systems;
@@ -29,7 +29,7 @@ use super::site::HASH;
 use super::{Import, isc};
 use crate::ImportError;
 use blend::{Blend, INHERIT, KERNEL_ARGS, Variables, field_text};
-use cards::Card;
+use nics::Nic;
 use source::CobblerSource;
 use texts::Texts;
 
@@ -329,8 +329,8 @@ impl<'a> CobblerReader<'a, '_> {
             }
         }
         for (name, record) in &source.systems {
-            let cards = Card::all_of(record);
-            let system = self.blend_system(name, record, &cards, |key| self.wanted.contains(key));
+            let nics = Nic::all_of(record);
+            let system = self.blend_system(name, record, &nics, |key| self.wanted.contains(key));
             let has_profile = system.level != SETTINGS;
             self.count(
                 &system.blend,

@@ -19,8 +19,8 @@ use crate::ImportError;
 const MASK: u8 = 1;
 const BROADCAST: u8 = 28;
 
-/// The params that say how to reach a controller.
-const OF_CONTROLLER: [&str; 4] = [
+/// The params that say how to reach a BMC.
+const OF_BMC: [&str; 4] = [
     "ipmi/mode",
     "ipmi/address",
     "ipmi/username",
@@ -84,7 +84,7 @@ struct Exported {
     record: SourceObject,
 }
 
-/// The values of [`OF_CONTROLLER`]. An empty one hides that of a profile.
+/// The values of [`OF_BMC`]. An empty one hides that of a profile.
 type DrpBmc = BTreeMap<String, String>;
 
 /// A profile, with what machines take from it themselves.
@@ -92,7 +92,7 @@ type DrpBmc = BTreeMap<String, String>;
 struct DrpProfile {
     name: Option<String>,
     profiles: Vec<String>,
-    controller: DrpBmc,
+    bmc: DrpBmc,
 }
 
 #[derive(Default)]
@@ -308,12 +308,12 @@ impl DrpReader {
         }
     }
 
-    /// The params of an object. Those of its controller go into `controller` instead.
+    /// The params of an object. Those of its BMC go into `bmc` instead.
     fn params(
         &self,
         import: &mut Import<'_>,
         record: &mut SourceObject,
-        controller: &mut DrpBmc,
+        bmc: &mut DrpBmc,
     ) -> Params {
         let mut params = Params::new();
         for field in record
@@ -323,18 +323,18 @@ impl DrpReader {
         {
             let name = field.name;
             let place = record.place.at(field.line);
-            let is_of_controller = OF_CONTROLLER.contains(&name.as_str());
+            let is_of_bmc = OF_BMC.contains(&name.as_str());
             if is_encrypted(&field.value) {
                 let text = "The value is encrypted. Export it with `--decode`.";
                 import.report.left_out(&place, &name, text);
-                if is_of_controller {
-                    controller.insert(name, String::new());
+                if is_of_bmc {
+                    bmc.insert(name, String::new());
                 }
             } else if name == "gohai-inventory" {
                 let text = "Muster takes its own inventory.";
                 import.report.left_out(&place.at(1), &name, text);
-            } else if is_of_controller {
-                controller.insert(name, record::text_of(&field.value).unwrap_or_default());
+            } else if is_of_bmc {
+                bmc.insert(name, record::text_of(&field.value).unwrap_or_default());
             } else {
                 self.add_param(import, &mut params, &name, field.value, &place);
             }
@@ -350,7 +350,7 @@ impl DrpReader {
             profiles: record.texts("Profiles"),
             ..DrpProfile::default()
         };
-        let params = self.params(import, &mut record, &mut shared.controller);
+        let params = self.params(import, &mut record, &mut shared.bmc);
         let description = record.text("Description");
         record.close(&mut import.report);
         if old != "global" {
@@ -370,25 +370,20 @@ impl DrpReader {
         let name = take_name(&mut record);
         record.enter_export(&format!("machine {name}"), &IDLE, &mut import.report);
         let mut draft = Draft::new(&name, record.text("Description"), &record.place);
-        let mut controller = DrpBmc::new();
-        draft.machine.params = self.params(import, &mut record, &mut controller).into();
+        let mut bmc = DrpBmc::new();
+        draft.machine.params = self.params(import, &mut record, &mut bmc).into();
         let report = &mut import.report;
         for text in record.texts("HardwareAddrs") {
             if let Some(mac) = site::mac(&text, &record.place, report) {
                 draft.add_mac(mac);
             }
         }
-        self.join_profiles(
-            &mut draft,
-            record.texts("Profiles"),
-            &mut controller,
-            report,
-        );
-        system(&mut draft, &mut record, report);
+        self.join_profiles(&mut draft, record.texts("Profiles"), &mut bmc, report);
+        os(&mut draft, &mut record, report);
         draft.label("pool", record.text("Pool"), report);
-        controller.retain(|_, value| !value.is_empty());
-        let [mode, address, user, password] = OF_CONTROLLER.map(|it| controller.remove(it));
-        // A profile often has the login for all machines, also for those without a controller.
+        bmc.retain(|_, value| !value.is_empty());
+        let [mode, address, user, password] = OF_BMC.map(|it| bmc.remove(it));
+        // A profile often has the login for all machines, also for those without a BMC.
         if address.is_some() {
             let login = Login {
                 address,
@@ -396,18 +391,18 @@ impl DrpReader {
                 password,
             };
             let how = "Export machines and profiles with `--decode`.";
-            draft.controller(mode.as_deref().unwrap_or("ipmi"), login, how, report);
+            draft.bmc(mode.as_deref().unwrap_or("ipmi"), login, how, report);
         }
         record.close(report);
         draft.add(import);
     }
 
-    /// Gives a machine its profiles and theirs, and what they know of its controller.
+    /// Gives a machine its profiles and theirs, and what they know of its BMC.
     fn join_profiles(
         &self,
         draft: &mut Draft,
         own: Vec<String>,
-        controller: &mut DrpBmc,
+        bmc: &mut DrpBmc,
         report: &mut MigrationReport,
     ) {
         // The last of `next` counts most.
@@ -420,8 +415,8 @@ impl DrpReader {
             }
             if let Some(shared) = self.profiles.get(&old) {
                 draft.machine.profiles.extend(shared.name.clone());
-                for (name, value) in shared.controller.clone() {
-                    controller.entry(name).or_insert(value);
+                for (name, value) in shared.bmc.clone() {
+                    bmc.entry(name).or_insert(value);
                 }
                 next.extend(shared.profiles.iter().rev().cloned());
             } else if !old.is_empty() && old != "global" {
@@ -444,21 +439,21 @@ fn is_encrypted(value: &InputNode) -> bool {
     has("Nonce") && has("Payload")
 }
 
-/// Notes the system that a machine is about to get, or else the one that it has.
-fn system(draft: &mut Draft, machine: &mut SourceObject, report: &mut MigrationReport) {
+/// Notes the OS that a machine is about to get, or else the one that it has.
+fn os(draft: &mut Draft, machine: &mut SourceObject, report: &mut MigrationReport) {
     let mut ordered = machine.text("BootEnv").filter(|it| it != "local");
     if let Some(bootenv) = ordered.take_if(|it| !it.ends_with("-install")) {
         let subject = format!("{}, {bootenv}", draft.machine.name);
         let text = "The machine boots its disk, not this bootenv.";
         report.differs(&draft.place, &subject, text);
     }
-    let is_installed = |system: &String| {
+    let is_installed = |os: &String| {
         let in_memory = ["local", "sledgehammer", "discovery"];
-        !in_memory.iter().any(|word| system.starts_with(word))
+        !in_memory.iter().any(|word| os.starts_with(word))
     };
     let installed = machine.text("OS").filter(is_installed);
     let is_ordered = ordered.is_some();
-    draft.system(ordered.or(installed), is_ordered, report);
+    draft.os(ordered.or(installed), is_ordered, report);
 }
 
 /// For a proxy that sends only the loaders of Digital Rebar. Muster sends its own.

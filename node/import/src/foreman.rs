@@ -291,20 +291,20 @@ fn group(import: &mut Import<'_>, mut record: SourceObject, groups: &mut Groups)
 
 fn host(import: &mut Import<'_>, mut record: SourceObject, groups: &Groups) {
     let name = record.text("name").unwrap_or_default();
-    let cards = cards_of(&mut record);
+    let nics = nics_of(&mut record);
     record.enter_export(&format!("host {name}"), &IDLE, &mut import.report);
     note_entry(&record, &name, &mut import.report);
     let mut draft = Draft::new(&name, record.text("comment"), &record.place);
     let is_managed = record.flag("managed") != Some(false);
     let mut host_name = Some(name);
-    for interface in cards {
-        card(import, &mut draft, interface, host_name.take(), is_managed);
+    for interface in nics {
+        nic(import, &mut draft, interface, host_name.take(), is_managed);
     }
 
     let [title, short] = ["hostgroup_title", "hostgroup_name"].map(|it| record.text(it));
     let title = title.or(short);
     let inherited = join_groups(&mut draft, title.as_deref(), groups, &mut import.report);
-    // What a host has from its domain, subnet, system or location becomes its own.
+    // What a host has from its domain, subnet, OS or location becomes its own.
     let mut own = params(import, record.records("all_parameters"));
     own.retain(|name, value| inherited.get(name) != Some(&*value));
     own.extend(params(import, record.records("parameters")));
@@ -312,7 +312,7 @@ fn host(import: &mut Import<'_>, mut record: SourceObject, groups: &Groups) {
 
     let report = &mut import.report;
     let is_ordered = record.flag("build") == Some(true);
-    draft.system(record.text("operatingsystem_name"), is_ordered, report);
+    draft.os(record.text("operatingsystem_name"), is_ordered, report);
     draft.label("hostgroup", title, report);
     for label in ["location", "organization", "environment", "owner"] {
         draft.label(label, record.text(&format!("{label}_name")), report);
@@ -322,23 +322,23 @@ fn host(import: &mut Import<'_>, mut record: SourceObject, groups: &Groups) {
 }
 
 /// The interfaces of a host, with the one for its install first.
-fn cards_of(host: &mut SourceObject) -> Vec<SourceObject> {
-    let mut cards = host.records("interfaces");
-    // The host repeats these of its first card, and an entry of a list has nothing else.
+fn nics_of(host: &mut SourceObject) -> Vec<SourceObject> {
+    let mut nics = host.records("interfaces");
+    // The host repeats these of its first NIC, and an entry of a list has nothing else.
     let first = Vec::from_iter(
         host.fields
             .extract_if(.., |it| it.name == "mac" || it.name == "ip"),
     );
-    if cards.is_empty() {
-        cards.push(SourceObject::new(host.place.clone(), first));
+    if nics.is_empty() {
+        nics.push(SourceObject::new(host.place.clone(), first));
     }
     let mut sorted = Vec::new();
     let mut others = Vec::new();
-    for mut card in cards {
-        if card.flag("provision") == Some(true) {
-            sorted.push(card);
+    for mut nic in nics {
+        if nic.flag("provision") == Some(true) {
+            sorted.push(nic);
         } else {
-            others.push(card);
+            others.push(nic);
         }
     }
     sorted.append(&mut others);
@@ -367,34 +367,34 @@ fn join_groups(
     inherited
 }
 
-fn card(
+fn nic(
     import: &mut Import<'_>,
     draft: &mut Draft,
-    mut card: SourceObject,
+    mut nic: SourceObject,
     host_name: Option<String>,
     is_managed: bool,
 ) {
     let report = &mut import.report;
-    card.enter_export(
+    nic.enter_export(
         &format!("interface of {}", draft.machine.name),
         &IDLE,
         report,
     );
-    let place = card.place.clone();
-    let [kind, address, mac, name] = ["type", "ip", "mac", "name"].map(|it| card.text(it));
+    let place = nic.place.clone();
+    let [kind, address, mac, name] = ["type", "ip", "mac", "name"].map(|it| nic.text(it));
     let is_virtual =
-        card.flag("virtual") == Some(true) || matches!(kind.as_deref(), Some("bond" | "bridge"));
+        nic.flag("virtual") == Some(true) || matches!(kind.as_deref(), Some("bond" | "bridge"));
     let mac = mac.and_then(|it| site::mac(&it, &place, report));
     if kind.as_deref() == Some("bmc") {
-        controller(draft, &mut card, address.clone().or(name.clone()), report);
+        bmc(draft, &mut nic, address.clone().or(name.clone()), report);
     } else if is_virtual {
         let text = "Its bonds, bridges and VLANs are left out. Set the param `network` before you install it.";
         report.left_out(&draft.place, &draft.machine.name, text);
     } else if let Some(mac) = mac {
         draft.add_mac(mac);
     }
-    let is_managed = card.flag("managed") != Some(false) && is_managed;
-    card.close(report);
+    let is_managed = nic.flag("managed") != Some(false) && is_managed;
+    nic.close(report);
 
     let Some(address) = address else {
         return report.used(&place);
@@ -409,18 +409,18 @@ fn card(
     machines::reserve(import, host);
 }
 
-fn controller(
+fn bmc(
     draft: &mut Draft,
-    card: &mut SourceObject,
+    nic: &mut SourceObject,
     address: Option<String>,
     report: &mut MigrationReport,
 ) {
     let login = Login {
         address,
-        user: card.text("username"),
-        password: card.text("password").filter(|it| it != HIDDEN),
+        user: nic.text("username"),
+        password: nic.text("password").filter(|it| it != HIDDEN),
     };
-    let kind = card.text("provider");
+    let kind = nic.text("provider");
     let how = "Foreman may hide the password; then run `muster machines bmc set`.";
-    draft.controller(kind.as_deref().unwrap_or("ipmi"), login, how, report);
+    draft.bmc(kind.as_deref().unwrap_or("ipmi"), login, how, report);
 }

@@ -224,8 +224,8 @@ fn node(import: &mut Import<'_>, mut record: SourceObject, logins: &mut Logins, 
     record.enter_export(&format!("machine {name}"), &IDLE, &mut import.report);
     let mut draft = Draft::new(&name, record.text("description"), &record.place);
     let mut host_name = Some(name.clone());
-    for interface in cards_of(&mut record) {
-        card(import, &mut draft, interface, &mut host_name);
+    for interface in nics_of(&mut record) {
+        nic(import, &mut draft, interface, &mut host_name);
     }
     if let Some(id) = &id {
         macs.insert(id.clone(), draft.machine.macs.clone());
@@ -238,51 +238,51 @@ fn node(import: &mut Import<'_>, mut record: SourceObject, logins: &mut Logins, 
     params(import, &mut draft, &mut record);
     labels(&mut draft, &mut record, &mut import.report);
     let id = id.unwrap_or_default();
-    controller(import, &mut draft, &mut record, &id, logins.remove(&id));
+    bmc(import, &mut draft, &mut record, &id, logins.remove(&id));
     record.close(&mut import.report);
     draft.add(import);
 }
 
 /// The interfaces of a node, with the one that it boots from first.
-fn cards_of(node: &mut SourceObject) -> Vec<SourceObject> {
+fn nics_of(node: &mut SourceObject) -> Vec<SourceObject> {
     let boot = inner(node, "boot_interface", "name");
-    let mut cards = node.records("interface_set");
-    cards.sort_by_cached_key(|card| card.peek("name") != boot);
-    cards
+    let mut nics = node.records("interface_set");
+    nics.sort_by_cached_key(|nic| nic.peek("name") != boot);
+    nics
 }
 
-/// The first card that has an address takes `host_name`.
-fn card(
+/// The first NIC that has an address takes `host_name`.
+fn nic(
     import: &mut Import<'_>,
     draft: &mut Draft,
-    mut card: SourceObject,
+    mut nic: SourceObject,
     host_name: &mut Option<String>,
 ) {
     let report = &mut import.report;
-    let name = card.text("name").unwrap_or_default();
-    card.enter_export(&format!("{} {name}", draft.machine.name), &IDLE, report);
-    let is_physical = card.text("type").is_none_or(|it| it == "physical");
+    let name = nic.text("name").unwrap_or_default();
+    nic.enter_export(&format!("{} {name}", draft.machine.name), &IDLE, report);
+    let is_physical = nic.text("type").is_none_or(|it| it == "physical");
     if !is_physical {
         let text = "Its bonds, bridges and VLANs are left out, but their addresses are reserved. Set the param `network` before you install it.";
         report.left_out(&draft.place, &draft.machine.name, text);
     }
-    let mac = card.text("mac_address").unwrap_or_default();
-    let Some(mac) = site::mac(&mac, &card.place, report) else {
-        return card.discard(report);
+    let mac = nic.text("mac_address").unwrap_or_default();
+    let Some(mac) = site::mac(&mac, &nic.place, report) else {
+        return nic.discard(report);
     };
-    // Bonds and VLANs repeat the MAC of a card.
+    // Bonds and VLANs repeat the MAC of a NIC.
     if is_physical {
         draft.add_mac(mac);
     }
-    let mut links = card.records("links");
+    let mut links = nic.records("links");
     links.retain(|link| link.peek("mode").as_deref() != Some("dhcp"));
     let fixed = links.iter_mut().filter_map(|link| link.text("ip_address"));
-    let addresses = machines::addresses(fixed, &card.place, report);
-    let mut host = machines::host(mac, addresses, &card.place);
+    let addresses = machines::addresses(fixed, &nic.place, report);
+    let mut host = machines::host(mac, addresses, &nic.place);
     if !host.addresses.is_empty() {
         host.owner.name = host_name.take();
     }
-    card.close(report);
+    nic.close(report);
     machines::reserve(import, host);
 }
 
@@ -304,8 +304,8 @@ fn labels(draft: &mut Draft, node: &mut SourceObject, report: &mut MigrationRepo
         report.check(&draft.place, &draft.machine.name, text);
     }
     let series = node.text("distro_series").unwrap_or_default();
-    let system = node.text("osystem").map(|it| format!("{it}/{series}"));
-    draft.system(system, status == "Deploying", report);
+    let os = node.text("osystem").map(|it| format!("{it}/{series}"));
+    draft.os(os, status == "Deploying", report);
     for label in ["pool", "zone", "owner"] {
         draft.label(label, inner(node, label, "name"), report);
     }
@@ -315,7 +315,7 @@ fn labels(draft: &mut Draft, node: &mut SourceObject, report: &mut MigrationRepo
 }
 
 /// `exported` is from `machines power-parameters`.
-fn controller(
+fn bmc(
     import: &mut Import<'_>,
     draft: &mut Draft,
     node: &mut SourceObject,
@@ -337,7 +337,7 @@ fn controller(
             password: parameters.text("power_pass"),
         };
         let how = "Add the output of `machines power-parameters`.";
-        draft.controller(&kind, login, how, &mut import.report);
+        draft.bmc(&kind, login, how, &mut import.report);
     }
     let report = &mut import.report;
     if draft.machine.bmc.is_some() {
@@ -351,7 +351,7 @@ fn controller(
 enum SnippetTarget<'a> {
     All,
     Subnet(Ipv4Net),
-    Cards(&'a [Mac]),
+    Nics(&'a [Mac]),
     /// A subnet or a machine that the files lack.
     Missing,
 }
@@ -366,7 +366,7 @@ fn target_of<'a>(
     if let Some(id) = node {
         return macs
             .get(&id)
-            .map_or(SnippetTarget::Missing, |it| SnippetTarget::Cards(it));
+            .map_or(SnippetTarget::Missing, |it| SnippetTarget::Nics(it));
     }
     let Some(subnet) = subnet else {
         return SnippetTarget::All;
@@ -410,7 +410,7 @@ fn snippet(
     match target {
         SnippetTarget::All => isc::read_snippet(import, &text, &place, None),
         SnippetTarget::Subnet(cidr) => isc::read_snippet(import, &text, &place, Some(cidr)),
-        SnippetTarget::Cards(macs) => snippet_for_cards(import, &text, &place, macs),
+        SnippetTarget::Nics(macs) => snippet_for_nics(import, &text, &place, macs),
         SnippetTarget::Missing => {
             let text = "The files lack its IPv4 subnet or its machine, so it is left out.";
             import.report.left_out(&place, &subject, text);
@@ -419,8 +419,8 @@ fn snippet(
     }
 }
 
-/// As MAAS does, puts the snippet into a `host` for each card.
-fn snippet_for_cards(
+/// As MAAS does, puts the snippet into a `host` for each NIC.
+fn snippet_for_nics(
     import: &mut Import<'_>,
     text: &str,
     place: &SourcePlace,

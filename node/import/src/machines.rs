@@ -48,7 +48,7 @@ const CODE_NAMES: [(&str, &str); 5] = [
     ("trixie", "13"),
 ];
 
-static SYSTEM: LazyLock<Option<Regex>> = LazyLock::new(|| {
+static OS: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r"^(ubuntu|debian|rocky|alma|rhel|red ?hat|centos|fedora)\D*(\d+)(\.\d+)?").ok()
 });
 /// A password in a kickstart, a preseed, a script, XML or a URL. The one group that matches has it.
@@ -262,7 +262,7 @@ pub fn addresses(
     addresses
 }
 
-/// The host for a card, for [`reserve`].
+/// The host for a NIC, for [`reserve`].
 pub fn host(mac: Mac, addresses: Vec<Ipv4Addr>, place: &SourcePlace) -> ImportedHost {
     ImportedHost {
         owner: Reservation {
@@ -275,7 +275,7 @@ pub fn host(mac: Mac, addresses: Vec<Ipv4Addr>, place: &SourcePlace) -> Imported
     }
 }
 
-/// Reserves the addresses of a host. A card without any needs no reservation.
+/// Reserves the addresses of a host. A NIC without any needs no reservation.
 pub fn reserve(import: &mut Import<'_>, host: ImportedHost) {
     if host.addresses.is_empty() {
         import.report.used(&host.place);
@@ -367,7 +367,7 @@ pub fn add_profile(
         .then_some(name)
 }
 
-/// How the old server reaches a controller. An export often lacks a part.
+/// How the old server reaches a BMC. An export often lacks a part.
 pub struct Login {
     pub address: Option<String>,
     pub user: Option<String>,
@@ -420,43 +420,32 @@ impl Draft {
         }
     }
 
-    /// Notes the system that the machine has, or that the old server was ordered to install.
-    pub fn system(
-        &mut self,
-        system: Option<String>,
-        is_ordered: bool,
-        report: &mut MigrationReport,
-    ) {
+    /// Notes the OS that the machine has, or that the old server was ordered to install.
+    pub fn os(&mut self, os: Option<String>, is_ordered: bool, report: &mut MigrationReport) {
         if is_ordered {
             let text = "The old server had pending installs for these machines. Muster boots their disks until you request the installs again.";
             report.check(&self.place, &self.machine.name, text);
         }
-        let Some(system) = system else { return };
-        let stock = stock_name(&system);
-        // The first line stands for all machines of a file, so each system is named once.
+        let Some(os) = os else { return };
+        let stock = stock_name(&os);
+        // The first line stands for all machines of a file, so each OS is named once.
         let file = self.place.at(1);
         if let Some(name) = &stock {
             let text = format!(
                 "Machines with this OS have the label `bootenv={name}`. Run `muster media add {name}` before you install one. \
                  It gets Muster's answer file, not that of the old server."
             );
-            report.check(&file, &system, text);
+            report.check(&file, &os, text);
         } else {
             let text = "Muster has no content pack for this OS. Write a bootenv before you install it. Its machines have the label `os`.";
-            report.left_out(&file, &system, text);
+            report.left_out(&file, &os, text);
         }
         self.label("bootenv", stock, report);
-        self.label("os", Some(system), report);
+        self.label("os", Some(os), report);
     }
 
     /// `kind` is the old server's name for the protocol. `how` says how to get a login that is incomplete.
-    pub fn controller(
-        &mut self,
-        kind: &str,
-        login: Login,
-        how: &str,
-        report: &mut MigrationReport,
-    ) {
+    pub fn bmc(&mut self, kind: &str, login: Login, how: &str, report: &mut MigrationReport) {
         let place = &self.place.at(self.place.line);
         let name = &self.machine.name;
         let Ok(protocol) = kind.parse::<BmcProtocol>() else {
@@ -523,14 +512,14 @@ pub fn name_of(old: &str) -> String {
     }
 }
 
-/// Muster's content for a system such as `ubuntu/jammy`, `rocky-9.3-install` or `CentOS Stream 9`.
-fn stock_name(system: &str) -> Option<String> {
-    let system = CODE_NAMES
+/// Muster's content for an OS such as `ubuntu/jammy`, `rocky-9.3-install` or `CentOS Stream 9`.
+fn stock_name(os: &str) -> Option<String> {
+    let os = CODE_NAMES
         .iter()
-        .fold(system.to_lowercase(), |text, (word, version)| {
+        .fold(os.to_lowercase(), |text, (word, version)| {
             text.replace(word, version)
         });
-    let found = SYSTEM.as_ref()?.captures(&system)?;
+    let found = OS.as_ref()?.captures(&os)?;
     let part = |at| found.get(at).map_or("", |it| it.as_str());
     let name = match part(1) {
         "ubuntu" => format!("ubuntu-{}{}", part(2), part(3)),

@@ -158,7 +158,7 @@ pub fn plain_name(text: &str) -> String {
     }
 }
 
-/// The MAC of a network card. If the text is none, the report says so.
+/// The MAC of a NIC. If the text is none, the report says so.
 pub fn mac(text: &str, place: &SourcePlace, report: &mut MigrationReport) -> Option<Mac> {
     let mac = text
         .parse::<Mac>()

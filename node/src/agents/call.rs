@@ -44,7 +44,7 @@ pub(super) async fn answer(
         let known = state.agents_of(claim.machine);
         known.is_some_and(|known| known.is_diskless(&claim.secret))
     });
-    if environment == Environment::System && !is_diskless {
+    if environment == Environment::Os && !is_diskless {
         agents.check_quorum()?;
         hosts::check(&agents, claim, &call.host, peer).await?;
     }

@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::{AgentRefusal, Agents, Claim, hosts, in_time, peer_of, read};
 
-/// The longest request, in bytes. It has room for the MACs of a host with hundreds of cards.
+/// The longest request, in bytes. It has room for the MACs of a host with hundreds of NICs.
 const REQUEST_MAX: usize = 32 << 10;
 
 pub(super) async fn answer(

@@ -149,7 +149,7 @@ impl Keeping {
                 continue;
             };
             if name == Task::BMC {
-                report.bmc = Some(self.controller(keyring, secret)?);
+                report.bmc = Some(self.bmc(keyring, secret)?);
                 // No other machine needs this password.
                 report.outputs.remove(name);
                 continue;
@@ -174,7 +174,7 @@ impl Keeping {
         Ok(())
     }
 
-    fn controller(&self, keyring: &Keyring, secret: Option<&String>) -> Result<Bmc, String> {
+    fn bmc(&self, keyring: &Keyring, secret: Option<&String>) -> Result<Bmc, String> {
         let mut bmc = parse_bmc(secret.map_or("", String::as_str))?;
         if let Some(known) = &self.bmc {
             keep_connection(&mut bmc, known);

@@ -1,4 +1,4 @@
-//! Hears the agents of machines in the discovery system, on the TLS port. They have no login, so only the card that
+//! Hears the agents of machines in the discovery system, on the TLS port. They have no login, so only the NIC that
 //! holds the address of the request counts as proved.
 
 use std::net::{IpAddr, SocketAddr};
@@ -146,7 +146,7 @@ fn decide(
     Ok((reply, write))
 }
 
-/// Whether a card has an address: by its lease, or because another DHCP server gives out the addresses there.
+/// Whether a NIC has an address: by its lease, or because another DHCP server gives out the addresses there.
 fn holds(state: &State, mac: Mac, address: IpAddr) -> bool {
     match leased_to(state, address) {
         Some(holder) => holder == mac,

@@ -25,23 +25,23 @@ pub async fn store(cluster: &Cluster, command: Command) {
     let _ = timeout(COMMIT, applied).await;
 }
 
-/// The medium of a system for a known or unknown machine, whose loader may have named its build. The error is shown on
+/// The medium of an OS for a known or unknown machine, whose loader may have named its build. The error is shown on
 /// the machine's screen.
 pub(super) fn medium<'a>(
     state: &'a State,
-    system: &str,
+    os: &str,
     machine: Option<&Machine>,
     build: Option<Build>,
 ) -> Result<&'a Medium, String> {
     let Some(build) = build else {
-        return state.medium_for(system, machine);
+        return state.medium_for(os, machine);
     };
     let Some(arch) = build.arch() else {
         return Err("media are for x86_64 and arm64, and this machine is neither; give it a bootenv with a kernel of its own".to_owned());
     };
-    let medium = state.medium_for_arch(system, machine, Some(arch))?;
+    let medium = state.medium_for_arch(os, machine, Some(arch))?;
     // Its answer files are rendered for the medium that the state gives it.
-    let Some(known) = machine.filter(|_| state.medium_for(system, machine) != Ok(medium)) else {
+    let Some(known) = machine.filter(|_| state.medium_for(os, machine) != Ok(medium)) else {
         return Ok(medium);
     };
     let problem = match state.arch_by_param(machine) {

@@ -188,7 +188,7 @@ async fn answer(caller: Arc<Caller>, request: Request<Incoming>) -> Result<Respo
     let began = Instant::now();
     let (head, body) = request.into_parts();
     let client = Requester {
-        service_address: None,
+        virtual_ip: None,
         address,
         is_root: false,
         uefi_http: head

@@ -33,7 +33,7 @@ async fn answer(State(tree): State<Tree>, request: Request) -> Response {
         return nothing();
     };
     let client = Requester {
-        service_address: None,
+        virtual_ip: None,
         address: peer.ip().to_canonical(),
         is_root: peer.port() < FIRST_USER_PORT,
         uefi_http: false,

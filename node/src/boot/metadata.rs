@@ -134,7 +134,7 @@ fn domain(state: &State, machine: &Machine) -> Option<String> {
     if let Some((_, domain)) = machine.name.split_once('.') {
         return Some(domain.to_owned());
     }
-    let mut leases = state.leases_on_cards(machine);
+    let mut leases = state.leases_on_nics(machine);
     let of_ipv6 = || {
         let address = *state.taken_addresses6(machine).first()?;
         state.subnet6_with(address)?.domain_name.clone()
@@ -144,12 +144,12 @@ fn domain(state: &State, machine: &Machine) -> Option<String> {
         .or_else(of_ipv6)
 }
 
-/// The network configuration: DHCP on every card, for addresses, routes and name servers. A client in an IPv6 subnet
-/// gets DHCPv6 instead, because some systems do not finish their boot while they wait for DHCPv4.
+/// The network configuration: DHCP on every NIC, for addresses, routes and name servers. A client in an IPv6 subnet
+/// gets DHCPv6 instead, because some OSes do not finish their boot while they wait for DHCPv4.
 ///
-/// Cards keep their names, because the card that fetches this file is busy and cannot be renamed. The copy on disk is
-/// read before any card is busy. It names the boot card, because cloud-init before 22.2 writes its files by the given
-/// names. It does not name the others: cloud-init stops if a card that it should name is missing.
+/// NICs keep their names, because the NIC that fetches this file is busy and cannot be renamed. The copy on disk is
+/// read before any NIC is busy. It names the boot NIC, because cloud-init before 22.2 writes its files by the given
+/// names. It does not name the others: cloud-init stops if a NIC that it should name is missing.
 fn network(state: &State, machine: &Machine, on_disk: bool, client: IpAddr) -> Value {
     let ipv6 = match client.to_canonical() {
         IpAddr::V6(address) => state.served_subnet6(address).map(|_| address),
@@ -157,28 +157,28 @@ fn network(state: &State, machine: &Machine, on_disk: bool, client: IpAddr) -> V
     };
     let in_use = match ipv6 {
         Some(address) => state.nic_at6(address),
-        None => state.leases_on_cards(machine).find_map(|lease| lease.mac),
+        None => state.leases_on_nics(machine).find_map(|lease| lease.mac),
     };
     let boots = in_use
         .filter(|mac| ipv6.is_none() || machine.macs.contains(mac))
         .or(machine.macs.first().copied());
-    let cards = machine.macs.iter().enumerate().map(|(position, mac)| {
+    let nics = machine.macs.iter().enumerate().map(|(position, mac)| {
         let name = format!("card{position}");
-        let mut card = json!({"match": {"macaddress": mac.to_string()}});
+        let mut nic = json!({"match": {"macaddress": mac.to_string()}});
         if ipv6.is_some() {
-            card["dhcp6"] = true.into();
+            nic["dhcp6"] = true.into();
         } else {
-            card["dhcp4"] = true.into();
-            card["dhcp-identifier"] = "mac".into();
+            nic["dhcp4"] = true.into();
+            nic["dhcp-identifier"] = "mac".into();
         }
-        // The other cards may be unplugged.
-        card["optional"] = (boots != Some(*mac)).into();
+        // The other NICs may be unplugged.
+        nic["optional"] = (boots != Some(*mac)).into();
         if on_disk && boots == Some(*mac) {
-            card["set-name"] = name.as_str().into();
+            nic["set-name"] = name.as_str().into();
         }
-        (name, card)
+        (name, nic)
     });
-    json!({"version": 2, "ethernets": cards.collect::<Map<_, _>>()})
+    json!({"version": 2, "ethernets": nics.collect::<Map<_, _>>()})
 }
 
 fn ignition(state: &State, machine: &Machine, keys: Vec<String>, user_data: Option<&str>) -> Value {
@@ -252,8 +252,8 @@ mod tests {
             );
         }
         let network = parsed("m1", &none, "network-config");
-        let card = &network["ethernets"]["card1"];
-        assert_eq!(card["match"]["macaddress"], "52:54:00:00:00:51");
+        let nic = &network["ethernets"]["card1"];
+        assert_eq!(nic["match"]["macaddress"], "52:54:00:00:00:51");
         assert!(!network.to_string().contains("set-name"), "{network}");
         let network = parsed("m1", &none, "var/lib/cloud/seed/nocloud/network-config");
         assert_eq!(network["ethernets"]["card0"]["set-name"], "card0");

@@ -18,7 +18,7 @@ pub enum BootPathTarget {
         /// `?mac=`
         mac: Option<Mac>,
     },
-    /// `autoexec.ipxe` in any directory: what iPXE runs before it has opened a network card.
+    /// `autoexec.ipxe` in any directory: what iPXE runs before it has opened a NIC.
     Autoexec {
         /// `?mac=`
         mac: Option<Mac>,

@@ -45,8 +45,8 @@ const CATCH_UP: Duration = Duration::from_millis(500);
 pub struct Requester {
     /// Source address of the request.
     pub address: IpAddr,
-    /// The service address that it has asked by TFTP.
-    pub service_address: Option<IpAddr>,
+    /// The virtual IP that it has asked by TFTP.
+    pub virtual_ip: Option<IpAddr>,
     /// Whether it asks by HTTPS, from a port that only root can use.
     pub is_root: bool,
     /// Whether it is the HTTP Boot client of UEFI firmware.

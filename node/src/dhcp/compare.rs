@@ -181,7 +181,7 @@ impl CapturedClient {
             node,
             identifier: Some(address),
             address,
-            service_address: None,
+            virtual_ip: None,
             holder_lacks: &|_| false,
             boot_port,
             quorum: true,

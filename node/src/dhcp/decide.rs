@@ -32,8 +32,8 @@ pub struct PeerView<'a> {
     pub identifier: Option<Ipv4Addr>,
     /// Where clients of this link fetch boot files from this node.
     pub address: Ipv4Addr,
-    /// The service address to which firmware is sent, if there is one.
-    pub service_address: Option<Ipv4Addr>,
+    /// The virtual IP to which firmware is sent, if there is one.
+    pub virtual_ip: Option<Ipv4Addr>,
     /// Whether its holder is known to lack a file in its directory of loaders.
     pub holder_lacks: &'a dyn Fn(&str) -> bool,
     /// Its HTTP boot port.
@@ -271,11 +271,11 @@ pub fn honoured(state: &State, request: &Request, identifier: Ipv4Addr, now: Tim
 }
 
 /// Whether a server identifier belongs to a member, to a removed member whose leases may still be valid, or is a
-/// service address.
+/// virtual IP.
 pub fn committed(state: &State, identifier: Ipv4Addr, now: Timestamp) -> bool {
     let known = state.identifier(identifier);
     known.is_some_and(|known| known.until.is_none_or(|until| until > now))
-        || state.is_service_address(identifier)
+        || state.is_virtual_ip(identifier)
 }
 
 /// One request, with everything that the rules need.

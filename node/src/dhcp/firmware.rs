@@ -38,7 +38,7 @@ pub struct Overrides {
     pub keeps_server_name: bool,
     /// The loader that the machine, its profiles or its subnet name.
     pub loader: Option<Loader>,
-    /// Whether iPXE reads its script by TFTP. It then keeps asking until some node holds the service address; by HTTP it
+    /// Whether iPXE reads its script by TFTP. It then keeps asking until some node holds the virtual IP; by HTTP it
     /// would give up when the host of a killed node refuses the connection.
     pub script_by_tftp: bool,
     /// Option 43 for PXE ROMs.

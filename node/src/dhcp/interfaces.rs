@@ -53,12 +53,12 @@ fn has_no_link(flags: InterfaceFlags) -> bool {
     flags.contains(InterfaceFlags::IFF_LOOPBACK) || flags.contains(silent)
 }
 
-/// Whether an interface is a physical card. Its addresses may be on a bridge or a bond above it.
-fn is_card(name: &str) -> bool {
+/// Whether an interface is a physical NIC. Its addresses may be on a bridge or a bond above it.
+fn is_nic(name: &str) -> bool {
     Path::new(INTERFACES).join(name).join("device").exists()
 }
 
-/// The permanent MAC of a card that uses the MAC of its bond.
+/// The permanent MAC of a NIC that uses the MAC of its bond.
 fn permanent(name: &str) -> Option<Mac> {
     let path = Path::new(INTERFACES)
         .join(name)
@@ -66,22 +66,22 @@ fn permanent(name: &str) -> Option<Mac> {
     std::fs::read_to_string(path).ok()?.trim().parse().ok()
 }
 
-/// The MACs of all physical cards and of all interfaces with an IPv4 or a global IPv6 address. None while no interface has the address
+/// The MACs of all physical NICs and of all interfaces with an IPv4 or a global IPv6 address. None while no interface has the address
 /// `own`, because the host's network is not configured yet.
-pub fn cards(own: IpAddr) -> nix::Result<Option<Vec<Mac>>> {
-    let (mut addressed, mut cards) = (BTreeSet::new(), Vec::new());
+pub fn nics(own: IpAddr) -> nix::Result<Option<Vec<Mac>>> {
+    let (mut addressed, mut nics) = (BTreeSet::new(), Vec::new());
     let mut is_there = false;
     for entry in interface_entries()? {
         addressed.extend(entry.routable().map(|_| entry.name.clone()));
         is_there |= entry.address.is_some_and(|address| address.addr() == own);
-        cards.extend(entry.mac.map(|mac| (entry.name, mac)));
+        nics.extend(entry.mac.map(|mac| (entry.name, mac)));
     }
-    cards.retain(|(name, _)| addressed.contains(name) || is_card(name));
-    let own = cards.iter().filter_map(|(name, _)| permanent(name));
-    let mut cards: Vec<Mac> = own.chain(cards.iter().map(|(_, mac)| *mac)).collect();
-    cards.sort_unstable();
-    cards.dedup();
-    Ok(is_there.then_some(cards))
+    nics.retain(|(name, _)| addressed.contains(name) || is_nic(name));
+    let own = nics.iter().filter_map(|(name, _)| permanent(name));
+    let mut nics: Vec<Mac> = own.chain(nics.iter().map(|(_, mac)| *mac)).collect();
+    nics.sort_unstable();
+    nics.dedup();
+    Ok(is_there.then_some(nics))
 }
 
 impl Interfaces {

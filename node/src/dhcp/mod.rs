@@ -52,7 +52,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::boot::Recorder;
 use crate::ethernet::ipv6_addresses;
-use crate::service_address::ServiceAddresses;
+use crate::virtual_ip::VirtualIps;
 use conflict::Way;
 pub use interfaces::Interfaces;
 use routes::Routes;
@@ -84,8 +84,8 @@ pub struct DhcpServiceOptions {
     pub loader_dir: PathBuf,
     /// Records the steps of booting machines.
     pub recorder: Recorder,
-    /// Says which service addresses are held.
-    pub service_addresses: ServiceAddresses,
+    /// Says which virtual IPs are held.
+    pub virtual_ips: VirtualIps,
 }
 
 impl DhcpServiceOptions {
@@ -95,7 +95,7 @@ impl DhcpServiceOptions {
             && state
                 .servers()
                 .all(|member| member.boot_port == self.boot_port);
-        has_usual_ports && self.service_addresses.is_held(virtual_ip)
+        has_usual_ports && self.virtual_ips.is_held(virtual_ip)
     }
 }
 
@@ -155,9 +155,9 @@ impl DhcpServer {
         &self.options.interfaces
     }
 
-    /// Says which service addresses are held.
-    pub fn service_addresses(&self) -> &ServiceAddresses {
-        &self.options.service_addresses
+    /// Says which virtual IPs are held.
+    pub fn virtual_ips(&self) -> &VirtualIps {
+        &self.options.virtual_ips
     }
 
     /// Serves until `shutdown`. Interfaces may come and go meanwhile.
@@ -389,7 +389,7 @@ async fn register(cluster: &Cluster, mut addresses: Vec<Ipv4Addr>) -> bool {
     addresses.dedup();
     let ipv6 = ipv6_addresses::stable();
     let known = cluster.read(|state| {
-        addresses.retain(|it| !state.is_service_address(*it));
+        addresses.retain(|it| !state.is_virtual_ip(*it));
         let member = state.member(cluster.node_id())?;
         Some((member.clone(), ipv6_addresses::to_register(state, &ipv6)))
     });
@@ -401,8 +401,8 @@ async fn register(cluster: &Cluster, mut addresses: Vec<Ipv4Addr>) -> bool {
         addresses6,
         ..known.clone()
     };
-    if let Ok(Some(cards)) = interfaces::cards(known.address) {
-        member.macs = cards;
+    if let Ok(Some(nics)) = interfaces::nics(known.address) {
+        member.macs = nics;
     }
     if member == known {
         return true;

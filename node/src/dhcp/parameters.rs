@@ -41,7 +41,7 @@ pub fn boot(
         return for_device(request, subnet, view, layers).filter(|_| !proxy);
     }
     let mut overrides = Overrides {
-        script_by_tftp: view.service_address.is_some(),
+        script_by_tftp: view.virtual_ip.is_some(),
         vendor_options,
         keeps_server_name: subnet.keep_option_66,
         site: configured(subnet, &layers, view),
@@ -145,7 +145,7 @@ fn for_device(
         .retain(|it| names_it(it) || matches!(it.source, LayerSource::Machine(_)) && !is_installer);
     let usual = subnet
         .next_server
-        .or(view.service_address)
+        .or(view.virtual_ip)
         .unwrap_or(view.address);
     plain(&configured(subnet, &layers, view), Some(usual))
 }
@@ -165,9 +165,7 @@ fn loader_server(
     loader: Option<&FirstLoader>,
 ) -> (Ipv4Addr, u16) {
     let own = (view.address, view.boot_port);
-    let shared = view
-        .service_address
-        .map(|address| (address, view.boot_port));
+    let shared = view.virtual_ip.map(|address| (address, view.boot_port));
     let holder_lacks = shared.map(|_| view.holder_lacks);
     match loader.map(|loader| loader.source(state, &loader_files(view), holder_lacks)) {
         None | Some(LoaderSource::VirtualIp) => shared.unwrap_or(own),

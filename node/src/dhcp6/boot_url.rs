@@ -122,12 +122,8 @@ fn own_address(
 
 /// The virtual IP of the client's subnet, else the one that its relay has asked, else the one beside this node.
 fn virtual_ip(state: &State, request: &BootRequest<'_>, own: Ipv6Addr) -> Option<Ipv6Addr> {
-    let beside = |address| state.subnet6_with(address)?.service_address;
+    let beside = |address| state.subnet6_with(address)?.virtual_ip;
     let asked = beside(request.arrival.destination)
         .filter(|address| *address == request.arrival.destination);
-    request
-        .subnet
-        .service_address
-        .or(asked)
-        .or_else(|| beside(own))
+    request.subnet.virtual_ip.or(asked).or_else(|| beside(own))
 }

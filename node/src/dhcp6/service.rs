@@ -243,7 +243,7 @@ impl Dhcp6Service {
         };
         let is_draining = cluster.is_draining();
         let is_healthy = self.is_healthy();
-        let virtual_ips = &options.service_addresses;
+        let virtual_ips = &options.virtual_ips;
         cluster.read(|state: &State| {
             let boot_servers = BootServers {
                 files: LoaderFiles {

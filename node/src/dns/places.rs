@@ -19,7 +19,7 @@ pub fn ipv4_of_host() -> Vec<InterfacePlace> {
     places.collect()
 }
 
-/// Where to listen. The sockets of a service address are open before the node holds it.
+/// Where to listen. The sockets of a virtual IP are open before the node holds it.
 pub fn chosen(
     interfaces: &Interfaces,
     host: &[InterfacePlace],

@@ -8,7 +8,7 @@ use hickory_proto::rr::{Name, RData, RecordType};
 use muster_raft::Cluster;
 use muster_storage::model::{ClientKey, Mac, PublishMode, RecordValue, Zone};
 use muster_storage::state::DnsKey;
-use muster_types::zones::{HandoverName, HandoverState, MissingRight, NameHandover};
+use muster_types::zones::{HandoverName, HandoverState, MissingPermission, NameHandover};
 
 use super::connection::{
     DnsConnectionError, DnsUpdateVerdict, TransferFailure, ZoneConnection, is_about_permission,
@@ -21,7 +21,7 @@ use super::transfer::Transfer;
 use super::wanted::WantedRecords;
 use super::{reader, worker};
 
-/// The name in Muster's zone at which the rights of the key are tried.
+/// The name in Muster's zone at which the permissions of the key are tried.
 const TRIAL_LABEL: &str = "muster-check";
 
 /// Asks the first server that takes updates. The error is a sentence for people.
@@ -83,12 +83,12 @@ impl HandoverSurvey<'_> {
                     return Err(DnsConnectionError::BrokenTransfer(Box::new(apex)));
                 }
             }
-            let missing = missing.into_iter().map(|right| MissingRight {
+            let missing = missing.into_iter().map(|permission| MissingPermission {
                 zone: names::text(&apex),
                 is_reverse,
-                right,
+                permission,
             });
-            self.answer.missing_rights.extend(missing);
+            self.answer.missing_permissions.extend(missing);
         }
         let items = &mut self.answer.items;
         items.sort_by(|one, other| one.name.cmp(&other.name));

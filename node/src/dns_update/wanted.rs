@@ -268,7 +268,7 @@ impl WantedRecords {
         let versions = former.iter().chain(present);
         for machine in versions.filter_map(|record| Machine::of(&record.object)) {
             // Also the addresses that its name does not stand for have PTR records to it.
-            let leased = state.leases_on_cards(machine).map(|lease| lease.address);
+            let leased = state.leases_on_nics(machine).map(|lease| lease.address);
             let addresses = leased.chain(state.kept_for(machine));
             self.touched
                 .extend(addresses.map(|address| DnsKey::Address(address.into())));

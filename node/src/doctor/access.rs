@@ -26,8 +26,8 @@ pub struct Access {
     pub keyless_providers: Vec<String>,
     /// Receivers to which the journal cannot be sent, and why.
     pub failing: Vec<(Receiver, String)>,
-    /// Tokens that robots use. Of those with the same name, the one that ends last.
-    pub robot_tokens: Vec<Token>,
+    /// Tokens that service accounts use. Of those with the same name, the one that ends last.
+    pub service_account_tokens: Vec<Token>,
     /// The bytes in the longest tail of the journal.
     pub tail_octets: usize,
     /// How many files of the journal no node has.
@@ -61,7 +61,7 @@ impl Access {
                 unused_certificates: unused.collect(),
                 keyless_providers: keyless.map(|it| it.name.clone()).collect(),
                 failing: failing(state),
-                robot_tokens: robot_tokens(state, now),
+                service_account_tokens: service_account_tokens(state, now),
                 tail_octets: tails.into_iter().max().unwrap_or_default(),
                 lost_files,
                 missing_files,
@@ -85,13 +85,15 @@ fn failing(state: &State) -> Vec<(Receiver, String)> {
         .collect()
 }
 
-fn robot_tokens(state: &State, now: Timestamp) -> Vec<Token> {
+fn service_account_tokens(state: &State, now: Timestamp) -> Vec<Token> {
     let is_used = |token: &&Token| {
         token.parent.is_none()
             && token
                 .last_used_at
                 .is_some_and(|at| now.secs_since(at) < IN_USE_SECS)
-            && state.user(&token.user).is_some_and(User::is_robot)
+            && state
+                .user(&token.user)
+                .is_some_and(User::is_service_account)
     };
     let mut last = BTreeMap::new();
     for token in state.tokens().filter(is_used) {

@@ -27,7 +27,7 @@ pub struct SiteFacts {
     /// Who gets in. It names users and tokens, so only its findings leave the node.
     #[serde(skip)]
     pub access: Access,
-    /// Controllers and discovery.
+    /// BMCs and discovery.
     #[serde(skip)]
     pub machines: super::machines::Machines,
 }
@@ -80,12 +80,14 @@ pub struct ClusterFacts {
     pub incomplete: Vec<Incomplete>,
     /// What nodes told people to look into within a day, newest first.
     pub alerts: Vec<Alert>,
-    /// The service addresses, with their holders.
+    /// The virtual IPs, with their holders.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub service_addresses: Vec<muster_types::cluster::ServiceAddress>,
+    #[serde(rename = "service_addresses")]
+    pub virtual_ips: Vec<muster_types::cluster::VirtualIp>,
     /// Those of them that were added a moment ago.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub new_service_addresses: Vec<String>,
+    #[serde(rename = "new_service_addresses")]
+    pub new_virtual_ips: Vec<String>,
     /// Subnets whose clients ask the nodes for names, while the site has no forwarders.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_forwarders: Vec<String>,

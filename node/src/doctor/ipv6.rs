@@ -55,7 +55,8 @@ pub struct ServedSubnet6 {
     /// Whether the nodes should send router advertisements.
     pub router_advertisement: bool,
     /// Its virtual IP.
-    pub service_address: Option<Ipv6Addr>,
+    #[serde(rename = "service_address")]
+    pub virtual_ip: Option<Ipv6Addr>,
     /// Whether its clients ask the nodes for names, while the site has no forwarders.
     pub lacks_forwarders: bool,
     /// The addresses from which its machines may load shim. Empty if the site does not use Secure Boot.
@@ -80,13 +81,13 @@ pub fn served(state: &State, most: usize) -> Vec<ServedSubnet6> {
         let sources = state
             .servers()
             .filter_map(|member| state.node_address6(member, subnet.cidr.network()))
-            .chain(subnet.service_address);
+            .chain(subnet.virtual_ip);
         ServedSubnet6 {
             name: subnet.name.clone(),
             servers: servers.collect(),
             has_machines: with_machines.contains(subnet.name.as_str()),
             router_advertisement: subnet.router_advertisement,
-            service_address: subnet.service_address,
+            virtual_ip: subnet.virtual_ip,
             lacks_forwarders: !has_forwarders && subnet6_asks_nodes(state, subnet),
             shim_sources: sources.filter(|_| uses_secure_boot).collect(),
         }

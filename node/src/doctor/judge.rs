@@ -24,10 +24,10 @@ mod node;
 mod objects;
 mod rooms;
 mod routers;
-mod service_addresses;
 mod sightings;
 #[cfg(test)]
 mod tests;
+mod virtual_ips;
 
 /// All findings, the worst first.
 pub fn judge(site: &SiteFacts) -> Vec<Finding> {
@@ -37,7 +37,7 @@ pub fn judge(site: &SiteFacts) -> Vec<Finding> {
         findings.extend(health::findings(cluster, &site.nodes));
         findings.extend(rooms::findings(cluster));
         findings.extend(backups::findings(site));
-        findings.extend(service_addresses::findings(cluster));
+        findings.extend(virtual_ips::findings(cluster));
         findings.extend(dns::of_cluster(cluster));
         findings.extend(ipv6::findings(cluster, &site.nodes));
         findings.extend(routers::findings(&site.nodes));

@@ -1,4 +1,4 @@
-//! The facts about controllers, discovery and jobs.
+//! The facts about BMCs, discovery and jobs.
 
 use std::collections::BTreeMap;
 
@@ -18,16 +18,16 @@ const FAILING_RELEASES_MAX: usize = 100;
 /// Nothing but the next power action ends such a failure, so it is reported only for this time.
 const POWER_FAILURE_SECS: u64 = 24 * 3600;
 
-/// What the state says about controllers, discovery and jobs.
+/// What the state says about BMCs, discovery and jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Machines {
-    /// Whether the cluster is paused, and has controllers, rules or jobs.
+    /// Whether the cluster is paused, and has BMCs, rules or jobs.
     pub is_paused: bool,
-    /// For each kind of problem: the machines whose controllers have it, and what the first one says.
+    /// For each kind of problem: the machines whose BMCs have it, and what the first one says.
     pub problems: BTreeMap<BmcCause, (Vec<String>, String)>,
     /// The machines whose serial consoles are needed and cannot be opened, each with the reason. The leader tells them.
     pub consoles: Vec<(String, String)>,
-    /// The names of machines that have the same controller.
+    /// The names of machines that have the same BMC.
     pub sharing: Vec<Vec<String>>,
     /// The machines whose firmware update was not seen to end.
     pub flashes_in_doubt: Vec<String>,

@@ -9,7 +9,7 @@ use muster_site::node::Question;
 use muster_site::{prepare, unknown_machines};
 use muster_storage::model::{Lease, Mac, NodeId, Object, ObjectKind, StoredRecord, SubnetMode};
 use muster_storage::{State, Timestamp};
-use muster_types::cluster::ServiceAddress;
+use muster_types::cluster::VirtualIp;
 
 use super::access::Access;
 use super::facts::{
@@ -129,15 +129,15 @@ impl Inspector {
         (!crate::ethernet::is_own_address(address)).then_some(address)
     }
 
-    /// The service addresses, as this node sees them.
-    pub fn service_addresses(&self) -> Vec<ServiceAddress> {
+    /// The virtual IPs, as this node sees them.
+    pub fn virtual_ips(&self) -> Vec<VirtualIp> {
         self.cluster
-            .read(|state| self.dhcp.service_addresses().status(state))
+            .read(|state| self.dhcp.virtual_ips().status(state))
     }
 
     /// Which nodes machines reach.
     pub fn reachability(&self) -> &Reachability {
-        self.dhcp.service_addresses().reachability()
+        self.dhcp.virtual_ips().reachability()
     }
 
     /// Which nodes machines do not reach, and why.
@@ -277,10 +277,10 @@ impl Inspector {
             alerts: self
                 .cluster
                 .read(|state| alerts::last(state, now, TOLD_MAX)),
-            service_addresses: self.service_addresses(),
-            new_service_addresses: self
+            virtual_ips: self.virtual_ips(),
+            new_virtual_ips: self
                 .cluster
-                .read(|state| self.dhcp.service_addresses().new_ones(state)),
+                .read(|state| self.dhcp.virtual_ips().new_ones(state)),
             without_forwarders: self.cluster.read(super::dns::without_forwarders),
         }
     }

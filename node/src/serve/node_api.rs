@@ -16,7 +16,7 @@ use muster_site::unknown_machines::Sighting;
 use muster_storage::command::DhcpClient;
 use muster_storage::model::Zone;
 use muster_storage::{NodeId, Timestamp};
-use muster_types::cluster::{Diagnosis, NodeFacts, ServiceAddress};
+use muster_types::cluster::{Diagnosis, NodeFacts, VirtualIp};
 use muster_types::dhcp::{ComparedClient, Exchange};
 use muster_types::leases::DhcpStory;
 use muster_types::values::OpenFields;
@@ -101,15 +101,15 @@ impl NodeServices for NodeApi {
         self.metrics.render()
             + &scrape::read(
                 &self.cluster,
-                &self.service_addresses(),
+                &self.virtual_ips(),
                 self.inspector.reachability(),
                 self.unknown_machines().len(),
             )
             + &scrape::of_dns_updates(&self.inspector.publisher.status())
     }
 
-    fn service_addresses(&self) -> Vec<ServiceAddress> {
-        self.inspector.service_addresses()
+    fn virtual_ips(&self) -> Vec<VirtualIp> {
+        self.inspector.virtual_ips()
     }
 
     fn reachability_warnings(&self) -> Vec<String> {

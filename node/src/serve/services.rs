@@ -13,14 +13,14 @@ use crate::boot::Recorder;
 use crate::dhcp::{self, Interfaces};
 use crate::minority::Minority;
 use crate::reconcile;
-use crate::service_address::ServiceAddresses;
+use crate::virtual_ip::VirtualIps;
 use crate::{boot, event_log, tftp, upkeep};
 use muster_config::ServeOptions;
 
 /// Services that run.
 pub struct Services {
     tasks: JoinSet<Result<(), ServeError>>,
-    pub addresses: ServiceAddresses,
+    pub addresses: VirtualIps,
 }
 
 impl Services {
@@ -64,7 +64,7 @@ pub fn dhcp(
         loader_dir: options.effective_loader_dir(),
         advertise: settings.advertise,
         recorder,
-        service_addresses: ServiceAddresses::default(),
+        virtual_ips: VirtualIps::default(),
     };
     Ok(dhcp::DhcpServer::new(cluster.clone(), dhcp_options))
 }
@@ -82,11 +82,8 @@ pub fn start(
     let cluster = &app.cluster;
     let mut services = JoinSet::new();
 
-    let service_addresses = dhcp.service_addresses().clone();
-    let (keeper, reachability) = (
-        service_addresses.clone(),
-        service_addresses.reachability().clone(),
-    );
+    let virtual_ips = dhcp.virtual_ips().clone();
+    let (keeper, reachability) = (virtual_ips.clone(), virtual_ips.reachability().clone());
     let stopping_by_themselves = [
         app.clone().work().boxed(),
         keeper
@@ -122,7 +119,7 @@ pub fn start(
     }
     Services {
         tasks: services,
-        addresses: service_addresses,
+        addresses: virtual_ips,
     }
 }
 
@@ -154,7 +151,7 @@ fn serve_machines(
         advertise: settings.advertise,
         loader_dir: options.effective_loader_dir(),
         recorder,
-        service_addresses: dhcp.service_addresses().clone(),
+        virtual_ips: dhcp.virtual_ips().clone(),
     };
     let tftp = tftp::serve(cluster.clone(), tftp_options, stop.clone());
     services.spawn(tftp.map_err(failed));

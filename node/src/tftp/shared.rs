@@ -1,4 +1,4 @@
-//! TFTP on a service address. All packets use port 69, and nodes tell each other how far each transfer is. So the next
+//! TFTP on a virtual IP. All packets use port 69, and nodes tell each other how far each transfer is. So the next
 //! holder of the address can go on with it (ADR 29).
 
 mod quorum_check;
@@ -22,7 +22,7 @@ use super::socket_for;
 use super::transfer::{ACTIVE_MAX, Active};
 use crate::boot::{Tree, metrics};
 use crate::gossip::Gossip as _;
-use crate::service_address::ServiceAddresses;
+use crate::virtual_ip::VirtualIps;
 use quorum_check::QuorumCheck;
 use session::{Start, TftpSession, TransferProgress};
 
@@ -50,7 +50,7 @@ struct Heard {
     at: Instant,
 }
 
-/// The server of one service address. It runs on every node, whether or not that holds the address.
+/// The server of one virtual IP. It runs on every node, whether or not that holds the address.
 pub(super) struct SharedTftpServer {
     address: IpAddr,
     socket: Arc<UdpSocket>,
@@ -91,7 +91,7 @@ impl SharedTftpServer {
     }
 
     /// Never ends.
-    pub async fn serve(mut self, addresses: ServiceAddresses) {
+    pub async fn serve(mut self, addresses: VirtualIps) {
         let cluster = self.tree.cluster().clone();
         let (mut gossips, mut looks) = (cluster.gossips(), interval(LOOK));
         let (mut buffer, mut held) = ([0; 2048], false);

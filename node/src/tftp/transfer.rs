@@ -106,7 +106,7 @@ impl async_tftp::server::Handler for Handler {
         };
         let (mode, path) = mode_and_path(path);
         let client = Requester {
-            service_address: None,
+            virtual_ip: None,
             address,
             is_root: false,
             uefi_http: false,

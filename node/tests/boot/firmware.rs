@@ -12,7 +12,7 @@ use crate::support::{BootTestSite, MAC, UUID, until};
 
 const DASHED: &str = "52-54-00-00-00-50";
 
-/// A medium of the system `os`. Each of its files contains its own name.
+/// A medium of the OS `os`. Each of its files contains its own name.
 async fn medium(site: &BootTestSite, name: &str, arch: &str, boot: Value) {
     let mut files = json!({});
     for file in ["linux", "linux.bin", "initrd.gz", "BOOT.EFI", "GRUB.EFI"] {
@@ -35,7 +35,7 @@ fn pinned(path: &str) -> String {
     )
 }
 
-/// Machine `m1`, which boots from its second card, with an install of `os` ordered.
+/// Machine `m1`, which boots from its second NIC, with an install of `os` ordered.
 async fn site(params: Value) -> BootTestSite {
     let site = BootTestSite::new().await;
     site.artifact("own.cpio", b"own").await;
@@ -84,16 +84,16 @@ fn arch(site: &BootTestSite) -> Option<Arch> {
 }
 
 #[tokio::test]
-async fn every_loader_boots_the_medium_with_the_card_that_asked() {
+async fn every_loader_boots_the_medium_with_the_nic_that_asked() {
     let site = site(json!({})).await;
     let (kernel, initrd) = (&pinned("os/linux"), &pinned("os/initrd.gz"));
-    let (own, card) = ("/artifacts/own.cpio?", &format!("BOOTIF=01-{DASHED}"));
+    let (own, nic) = ("/artifacts/own.cpio?", &format!("BOOTIF=01-{DASHED}"));
     let added = " initrd=initrd.gz initrd=own.cpio --- quiet &&";
-    check(&site, "/boot.ipxe", &[initrd, own, kernel, card, added]).await;
+    check(&site, "/boot.ipxe", &[initrd, own, kernel, nic, added]).await;
     let grub = [
         "linux '(http,",
         kernel,
-        card,
+        nic,
         "linux '(tftp,",
         kernel,
         "initrd '(http,",
@@ -111,7 +111,7 @@ async fn every_loader_boots_the_medium_with_the_card_that_asked() {
     let pxelinux = [
         kernel,
         "APPEND",
-        card,
+        nic,
         " initrd=",
         initrd,
         own,

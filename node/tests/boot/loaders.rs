@@ -91,9 +91,9 @@ async fn ipxe_finds_its_script_beside_whatever_it_was_loaded_from() {
     }
 }
 
-/// UEFI builds of iPXE since 2022 read it before any card is open.
+/// UEFI builds of iPXE since 2022 read it before any NIC is open.
 #[tokio::test]
-async fn ipxe_opens_its_card_before_it_reads_what_the_machine_boots() {
+async fn ipxe_opens_its_nic_before_it_reads_what_the_machine_boots() {
     let site = BootTestSite::new().await;
     site.lab().await;
     let script = site.get("/autoexec.ipxe").await.ok_text();

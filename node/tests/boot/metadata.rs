@@ -129,10 +129,10 @@ async fn machine_reads_what_it_is_told_with_its_token_only() {
             }
             "vendor-data" => assert!(text.starts_with("#cloud-config\n"), "{text}"),
             "network-config" => {
-                let card = &value["ethernets"]["card0"];
-                assert_eq!(card["match"]["macaddress"], MAC);
-                // It is fetched by that card, which cannot be renamed then.
-                assert_eq!(card["set-name"], Value::Null);
+                let nic = &value["ethernets"]["card0"];
+                assert_eq!(nic["match"]["macaddress"], MAC);
+                // It is fetched by that NIC, which cannot be renamed then.
+                assert_eq!(nic["set-name"], Value::Null);
             }
             "ignition.json" => assert_eq!(value["ignition"]["version"], "3.3.0"),
             _ => {
@@ -223,7 +223,7 @@ async fn those_who_read_it_understand_it() {
         ])
     );
     assert_eq!(told["vendor"], json!({}));
-    // What an installer puts on the disk names the card that the machine boots from, and no other: one that is
+    // What an installer puts on the disk names the NIC that the machine boots from, and no other: one that is
     // missing would stop it.
     assert_eq!(told["names"], json!({MAC: "card0"}));
     let networkd = told["networkd"].as_str().unwrap();

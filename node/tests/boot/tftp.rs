@@ -269,7 +269,7 @@ async fn port_that_is_taken_is_an_error() {
     let site = BootTestSite::new().await;
     let taken = UdpSocket::bind("127.0.0.1:0").await.unwrap();
     let options = tftp::TftpServiceOptions {
-        service_addresses: Default::default(),
+        virtual_ips: Default::default(),
         isos: site.isos.clone(),
         tftp_port: taken.local_addr().unwrap().port(),
         boot_port: 8091,

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::folders::{VALUES, merged, systems};
+use crate::folders::{VALUES, merged, oses};
 use crate::params::example_certificate;
 use crate::site::{ContentTestSite, MACHINE, machine};
 use crate::user_data::run_with_cloud_init;
@@ -12,8 +12,8 @@ fn install(site: &ContentTestSite, os: &str, params: Value, hook: &str) -> Optio
     site.replace(machine(&VALUES.base));
     site.operator()
         .apply(&json!({"kind": "template", "name": "hook", "contents": hook}).to_string());
-    let system = systems().find(|system| system.name == os).unwrap();
-    site.assign(system, &machine(&merged(&VALUES.base, &params)))
+    let found = oses().find(|found| found.name == os).unwrap();
+    site.assign(found, &machine(&merged(&VALUES.base, &params)))
 }
 
 fn read_by_cloud_init(site: &ContentTestSite, template: &str) -> Value {

@@ -8,7 +8,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::folders::{VALUES, merged, repository, systems};
+use crate::folders::{VALUES, merged, oses, repository};
 use crate::process::said;
 use crate::site::{ContentTestSite, machine};
 
@@ -26,7 +26,7 @@ enum Firmware {
 /// A virtual machine whose disks last from one install to the next.
 struct Guest {
     dir: TempDir,
-    system: PathBuf,
+    os: PathBuf,
     firmware: Firmware,
     /// The serial of each disk, and further properties for QEMU.
     disks: Vec<(&'static str, &'static str)>,
@@ -37,11 +37,11 @@ impl Guest {
         let script = repository().join("chaos-tests/scripts/blivet-guest.sh");
         let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
         let cache = cache.unwrap_or_else(|| std::env::home_dir().unwrap().join(".cache"));
-        let system = cache.join("muster/blivet-guest");
-        run(Command::new(script).arg(&system));
+        let os = cache.join("muster/blivet-guest");
+        run(Command::new(script).arg(&os));
         Self {
             dir: TempDir::new_in("/var/tmp").unwrap(),
-            system,
+            os,
             firmware,
             disks: Vec::new(),
         }
@@ -56,9 +56,9 @@ impl Guest {
     /// Packs the %pre of a kickstart for these params, with the scripts that run it.
     fn prepare(&self, params: &Value) {
         let site = ContentTestSite::start();
-        let system = systems().find(|system| system.name == "rocky-10").unwrap();
+        let os = oses().find(|os| os.name == "rocky-10").unwrap();
         assert_eq!(
-            site.assign(system, &machine(&merged(&VALUES.base, params))),
+            site.assign(os, &machine(&merged(&VALUES.base, params))),
             None
         );
         let kickstart = site.render("el/ks.cfg").unwrap();
@@ -78,13 +78,13 @@ impl Guest {
         let mut qemu = Command::new("timeout");
         qemu.args(["1800", "qemu-system-x86_64", "-accel", "tcg", "-m", "2048"]);
         qemu.args(["-nographic", "-no-reboot", "-nic", "none"]);
-        qemu.arg("-kernel").arg(self.system.join("vmlinuz"));
-        qemu.arg("-initrd").arg(self.system.join("initrd.img"));
+        qemu.arg("-kernel").arg(self.os.join("vmlinuz"));
+        qemu.arg("-initrd").arg(self.os.join("initrd.img"));
         qemu.args(["-append", "console=ttyS0 quiet panic=-1 mitigations=off"]);
         if let Firmware::Uefi = self.firmware {
             qemu.args(["-bios", "/usr/share/ovmf/OVMF.fd"]);
         }
-        let root = self.system.join("root.img").display().to_string();
+        let root = self.os.join("root.img").display().to_string();
         for (file, id) in [(root.as_str(), "root"), ("case.tar", "case")] {
             qemu.args([
                 "-drive",
@@ -245,7 +245,7 @@ mod long {
         let mut guest = Guest::new(Firmware::Bios);
         guest.add_disk("system", 12, "");
         guest.add_disk("data", 1, "");
-        let [system, data] = ["system", "data"].map(|serial| guest.dir.path().join(serial));
+        let [os, data] = ["system", "data"].map(|serial| guest.dir.path().join(serial));
         // blkid reads only the superblock, and still knows the file system without its root folder.
         run(Command::new("/usr/sbin/mke2fs")
             .args(["-q", "-t", "ext4"])
@@ -263,7 +263,7 @@ mod long {
         assert!(console.contains("cannot be mounted"), "{console}");
         assert_eq!(written_at(), before);
         let mut start = [1; 4096];
-        File::open(system)
+        File::open(os)
             .unwrap()
             .read_exact_at(&mut start, 0)
             .unwrap();

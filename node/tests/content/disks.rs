@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use crate::folders::folder;
 use crate::site::{ContentTestSite, machine};
 
-/// What every machine here has, and what is no place for a system.
+/// What every machine here has, and what is no place for an OS.
 const OTHERS: &str = "
     bus=pci0/usb1/1-1 disk sda 9000000 serial=STICK
     disk sdr 100 removable=1; disk sds 0; disk sdt 100 ro=1; disk sr0 100; disk pmem0 100; disk mmcblk0boot0 4

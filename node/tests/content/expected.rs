@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use similar::TextDiff;
 
 use crate::assert_none;
-use crate::folders::{entries, systems};
+use crate::folders::{entries, oses};
 use crate::renderings::{ALL, IPV6_FILE, Purpose, Rendering};
 
 /// How a file differs from the text that it should have.
@@ -91,7 +91,7 @@ fn each_case_renders_as_expected() {
 
 #[test]
 #[ignore = "needs the lab"]
-fn each_system_has_a_case() {
-    let without = systems().filter(|it| !it.tests().any(|dir| dir.join("site.yaml").exists()));
+fn each_os_has_a_case() {
+    let without = oses().filter(|it| !it.tests().any(|dir| dir.join("site.yaml").exists()));
     assert_none(without.map(|it| format!("{} has no tests/CASE/site.yaml", it.name)));
 }

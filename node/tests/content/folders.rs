@@ -57,22 +57,22 @@ pub fn merged(base: &Value, more: &Value) -> Value {
 
 /// Content with a bootenv.
 #[derive(Clone, Copy)]
-pub struct System {
+pub struct Os {
     pub name: &'static str,
     pub bootenv: &'static Bootenv,
 }
 
-pub fn systems() -> impl Iterator<Item = System> {
+pub fn oses() -> impl Iterator<Item = Os> {
     CATALOG.iter().filter_map(|content| {
         let bootenv = content.bootenvs.first()?;
-        Some(System {
+        Some(Os {
             name: &content.name,
             bootenv,
         })
     })
 }
 
-impl System {
+impl Os {
     /// Its own content, and then all that it requires.
     fn family(self) -> Vec<&'static Content> {
         let (mut open, mut found) = (vec![self.name], Vec::new());
@@ -90,7 +90,7 @@ impl System {
         self.family().into_iter().flat_map(|it| &it.declares)
     }
 
-    /// What is in `tests/` of the system and its family. Those of another system are for that one alone.
+    /// What is in `tests/` of the OS and its family. Those of another OS are for that one alone.
     pub fn tests(self) -> impl Iterator<Item = PathBuf> {
         let is_shared = move |it: &&Content| it.name == self.name || it.bootenvs.is_empty();
         let family = self.family().into_iter().filter(is_shared);
@@ -101,7 +101,7 @@ impl System {
         self.tests().find(|path| path.ends_with(name))
     }
 
-    /// The params that it needs: those of all systems, and those in its `tests/base.yaml`.
+    /// The params that it needs: those of all OSes, and those in its `tests/base.yaml`.
     pub fn base_params(self) -> Value {
         let own = self.test_file("base.yaml");
         merged(&VALUES.base, &own.map_or(Value::Null, |path| yaml(&path)))

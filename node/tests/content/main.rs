@@ -1,4 +1,4 @@
-//! Tries all content in `deploy/content` on a real node with made-up media. No test names a system: the folders say
+//! Tries all content in `deploy/content` on a real node with made-up media. No test names an OS: the folders say
 //! what there is, and what is expected. `docs/development/content-tests.md` describes their `tests/`.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 

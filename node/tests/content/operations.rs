@@ -225,7 +225,7 @@ fn purge_leaves_no_data_or_fails() {
 
 #[test]
 #[ignore = "needs the lab"]
-fn the_password_of_a_controller_is_only_in_the_secret_output() {
+fn the_password_of_a_bmc_is_only_in_the_secret_output() {
     let site = ContentTestSite::start();
     let ran = Ran::on("", &script(&site, "bmc-setup", &json!({}), &[]));
     assert!(ran.is_done, "{}", ran.log);
@@ -243,7 +243,7 @@ fn the_password_of_a_controller_is_only_in_the_secret_output() {
 
 #[test]
 #[ignore = "needs the lab"]
-fn a_password_that_was_set_is_kept_whatever_the_controller_refuses_then() {
+fn a_password_that_was_set_is_kept_whatever_the_bmc_refuses_then() {
     let script = script(&ContentTestSite::start(), "bmc-setup", &json!({}), &[]);
     let ran = Ran::on("is stubborn", &script);
     assert!(ran.is_done, "{}", ran.log);

@@ -1,11 +1,11 @@
-//! What holds for every param with every system.
+//! What holds for every param with every OS.
 
 use std::fs;
 
 use serde_json::{Value, json};
 
 use crate::assert_none;
-use crate::folders::{CATALOG, VALUES, merged, systems};
+use crate::folders::{CATALOG, VALUES, merged, oses};
 use crate::process::said;
 use crate::renderings::{ALL, Purpose, Rendering};
 use crate::site::{ContentTestSite, MACHINE, machine};
@@ -21,7 +21,7 @@ fn strings(value: &Value) -> Vec<&str> {
 #[test]
 #[ignore = "needs the lab"]
 fn no_installer_ignores_a_param_silently() {
-    let installs = ALL.iter().filter(|it| it.system.bootenv.installs);
+    let installs = ALL.iter().filter(|it| it.os.bootenv.installs);
     assert_none(installs.filter_map(|it| {
         let Purpose::Example { param, has_effect } = it.purpose else {
             return None;
@@ -33,7 +33,7 @@ fn no_installer_ignores_a_param_silently() {
 
 #[test]
 #[ignore = "needs the lab"]
-fn a_key_is_all_that_a_system_needs() {
+fn a_key_is_all_that_an_os_needs() {
     let plain = ALL
         .iter()
         .filter(|it| it.params == VALUES.base && matches!(it.purpose, Purpose::Base));
@@ -43,14 +43,14 @@ fn a_key_is_all_that_a_system_needs() {
 
 #[test]
 #[ignore = "needs the lab"]
-fn a_system_renders_or_says_why_not_and_what_to_run() {
+fn an_os_renders_or_says_why_not_and_what_to_run() {
     assert_none(ALL.iter().filter_map(|it| {
         let has_errors = it.checks().contains("error:");
         let is_explained =
             |why: &str| why.contains("`muster ") && (has_errors || why.contains("no medium"));
         match &it.refusal {
             Some(why) => (!is_explained(why)).then(|| it.finding(why)),
-            None => (has_errors && it.system.bootenv.installs)
+            None => (has_errors && it.os.bootenv.installs)
                 .then(|| it.finding("the order is not refused")),
         }
     }));
@@ -58,7 +58,7 @@ fn a_system_renders_or_says_why_not_and_what_to_run() {
 
 /// The values of secure params, except hashes.
 fn secrets(rendering: &Rendering) -> Vec<&str> {
-    let secure = rendering.system.params().filter(|it| it.secure);
+    let secure = rendering.os.params().filter(|it| it.secure);
     let clear = secure.filter(|it| {
         it.schema
             .as_ref()
@@ -74,7 +74,7 @@ fn secrets(rendering: &Rendering) -> Vec<&str> {
 #[ignore = "needs the lab"]
 fn only_hashes_travel_by_http_unannounced() {
     for it in ALL.iter() {
-        let bootenv = it.system.bootenv;
+        let bootenv = it.os.bootenv;
         // An OS without a shell can only fetch its config by HTTP, with the token of the attempt.
         let is_safe = |path: &str| {
             let mut files = bootenv.files.iter();
@@ -102,7 +102,7 @@ fn an_odd_key_arrives_as_it_is() {
     let forms = [json!(key).to_string(), key.replace('\'', r"'\''")];
     let with_key = ALL
         .iter()
-        .filter(|it| it.system.installs_a_shell() && it.params["ssh_authorized_keys"] == *odd);
+        .filter(|it| it.os.installs_a_shell() && it.params["ssh_authorized_keys"] == *odd);
     let is_quoted = |text: &String| forms.iter().any(|form| text.contains(form));
     let lost = with_key.filter(|it| !it.texts.values().any(is_quoted));
     assert_none(lost.map(|it| it.finding("no file has the key in quotes")));
@@ -151,8 +151,8 @@ fn an_order_without_a_login_is_refused_with_the_command_that_mends_it() {
     )
     .unwrap();
     let bare = machine(&json!({}));
-    for system in systems().filter(|system| system.installs_a_shell()) {
-        let refusal = site.assign(system, &bare).expect(system.name);
+    for os in oses().filter(|os| os.installs_a_shell()) {
+        let refusal = site.assign(os, &bare).expect(os.name);
         assert!(refusal.contains("nobody could log in"), "{refusal}");
         let command = refusal
             .split('`')
@@ -160,7 +160,7 @@ fn an_order_without_a_login_is_refused_with_the_command_that_mends_it() {
             .expect(&refusal);
         let command = command.replace('~', home.to_str().unwrap());
         site.operator().done(&Vec::from_iter(command.split(' ')));
-        assert_eq!(site.assign(system, &bare), None, "{}", system.name);
+        assert_eq!(site.assign(os, &bare), None, "{}", os.name);
 
         site.replace(bare.clone());
         site.operator()
@@ -198,9 +198,9 @@ fn a_mirror_may_be_the_url_of_a_repository() {
             "directory string /debian\n",
         ),
     ] {
-        let system = systems().find(|it| it.name == name).unwrap();
+        let os = oses().find(|it| it.name == name).unwrap();
         let params = json!({"mirror": {name: format!("http://m{given}")}});
-        site.assign(system, &machine(&merged(&VALUES.base, &params)));
+        site.assign(os, &machine(&merged(&VALUES.base, &params)));
         let text = site.render(template).unwrap();
         assert!(text.contains(expected), "{text}");
     }
@@ -229,13 +229,13 @@ fn a_late_script_runs_as_it_is_meant() {
 fn an_install_with_the_agent_needs_the_agent_and_carries_the_token() {
     let site = ContentTestSite::start();
     let wanted = machine(&merged(&VALUES.base, &json!({"install-agent": true})));
-    for system in systems().filter(|system| system.installs_a_shell()) {
-        let refusal = site.assign(system, &wanted).expect(system.name);
+    for os in oses().filter(|os| os.installs_a_shell()) {
+        let refusal = site.assign(os, &wanted).expect(os.name);
         assert!(refusal.contains("`muster agent upload`"), "{refusal}");
     }
     let installs = ALL
         .iter()
-        .filter(|rendering| rendering.system.installs_a_shell());
+        .filter(|rendering| rendering.os.installs_a_shell());
     assert_none(installs.filter_map(|it| {
         let mut texts = it.texts.values();
         let has_agent = texts.any(|text| text.replace('\\', "").contains("MUSTER_TOKEN=\"TOKEN\""));

@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::expected::{difference, files, rewrite_if_asked};
-use crate::folders::{System, repository, systems};
+use crate::folders::{Os, oses, repository};
 use crate::renderings::{ALL, Rendering};
 use crate::validators::VERDICTS;
 
@@ -23,8 +23,8 @@ const COLUMNS: [(&str, &str); 4] = [
     ("arm64", "uefi"),
 ];
 
-fn checkers(system: System) -> Option<&'static str> {
-    VERDICTS.get(system.name)?.as_deref().ok()
+fn checkers(os: Os) -> Option<&'static str> {
+    VERDICTS.get(os.name)?.as_deref().ok()
 }
 
 fn is_as_expected(rendering: &Rendering) -> bool {
@@ -35,14 +35,14 @@ fn is_as_expected(rendering: &Rendering) -> bool {
             .all(|(path, text)| difference(path, text).is_none())
 }
 
-fn degree(records: &str, system: System, (arch, firmware): (&str, &str)) -> &'static str {
+fn degree(records: &str, os: Os, (arch, firmware): (&str, &str)) -> &'static str {
     let is_recorded = |degree| {
         records
             .lines()
-            .any(|line| line.split(' ').eq([system.name, arch, firmware, degree]))
+            .any(|line| line.split(' ').eq([os.name, arch, firmware, degree]))
     };
     let mut renderings = ALL.iter().filter(|it| {
-        it.system.name == system.name
+        it.os.name == os.name
             && it.is_accepted()
             && it.params["architecture"].as_str().unwrap_or("x86_64") == arch
             && (it.params["secure-boot"] == true) == (firmware == "secure-boot")
@@ -52,7 +52,7 @@ fn degree(records: &str, system: System, (arch, firmware): (&str, &str)) -> &'st
         ("**started**", is_recorded("started")),
         (
             "validated",
-            checkers(system).is_some_and(|it| !it.starts_with(IN_PART))
+            checkers(os).is_some_and(|it| !it.starts_with(IN_PART))
                 && renderings.clone().next().is_some(),
         ),
         ("rendered", renderings.any(is_as_expected)),
@@ -67,14 +67,14 @@ fn degree(records: &str, system: System, (arch, firmware): (&str, &str)) -> &'st
 #[ignore = "needs the lab"]
 fn the_table_claims_what_was_tested() {
     let records = fs::read_to_string(repository().join(RECORDS)).unwrap();
-    let rows = Vec::from_iter(systems().map(|system| {
+    let rows = Vec::from_iter(oses().map(|os| {
         let cells = COLUMNS
-            .map(|column| degree(&records, system, column))
+            .map(|column| degree(&records, os, column))
             .join(" | ");
         format!(
             "| `{}` | {cells} | {} |",
-            system.name,
-            checkers(system).unwrap_or("–")
+            os.name,
+            checkers(os).unwrap_or("–")
         )
     }));
     let path = repository().join(PAGE);

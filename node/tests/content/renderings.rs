@@ -1,4 +1,4 @@
-//! What the machine gets from each system, with each example of each param and in each case. All tests share this.
+//! What the machine gets from each OS, with each example of each param and in each case. All tests share this.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -8,14 +8,12 @@ use std::sync::LazyLock;
 use muster_storage::model::Param;
 use serde_json::{Value, json};
 
-use crate::folders::{System, VALUES, merged, systems, yaml};
+use crate::folders::{Os, VALUES, merged, oses, yaml};
 use crate::site::{ContentTestSite, machine};
 
 pub static ALL: LazyLock<Vec<Rendering>> = LazyLock::new(|| {
     let renderer = Renderer::start();
-    systems()
-        .flat_map(|system| renderer.all_of(system))
-        .collect()
+    oses().flat_map(|os| renderer.all_of(os)).collect()
 });
 
 /// The scripts that have tests of their own. Expected renderings have only their names.
@@ -49,7 +47,7 @@ pub enum Purpose {
 }
 
 pub struct Rendering {
-    pub system: System,
+    pub os: Os,
     pub purpose: Purpose,
     pub params: Value,
     /// Why the order was refused.
@@ -70,14 +68,14 @@ impl Rendering {
     }
 
     pub fn finding(&self, what: &str) -> String {
-        format!("{} with {}: {what}", self.system.name, self.params)
+        format!("{} with {}: {what}", self.os.name, self.params)
     }
 }
 
-/// The templates of the checks and the files of a system, each after its path.
-fn templates(system: System) -> impl Iterator<Item = (&'static str, &'static String)> {
-    let checks = system.bootenv.checks.iter().map(|name| ("checks", name));
-    let files = system.bootenv.files.iter();
+/// The templates of the checks and the files of an OS, each after its path.
+fn templates(os: Os) -> impl Iterator<Item = (&'static str, &'static String)> {
+    let checks = os.bootenv.checks.iter().map(|name| ("checks", name));
+    let files = os.bootenv.files.iter();
     checks.chain(files.map(|file| (file.path.as_str(), &file.template)))
 }
 
@@ -106,27 +104,27 @@ impl Renderer {
         Self { site, changing }
     }
 
-    fn all_of(&self, system: System) -> Vec<Rendering> {
-        // A case of the system before may have had templates with the same names.
+    fn all_of(&self, os: Os) -> Vec<Rendering> {
+        // A case of the OS before may have had templates with the same names.
         self.site.replace(machine(&VALUES.base));
         self.site.add_hooks();
-        let base = self.with(system, &system.base_params());
+        let base = self.with(os, &os.base_params());
         let mut all = Vec::new();
-        for param in system.params() {
+        for param in os.params() {
             all.extend(self.examples(param, &base));
             for more in VALUES.beside.get(&param.name).into_iter().flatten() {
-                let base = self.with(system, &merged(&base.params, more));
+                let base = self.with(os, &merged(&base.params, more));
                 all.extend(self.examples(param, &base));
                 all.push(base);
             }
         }
         all.extend(VALUES.odd.iter().map(|(name, value)| Rendering {
             purpose: Purpose::Odd,
-            ..self.with(system, &merged(&base.params, &json!({name: value})))
+            ..self.with(os, &merged(&base.params, &json!({name: value})))
         }));
         all.push(base);
-        let cases = system.tests().filter(|dir| dir.join("site.yaml").exists());
-        all.extend(cases.map(|dir| self.case(system, &dir)));
+        let cases = os.tests().filter(|dir| dir.join("site.yaml").exists());
+        all.extend(cases.map(|dir| self.case(os, &dir)));
         all
     }
 
@@ -139,7 +137,7 @@ impl Renderer {
         let examples =
             examples.unwrap_or_else(|| panic!("the schema of `{param}` has no examples"));
         let tried = examples.iter().map(|value| {
-            let mut it = self.with(base.system, &merged(&base.params, &json!({param: value})));
+            let mut it = self.with(base.os, &merged(&base.params, &json!({param: value})));
             let has_effect = (&it.texts, &it.loaded) != (&base.texts, &base.loaded);
             it.purpose = Purpose::Example { param, has_effect };
             it
@@ -147,7 +145,7 @@ impl Renderer {
         tried.collect()
     }
 
-    fn case(&self, system: System, dir: &Path) -> Rendering {
+    fn case(&self, os: Os, dir: &Path) -> Rendering {
         let text = fs::read_to_string(dir.join("site.yaml")).unwrap();
         let documents =
             serde_saphyr::iter_from_str_with_options::<Value>(&text, serde_saphyr::serde_yaml!());
@@ -161,15 +159,14 @@ impl Renderer {
                 .operator()
                 .apply(&format!("---\n{}", others.join("\n---\n")));
         }
-        let mut rendering = self.render(system, &machines[0]);
+        let mut rendering = self.render(os, &machines[0]);
         if dir.join(IPV6_FILE).exists() {
-            rendering.texts = self.texts_with_ipv6(system, &yaml(&dir.join(IPV6_FILE)));
+            rendering.texts = self.texts_with_ipv6(os, &yaml(&dir.join(IPV6_FILE)));
             // The order was checked as for IPv4. What counts is the check at the boot.
             let checks = rendering.checks();
             rendering.refusal = checks.contains("error:").then(|| checks.to_owned());
         }
-        let shared =
-            SHARED.map(|name| (name, self.steady(system, &self.site.render(name).unwrap())));
+        let shared = SHARED.map(|name| (name, self.steady(os, &self.site.render(name).unwrap())));
         rendering.purpose = Purpose::Case {
             dir: dir.to_owned(),
             shared: shared.into(),
@@ -178,29 +175,29 @@ impl Renderer {
     }
 
     /// The texts of the present machine as if it had booted by IPv6.
-    fn texts_with_ipv6(&self, system: System, ipv6: &Value) -> BTreeMap<&'static str, String> {
+    fn texts_with_ipv6(&self, os: Os, ipv6: &Value) -> BTreeMap<&'static str, String> {
         let render = |source: &str| {
             let source = format!("{{% set ipv6 = {ipv6} %}}{source}");
             let text = self.site.evaluate(&source).replace("<token>", "TOKEN");
-            self.steady(system, &text)
+            self.steady(os, &text)
         };
-        let line = render(&system.bootenv.kernel_args);
+        let line = render(&os.bootenv.kernel_args);
         let line = line.split_whitespace().collect::<Vec<_>>().join(" ") + "\n";
-        let files = templates(system)
+        let files = templates(os)
             .map(|(path, template)| (path, render(&format!("{{% include {template:?} %}}"))));
         files.chain([("kernel-args", line)]).collect()
     }
 
-    fn with(&self, system: System, params: &Value) -> Rendering {
-        let params = params.to_string().replace("SYSTEM", system.name);
-        self.render(system, &machine(&serde_json::from_str(&params).unwrap()))
+    fn with(&self, os: Os, params: &Value) -> Rendering {
+        let params = params.to_string().replace("SYSTEM", os.name);
+        self.render(os, &machine(&serde_json::from_str(&params).unwrap()))
     }
 
-    fn render(&self, system: System, machine: &Value) -> Rendering {
-        let refusal = self.site.assign(system, machine);
+    fn render(&self, os: Os, machine: &Value) -> Rendering {
+        let refusal = self.site.assign(os, machine);
         let explained = self.site.explain();
         let mut it = Rendering {
-            system,
+            os,
             purpose: Purpose::Base,
             params: machine["params"].clone(),
             refusal,
@@ -212,22 +209,22 @@ impl Renderer {
         match explained["kernel_args"].as_str() {
             Some(line) => drop(
                 it.texts
-                    .insert("kernel-args", self.steady(system, line.trim()) + "\n"),
+                    .insert("kernel-args", self.steady(os, line.trim()) + "\n"),
             ),
             None => drop(it.refusal.get_or_insert_with(|| explained.to_string())),
         }
-        for (path, template) in templates(system) {
+        for (path, template) in templates(os) {
             match self.site.render(template) {
-                Ok(text) => drop(it.texts.insert(path, self.steady(system, &text))),
+                Ok(text) => drop(it.texts.insert(path, self.steady(os, &text))),
                 Err(problem) => drop(it.refusal.get_or_insert(problem)),
             }
         }
         it
     }
 
-    /// A text as it is in every run, and for every system of a family.
-    fn steady(&self, system: System, text: &str) -> String {
-        let mut text = text.replace(&format!("/media/{}", system.name), "/media/SYSTEM");
+    /// A text as it is in every run, and for every OS of a family.
+    fn steady(&self, os: Os, text: &str) -> String {
+        let mut text = text.replace(&format!("/media/{}", os.name), "/media/SYSTEM");
         for (changing, word) in &self.changing {
             text = text.replace(changing, word);
         }

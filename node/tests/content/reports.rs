@@ -6,7 +6,7 @@ use std::process::Command;
 
 use serde_json::json;
 
-use crate::folders::{VALUES, merged, systems};
+use crate::folders::{VALUES, merged, oses};
 use crate::process::said;
 use crate::site::{ContentTestSite, MAC, MACHINE, machine};
 
@@ -28,15 +28,15 @@ fn boot(site: &ContentTestSite) -> String {
 #[ignore = "needs the lab"]
 fn secrets_and_reports_reach_the_node_that_lives() {
     let site = ContentTestSite::start();
-    let found = systems().find_map(|system| {
-        let file = system
+    let found = oses().find_map(|os| {
+        let file = os
             .bootenv
             .files
             .iter()
             .find(|it| it.template == "common/passphrase")?;
-        Some((system, &file.path))
+        Some((os, &file.path))
     });
-    let (system, path) = found.unwrap();
+    let (os, path) = found.unwrap();
     let passphrase = &VALUES.odd["install-passphrase"];
     let machine = machine(&merged(
         &VALUES.base,
@@ -53,7 +53,7 @@ fn secrets_and_reports_reach_the_node_that_lives() {
         for tool in [client, "sleep", "rm"] {
             symlink(format!("/usr/bin/{tool}"), tools.join(tool)).unwrap();
         }
-        assert_eq!(site.assign(system, &machine), None);
+        assert_eq!(site.assign(os, &machine), None);
         let functions =
             ["common/report.sh", "common/secret.sh"].map(|name| site.render(name).unwrap());
         let functions = functions

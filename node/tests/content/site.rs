@@ -1,4 +1,4 @@
-//! A node with all content, a made-up medium for each system, and one machine.
+//! A node with all content, a made-up medium for each OS, and one machine.
 
 use std::fs;
 use std::path::PathBuf;
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
 
-use crate::folders::{System, VALUES, folder, merged, systems, yaml};
+use crate::folders::{Os, VALUES, folder, merged, oses, yaml};
 use crate::process::{NodeProcess, Operator, serve, started};
 
 pub const MACHINE: &str = "m1";
@@ -61,7 +61,7 @@ impl ContentTestSite {
             file.to_str().unwrap(),
         ]);
         operator.done(&["content", "install", "-f", folder("").to_str().unwrap()]);
-        systems().for_each(|system| site.add_media(system));
+        oses().for_each(|os| site.add_media(os));
         site
     }
 
@@ -80,27 +80,27 @@ impl ContentTestSite {
         }
     }
 
-    fn add_media(&self, system: System) {
+    fn add_media(&self, os: Os) {
         let usual = json!({
-            "system": system.name,
+            "system": os.name,
             "mirror": "http://mirror.example.org/linux",
             "files": {"kernel": MADE_UP, "initrd": MADE_UP, "shim": MADE_UP, "grub": MADE_UP},
             "boot": {"kernel": "kernel", "initrds": ["initrd"], "shim": "shim", "grub": "grub"},
         });
-        let own: Value = system
+        let own: Value = os
             .test_file("medium.yaml")
             .map_or(Value::Null, |it| yaml(&it));
         let mut medium = merged(&usual, &own);
         medium["files"] = merged(&usual["files"], &own["files"]);
-        for arch in system.arches() {
-            let name = Medium::default_name(system.name, arch.parse().unwrap());
+        for arch in os.arches() {
+            let name = Medium::default_name(os.name, arch.parse().unwrap());
             self.put(
                 "media",
                 merged(&medium, &json!({"name": name, "arch": arch})),
             );
         }
         // The example of `install-medium` names this one.
-        medium["name"] = format!("{}-previous", system.name).into();
+        medium["name"] = format!("{}-previous", os.name).into();
         self.put("media", medium);
     }
 
@@ -131,10 +131,10 @@ impl ContentTestSite {
         self.put("machines", machine);
     }
 
-    /// Gives the machine a system, by force if need be. Returns why the order is refused without force.
-    pub fn assign(&self, system: System, machine: &Value) -> Option<String> {
-        let bootenv = json!({"bootenv": system.bootenv.name});
-        if !system.bootenv.installs {
+    /// Gives the machine an OS, by force if need be. Returns why the order is refused without force.
+    pub fn assign(&self, os: Os, machine: &Value) -> Option<String> {
+        let bootenv = json!({"bootenv": os.bootenv.name});
+        if !os.bootenv.installs {
             self.replace(merged(machine, &bootenv));
             return None;
         }

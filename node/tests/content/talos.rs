@@ -2,14 +2,14 @@
 
 use serde_json::json;
 
-use crate::folders::{merged, systems};
+use crate::folders::{merged, oses};
 use crate::site::{ContentTestSite, machine};
 
 #[test]
 #[ignore = "needs the lab"]
 fn user_data_takes_the_place_of_the_sites_config() {
     let site = ContentTestSite::start();
-    let talos = systems().find(|system| system.name == "talos").unwrap();
+    let talos = oses().find(|os| os.name == "talos").unwrap();
     let assign = |data: &str| {
         let params = merged(&talos.base_params(), &json!({"user-data": data}));
         site.assign(talos, &machine(&params))
@@ -50,7 +50,7 @@ podSubnets: [100.64.0.0/16]
 #[ignore = "needs the lab"]
 fn the_documents_of_1_14_get_the_disk_and_name_what_avoids_the_proxy() {
     let site = ContentTestSite::start();
-    let talos = systems().find(|system| system.name == "talos").unwrap();
+    let talos = oses().find(|os| os.name == "talos").unwrap();
     for (disk, selector) in [
         (json!("/dev/vda"), r#"disk.dev_path == \"/dev/vda\""#),
         (json!({"serial": "S4EV"}), r#"disk.serial == \"S4EV\""#),

@@ -5,15 +5,15 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use crate::folders::{System, VALUES, folder, merged, systems};
+use crate::folders::{Os, VALUES, folder, merged, oses};
 use crate::process::said;
 use crate::site::{ContentTestSite, machine};
 
 const MULTIPART: &str = include_str!("../../../chaos-tests/fixtures/user-data.mime");
 
 /// The template of the file `user-data`, if the OS has cloud-init.
-fn template_of(system: System) -> Option<String> {
-    let mut files = system.bootenv.files.iter();
+fn template_of(os: Os) -> Option<String> {
+    let mut files = os.bootenv.files.iter();
     let file = files.find(|file| file.path == "user-data")?;
     Some(file.template.clone())
 }
@@ -23,9 +23,9 @@ fn with_user_data(data: &str) -> Value {
 }
 
 /// The merged config and the scripts, from the cloud-init of a Debian release.
-fn first_boot(site: &ContentTestSite, system: System, release: &str, data: &str) -> Value {
-    assert_eq!(site.assign(system, &with_user_data(data)), None);
-    let rendered = site.render(&template_of(system).unwrap()).unwrap();
+fn first_boot(site: &ContentTestSite, os: Os, release: &str, data: &str) -> Value {
+    assert_eq!(site.assign(os, &with_user_data(data)), None);
+    let rendered = site.render(&template_of(os).unwrap()).unwrap();
     run_with_cloud_init(release, include_str!("first_boot.py"), &rendered)
 }
 
@@ -51,10 +51,10 @@ pub fn run_with_cloud_init(release: &str, program: &str, rendered: &str) -> Valu
 #[ignore = "needs the lab"]
 fn the_values_of_the_user_win_and_those_of_muster_are_added() {
     let site = ContentTestSite::start();
-    for system in systems().filter(|system| template_of(*system).is_some()) {
+    for os in oses().filter(|os| template_of(*os).is_some()) {
         for release in ["bookworm", "trixie"] {
-            println!("{} with {release}", system.name);
-            let result = first_boot(&site, system, release, MULTIPART);
+            println!("{} with {release}", os.name);
+            let result = first_boot(&site, os, release, MULTIPART);
             let config = &result["config"];
             assert_eq!(config["hostname"], "shop");
             assert_eq!(config["disable_root"], true);
@@ -72,7 +72,7 @@ fn the_values_of_the_user_win_and_those_of_muster_are_added() {
             );
 
             let script = "#!/bin/sh\necho grün\n";
-            let result = first_boot(&site, system, release, script);
+            let result = first_boot(&site, os, release, script);
             assert_eq!(result["scripts"], json!([script]));
             assert_eq!(result["config"]["disable_root"], false);
         }
@@ -84,11 +84,11 @@ fn the_values_of_the_user_win_and_those_of_muster_are_added() {
 fn user_data_that_is_not_a_string_is_reported() {
     let site = ContentTestSite::start();
     let params = merged(&VALUES.base, &json!({"user-data": {"packages": ["nginx"]}}));
-    for system in systems().filter(|system| system.bootenv.installs) {
-        site.assign(system, &machine(&params));
-        let template = system.bootenv.checks.as_ref().unwrap();
+    for os in oses().filter(|os| os.bootenv.installs) {
+        site.assign(os, &machine(&params));
+        let template = os.bootenv.checks.as_ref().unwrap();
         let checks = site.render(template).unwrap();
-        assert!(checks.contains("the user data"), "{}", system.name);
+        assert!(checks.contains("the user data"), "{}", os.name);
     }
 }
 
@@ -96,20 +96,14 @@ fn user_data_that_is_not_a_string_is_reported() {
 #[ignore = "needs the lab"]
 fn no_os_ignores_user_data_silently() {
     let site = ContentTestSite::start();
-    for system in systems().filter(|system| system.bootenv.installs) {
-        let refusal = site.assign(system, &with_user_data("packages: [nginx]"));
-        if let Some(template) = template_of(system) {
+    for os in oses().filter(|os| os.bootenv.installs) {
+        let refusal = site.assign(os, &with_user_data("packages: [nginx]"));
+        if let Some(template) = template_of(os) {
             // Ubuntu only warns.
             let is_refused = template != "ubuntu/user-data";
-            assert_eq!(refusal.is_some(), is_refused, "{}", system.name);
+            assert_eq!(refusal.is_some(), is_refused, "{}", os.name);
         }
-        let checks = site
-            .render(system.bootenv.checks.as_ref().unwrap())
-            .unwrap();
-        assert!(
-            checks.contains("the user data"),
-            "{}: {checks}",
-            system.name
-        );
+        let checks = site.render(os.bootenv.checks.as_ref().unwrap()).unwrap();
+        assert!(checks.contains("the user data"), "{}: {checks}", os.name);
     }
 }

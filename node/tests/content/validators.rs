@@ -1,4 +1,4 @@
-//! Gives all accepted renderings to `tests/validate.sh` of their system or family, all scripts to `sh -n`, and
+//! Gives all accepted renderings to `tests/validate.sh` of their OS or family, all scripts to `sh -n`, and
 //! those that prepare disks to shellcheck.
 
 use std::collections::BTreeMap;
@@ -11,16 +11,16 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::assert_none;
-use crate::folders::{System, folder, repository, systems};
+use crate::folders::{Os, folder, oses, repository};
 use crate::process::said;
 use crate::renderings::{ALL, Purpose, Rendering};
 use crate::shellcheck;
 
-/// For each system with checkers: which ones have passed, or what they found.
+/// For each OS with checkers: which ones have passed, or what they found.
 pub static VERDICTS: LazyLock<BTreeMap<&str, Result<String, String>>> = LazyLock::new(|| {
-    let mut families: BTreeMap<PathBuf, Vec<System>> = BTreeMap::new();
-    for (script, system) in systems().filter_map(|it| Some((it.test_file("validate.sh")?, it))) {
-        families.entry(script).or_default().push(system);
+    let mut families: BTreeMap<PathBuf, Vec<Os>> = BTreeMap::new();
+    for (script, os) in oses().filter_map(|it| Some((it.test_file("validate.sh")?, it))) {
+        families.entry(script).or_default().push(os);
     }
     let running = Vec::from_iter(families.into_iter().map(|(script, family)| {
         std::thread::spawn(move || {
@@ -38,22 +38,19 @@ pub static VERDICTS: LazyLock<BTreeMap<&str, Result<String, String>>> = LazyLock
         .collect()
 });
 
-fn validate(system: System, script: &Path, work: &Path) -> Result<String, String> {
-    let own = ALL
-        .iter()
-        .filter(|it| it.system.name == system.name)
-        .enumerate();
+fn validate(os: Os, script: &Path, work: &Path) -> Result<String, String> {
+    let own = ALL.iter().filter(|it| it.os.name == os.name).enumerate();
     let accepted = own.filter(|(_, it)| it.is_accepted());
-    let dirs = accepted.map(|(number, it)| written(it, &work.join(system.name), number));
+    let dirs = accepted.map(|(number, it)| written(it, &work.join(os.name), number));
     let mut bash = Command::new("bash");
     bash.arg(script)
-        .arg(folder(system.name))
+        .arg(folder(os.name))
         .args(dirs)
         .current_dir(work);
     let output = bash.output().unwrap();
     match output.status.success() {
         true => Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned()),
-        false => Err(format!("{}: {}", system.name, said(&output))),
+        false => Err(format!("{}: {}", os.name, said(&output))),
     }
 }
 
@@ -74,7 +71,7 @@ fn written(rendering: &Rendering, parent: &Path, number: usize) -> PathBuf {
     let params = rendering
         .params
         .to_string()
-        .replace(rendering.system.name, "SYSTEM");
+        .replace(rendering.os.name, "SYSTEM");
     fs::write(dir.join("params.json"), params).unwrap();
     dir
 }
@@ -142,14 +139,14 @@ fn scripts_in(path: &str, text: &str) -> Vec<String> {
 #[ignore = "needs the lab"]
 fn the_scripts_that_prepare_disks_pass_shellcheck() {
     let mut scripts = BTreeMap::new();
-    for system in systems().filter(|system| system.installs_a_shell()) {
+    for os in oses().filter(|os| os.installs_a_shell()) {
         let is_chosen = |rendering: &&Rendering| {
             let concerns_disks = match &rendering.purpose {
                 Purpose::Base | Purpose::Case { .. } => true,
                 Purpose::Example { param, .. } => DISK_PARAMS.contains(param),
                 Purpose::Odd => false,
             };
-            rendering.system.name == system.name && rendering.is_accepted() && concerns_disks
+            rendering.os.name == os.name && rendering.is_accepted() && concerns_disks
         };
         let mut chooses_disks = false;
         for rendering in ALL.iter().filter(is_chosen) {
@@ -166,12 +163,12 @@ fn the_scripts_that_prepare_disks_pass_shellcheck() {
         assert!(
             chooses_disks,
             "no script of {} was found that chooses disks",
-            system.name
+            os.name
         );
     }
     for rendering in ALL
         .iter()
-        .filter(|rendering| rendering.system.name == "diskless" && rendering.is_accepted())
+        .filter(|rendering| rendering.os.name == "diskless" && rendering.is_accepted())
     {
         let own = rendering
             .texts

@@ -2,7 +2,7 @@
 use std::net::Ipv4Addr;
 use std::process::Command as Process;
 
-use muster_node::dhcp::interfaces::{Interfaces, cards};
+use muster_node::dhcp::interfaces::{Interfaces, nics};
 use muster_node::dhcp::links::links;
 use muster_storage::Mac;
 use nix::net::if_::if_nametoindex;
@@ -13,10 +13,10 @@ fn ip(arguments: &str) {
     assert!(status.unwrap().success(), "ip {arguments}");
 }
 
-/// The node's address is on its loopback, and neither of its cards has one.
+/// The node's address is on its loopback, and neither of its NICs has one.
 #[test]
 #[ignore = "needs root"]
-fn an_address_on_the_loopback_is_served_by_the_cards_that_are_named() {
+fn an_address_on_the_loopback_is_served_by_the_nics_that_are_named() {
     unshare(CloneFlags::CLONE_NEWNET).expect("root, to make a network namespace");
     let own = Ipv4Addr::new(10, 255, 0, 11);
     ip("link set lo up");
@@ -51,11 +51,11 @@ fn an_address_on_the_loopback_is_served_by_the_cards_that_are_named() {
         [] as [Ipv4Addr; 0]
     );
 
-    // A card is one by which the node may ask for an address that it has.
+    // A NIC is one by which the node may ask for an address that it has.
     let address = "10.77.0.11".parse().unwrap();
-    assert_eq!(cards(own.into()).unwrap().unwrap(), []);
-    assert_eq!(cards(address).unwrap(), None);
+    assert_eq!(nics(own.into()).unwrap().unwrap(), []);
+    assert_eq!(nics(address).unwrap(), None);
     ip("address add 10.77.0.11/24 dev card1");
-    let card = Mac([2, 0, 0, 0, 0, 10]);
-    assert_eq!(cards(address).unwrap().unwrap(), [card]);
+    let nic = Mac([2, 0, 0, 0, 0, 10]);
+    assert_eq!(nics(address).unwrap().unwrap(), [nic]);
 }

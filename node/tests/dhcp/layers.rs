@@ -191,20 +191,20 @@ fn options_have_the_names_of_isc_too() {
 }
 
 #[test]
-fn a_reserved_address_goes_to_the_card_that_asks() {
+fn a_reserved_address_goes_to_the_nic_that_asks() {
     let mut world = World::of(
         "- {kind: reservation, address: 10.77.0.50, mac: '52:54:00:00:00:50', other_macs: ['52:54:00:00:00:51']}",
     );
     let reserved = ip("10.77.0.50");
-    for card in [MAC, OTHER, MAC] {
-        assert_eq!(world.lease(card), reserved);
-        assert_eq!(world.bound(reserved).unwrap().mac.unwrap().0, card);
+    for nic in [MAC, OTHER, MAC] {
+        assert_eq!(world.lease(nic), reserved);
+        assert_eq!(world.bound(reserved).unwrap().mac.unwrap().0, nic);
     }
     assert_ne!(world.lease(PHONE), reserved);
 }
 
 #[test]
-fn a_further_card_does_not_take_the_address_from_a_stranger() {
+fn a_further_nic_does_not_take_the_address_from_a_stranger() {
     let mut world = World::of("[]");
     let address = world.lease(PHONE);
     world.write(&format!(

@@ -122,10 +122,10 @@ fn a_loader_that_this_node_lacks_is_fetched_from_one_that_holds_it() {
 }
 
 #[test]
-fn firmware_is_sent_to_a_node_if_the_holder_of_the_service_address_lacks_its_loader() {
+fn firmware_is_sent_to_a_node_if_the_holder_of_the_virtual_ip_lacks_its_loader() {
     let (mut world, shared) = (World::new(), [10, 77, 0, 10].into());
     for (lacking, expected) in [("undionly.kpxe", shared), ("snponly.efi", NODE)] {
-        world.service_address = Some((shared, vec![lacking]));
+        world.virtual_ip = Some((shared, vec![lacking]));
         let boot = world.reply(&TestPacket::discover(MAC).pxe(7)).boot.unwrap();
         assert_eq!(boot.server, Some(expected), "{lacking}");
     }

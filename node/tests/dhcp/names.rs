@@ -263,7 +263,7 @@ fn a_new_name_counts_at_once() {
 }
 
 #[test]
-fn a_machine_has_the_address_that_its_card_got_under_an_identifier() {
+fn a_machine_has_the_address_that_its_nic_got_under_an_identifier() {
     let mut world = World::of(SITE);
     let identified = |packet: TestPacket| packet.option(61, b"\0other");
     let address = world.reply(&identified(TestPacket::discover(MAC))).yiaddr;

@@ -59,10 +59,10 @@ impl Follower {
         steps
     }
 
-    fn bind(&mut self, card: u8, last: u8, name: Option<&str>) {
+    fn bind(&mut self, nic: u8, last: u8, name: Option<&str>) {
         let address = Ipv4Addr::new(10, 77, 0, last);
         let client = DhcpClient {
-            mac: Some(mac(card)),
+            mac: Some(mac(nic)),
             client_id: None,
             boots: false,
             link: vec![NODE],
@@ -93,23 +93,23 @@ impl Follower {
     }
 
     fn change(&mut self, random: &mut StdRng) {
-        let (card, last) = (random.random_range(0..5), random.random_range(100..106));
+        let (nic, last) = (random.random_range(0..5), random.random_range(100..106));
         let name = NAMES[random.random_range(0..NAMES.len())];
         let address = format!("10.77.0.{last}");
         let machine = self
             .world
             .state
-            .machine_record(&mac(card).to_string())
+            .machine_record(&mac(nic).to_string())
             .cloned();
         self.world.pass(1);
         match random.random_range(0..12) {
-            0..=4 => self.bind(card, last, random.random_bool(0.8).then_some(name)),
+            0..=4 => self.bind(nic, last, random.random_bool(0.8).then_some(name)),
             5 => {
                 let known = self.world.state.machine(name).map(|machine| machine.uuid);
                 let uuid = known.unwrap_or_else(|| uuid::Uuid::from_u128(random.random()));
                 self.put(
                     ObjectKind::Machine,
-                    serde_json::json!({"name": name, "uuid": uuid, "macs": [mac(card)]}),
+                    serde_json::json!({"name": name, "uuid": uuid, "macs": [mac(nic)]}),
                 );
             }
             6 => self.apply(Command::Delete {
@@ -120,7 +120,7 @@ impl Follower {
                 let name = random.random_bool(0.5).then_some(name);
                 self.put(
                     ObjectKind::Reservation,
-                    serde_json::json!({"address": address, "mac": mac(card), "name": name}),
+                    serde_json::json!({"address": address, "mac": mac(nic), "name": name}),
                 );
             }
             8 | 9 => self.apply(Command::Delete {
@@ -130,7 +130,7 @@ impl Follower {
             10 => {
                 let Some(record) = machine else { return };
                 self.apply(Command::RenameMachine(Box::new(MachineRename {
-                    machine: self.world.state.machine_with_mac(mac(card)).unwrap().uuid,
+                    machine: self.world.state.machine_with_mac(mac(nic)).unwrap().uuid,
                     read: record.revision,
                     name: name.to_owned(),
                     sealed: BTreeMap::new(),
@@ -144,8 +144,8 @@ impl Follower {
     }
 }
 
-fn mac(card: u8) -> Mac {
-    Mac([0x52, 0x54, 0, 0, 1, card])
+fn mac(nic: u8) -> Mac {
+    Mac([0x52, 0x54, 0, 0, 1, nic])
 }
 
 fn name_key(name: &str) -> DnsKey {

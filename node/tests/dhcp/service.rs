@@ -101,7 +101,7 @@ fn with_objects(
             }
             let stop = CancellationToken::new();
             let options = dhcp::DhcpServiceOptions {
-                service_addresses: Default::default(),
+                virtual_ips: Default::default(),
                 interfaces: Interfaces::All,
                 dhcp_port: 67,
                 proxy_port: 4011,

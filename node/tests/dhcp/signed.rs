@@ -6,14 +6,14 @@ fn put(world: &mut World, object: Value) {
     world.put(serde_json::from_value(object).unwrap());
 }
 
-/// The systems `a` and `b`, and a machine with these fields.
+/// The OSes `a` and `b`, and a machine with these fields.
 fn world(mut machine: Value) -> World {
     let mut world = World::new();
     put(
         &mut world,
         json!({"artifact": {"path": "iso", "size": 9, "sha256": "ab".repeat(32)}}),
     );
-    for (name, system, arch) in [
+    for (name, os, arch) in [
         ("a", "a", "x86_64"),
         ("b", "b", "x86_64"),
         ("b-arm64", "b", "arm64"),
@@ -21,12 +21,9 @@ fn world(mut machine: Value) -> World {
         let boot = json!({"kernel": "linux", "shim": "shim", "grub": "grub"});
         put(
             &mut world,
-            json!({"medium": {"name": name, "system": system, "arch": arch, "iso": "iso", "boot": boot}}),
+            json!({"medium": {"name": name, "system": os, "arch": arch, "iso": "iso", "boot": boot}}),
         );
-        put(
-            &mut world,
-            json!({"bootenv": {"name": system, "system": system}}),
-        );
+        put(&mut world, json!({"bootenv": {"name": os, "system": os}}));
     }
     machine["name"] = json!("m1");
     machine["uuid"] = json!("6ba7b810-9dad-11d1-80b4-00c04fd430c8");

@@ -18,7 +18,7 @@ const ASKED_BY_BOARD: &[u8] = &[1, 3, 6, 17];
 const SHORT_SECS: u32 = 900;
 const LONG_SECS: u32 = 2_000_000;
 
-/// The grammars have hosts with these numbers. One of them has a second card.
+/// The grammars have hosts with these numbers. One of them has a second NIC.
 const HOSTS: std::ops::RangeInclusive<u8> = 1..=7;
 const HOST_WITH_RADIO: u8 = 6;
 
@@ -131,11 +131,11 @@ impl AskingClient {
         }
     }
 
-    fn known(device: Device, link: ClientAttachment, host: u8, card: u8) -> Self {
+    fn known(device: Device, link: ClientAttachment, host: u8, nic: u8) -> Self {
         Self {
             device,
             link,
-            mac: [0x52, 0x54, 0, 0, card, host],
+            mac: [0x52, 0x54, 0, 0, nic, host],
             host: Some(host),
             wish: None,
         }

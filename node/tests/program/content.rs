@@ -1,4 +1,4 @@
-//! `muster content`, with a system of the user's own.
+//! `muster content`, with an OS of the user's own.
 
 use std::fs;
 
@@ -372,9 +372,9 @@ fn a_copy_is_independent_of_its_original() {
     user.done("machines install a-1 --bootenv mine");
     user.check("render a-1 mine/ours/answers", 0, "howdy red");
     user.check("render a-1 ours/answers", 0, "hello red");
-    for system in ["debian-12", "rocky-9", "ubuntu-24.04", "image"] {
-        user.done(&format!("content copy {system} my-{system}"));
-        user.done(&format!("content install -f my-{system}"));
+    for os in ["debian-12", "rocky-9", "ubuntu-24.04", "image"] {
+        user.done(&format!("content copy {os} my-{os}"));
+        user.done(&format!("content install -f my-{os}"));
     }
 }
 

@@ -232,7 +232,7 @@ impl Sample<'_> {
             fields.insert("profile".to_owned(), "rack".into());
         }
         if self.kind == ObjectKind::User && name == "password" {
-            // Without one it is a robot, which needs roles.
+            // Without one it is a service account, which needs roles.
             fields.insert("roles".to_owned(), json!([]));
         }
         fields.insert(name.to_owned(), value.clone());

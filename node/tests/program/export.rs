@@ -165,8 +165,9 @@ impl Generator {
                 site.push(object);
             }
         }
-        let robots = ROLES.map(|role| json!({"kind": "user", "name": role, "roles": [role]}));
-        site.into_iter().chain(robots).collect()
+        let service_accounts =
+            ROLES.map(|role| json!({"kind": "user", "name": role, "roles": [role]}));
+        site.into_iter().chain(service_accounts).collect()
     }
 }
 

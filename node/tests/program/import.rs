@@ -9,7 +9,7 @@ use crate::process::workstation::{Workstation, WorkstationSite};
 
 const PASSWORD: &str = "seven-green-herons";
 
-/// No controller is there. With MACs or a serial, the import does not need one.
+/// No BMC is there. With MACs or a serial, the import does not need one.
 const RACK: &str = "Delivery of March\n\n\
     Hostname;MAC Address;IP;Service Tag;Rack;iDRAC IP;iDRAC User;iDRAC Password;Price\n\
     web1;52-54-00-00-00-51;10.77.0.51;7XK2Q51;r12;127.0.0.1:9;root;seven-green-herons;9\n\
@@ -148,14 +148,14 @@ fn the_nodes_of_a_chassis_are_machines_of_their_own() {
 }
 
 #[test]
-fn a_later_row_with_another_card_and_controller_is_a_further_node() {
+fn a_later_row_with_another_nic_and_bmc_is_a_further_node() {
     let (desk, _site) = site();
-    for (mac, controller, result) in [
+    for (mac, bmc, result) in [
         ("525400000051", "127.0.0.1:9", "1 created"),
         ("525400000052", "ipmi://127.0.0.1:9", "1 changed"),
         ("525400000053", "127.0.0.2:9", "1 created"),
     ] {
-        let row = format!("CH7,{mac},{controller},root,{PASSWORD}");
+        let row = format!("CH7,{mac},{bmc},root,{PASSWORD}");
         let text = format!("serial,mac,bmc,user,password\n{row}\n");
         import(&desk, &text, "", 0, result);
     }
@@ -213,7 +213,7 @@ fn the_networks_of_stacki_become_subnets_that_are_off() {
 }
 
 #[test]
-fn a_sheet_gives_no_more_rights() {
+fn a_sheet_gives_no_more_permissions() {
     let (desk, site) = site();
     Operator::of(&site.dir).apply("{kind: user, name: ops, roles: [operator]}");
     let token = desk.command("users token ops").output().unwrap().stdout;

@@ -294,7 +294,7 @@ fn a_site_of_cobbler_2_is_imported_and_its_faults_are_named() {
         "server: 10.77.0.2\nkernel_options: {text: ~, quiet: ~, vncpassword: nine-red-kites}\ndefault_password_crypted: \\$1\n",
     );
     let template = |name: &str| format!("/var/lib/cobbler/kickstarts/{name}.seed");
-    let cards = json!({
+    let nics = json!({
         "eth0": {"mac_address": "52:54:00:00:28:01", "interface_type": "bridge_slave", "interface_master": "br0"},
         "br0": {"interface_type": "bridge", "bridge_opts": "stp=no", "static": 1, "ip_address": "10.77.0.9", "netmask": "255.255.255.0"},
         "eth0.20": {"static": 0},
@@ -335,7 +335,7 @@ fn a_site_of_cobbler_2_is_imported_and_its_faults_are_named() {
         (
             "systems",
             json!({"name": "one", "profile": "base", "kickstart": "<<inherit>>", "ks_meta": "<<inherit>>", "owners": ["ben"],
-            "interfaces": cards, "power_type": "ipmitool", "power_user": "root", "power_pass": "nine-red-kites", "virt_ram": 512}),
+            "interfaces": nics, "power_type": "ipmitool", "power_user": "root", "power_pass": "nine-red-kites", "virt_ram": 512}),
         ),
         (
             "systems",

@@ -217,7 +217,7 @@ fn an_export_during_a_job_has_the_diskless_bootenv_of_a_machine() {
 fn a_role_that_lists_the_released_tasks_of_a_workflow_still_runs_it() {
     let (user, site) = with_kubernetes();
     user.done("machines label m1 kubernetes=prod kubernetes-role=control-plane");
-    let robot = "\
+    let service_account = "\
 - kind: role
   name: status
   rules:
@@ -226,16 +226,16 @@ fn a_role_that_lists_the_released_tasks_of_a_workflow_still_runs_it() {
     - {verbs: [read, use], kinds: [tasks], names: [kubernetes-report]}
 - {kind: user, name: status, roles: [status]}
 ";
-    fs::write(user.path("robot.yaml"), robot).unwrap();
+    fs::write(user.path("robot.yaml"), service_account).unwrap();
     user.done("apply -f robot.yaml");
-    let robot = by(&user, &site, "status");
+    let service_account = by(&user, &site, "status");
     user.check(
-        &format!("{robot} run kubernetes-status m1 --dry-run"),
+        &format!("{service_account} run kubernetes-status m1 --dry-run"),
         0,
         "kubernetes-report-others",
     );
     user.check(
-        &format!("{robot} run kubernetes-backup m1 --dry-run"),
+        &format!("{service_account} run kubernetes-backup m1 --dry-run"),
         1,
         "kubernetes-save-backup",
     );

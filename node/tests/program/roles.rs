@@ -1,4 +1,4 @@
-//! Commands that write, run by users with few rights.
+//! Commands that write, run by users with few permissions.
 
 use std::fs;
 
@@ -25,7 +25,7 @@ fn site() -> (Workstation, WorkstationSite) {
     (user, site)
 }
 
-/// The start of a command line of this robot.
+/// The start of a command line of this service account.
 pub fn by(user: &Workstation, site: &WorkstationSite, name: &str) -> String {
     let made = user
         .command(&format!("users token {name}"))
@@ -40,7 +40,7 @@ pub fn by(user: &Workstation, site: &WorkstationSite, name: &str) -> String {
 }
 
 #[test]
-fn an_operator_and_a_robot_order_installs() {
+fn an_operator_and_a_service_account_order_installs() {
     let (user, site) = site();
     let [ops, deploy] = ["ops", "deploy"].map(|name| by(&user, &site, name));
     for who in [&ops, &deploy] {
@@ -93,7 +93,7 @@ fn prepare_jobs(user: &Workstation, objects: &str) {
 }
 
 #[test]
-fn to_enroll_a_machine_needs_no_right_on_artifacts() {
+fn to_enroll_a_machine_needs_no_permission_on_artifacts() {
     let (user, site) = site();
     let accounts = "
 - {kind: role, name: runs, rules: [{verbs: [run], kinds: [machines], selector: {rack: r1}}]}

@@ -11,7 +11,7 @@ fn printed(desk: &Workstation, line: &str) -> String {
 }
 
 #[test]
-fn a_robot_gets_tokens_and_loses_them_one_by_one() {
+fn a_service_account_gets_tokens_and_loses_them_one_by_one() {
     let desk = Workstation::new();
     let site = desk.site("lab");
     desk.done(&site.login);

@@ -17,7 +17,7 @@ use crate::node::LocalNode;
 use crate::secrets::Secrets;
 use crate::tls::{CertificateHolder, CertificateNames, is_peer_name};
 
-/// The names for which every node answers, in lower case, and the service addresses. The name or address of a node is never one of them.
+/// The names for which every node answers, in lower case, and the virtual IPs. The name or address of a node is never one of them.
 pub fn site_names(state: &State) -> Vec<String> {
     let is_of_node = |name: &str| {
         let mut nodes = state.members();

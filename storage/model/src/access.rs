@@ -1,16 +1,16 @@
-//! Who may do what. [`Rights::may`] is the one function that decides it. Rules only allow, so their order never matters.
+//! Who may do what. [`Permissions::may`] is the one function that decides it. Rules only allow, so their order never matters.
 //!
-//! [`Rights::check`] asks it for each part of a write.
+//! [`Permissions::check`] asks it for each part of a write.
 
 mod dependents;
 mod holdings;
-mod rights;
+mod permissions;
 mod rule;
 mod target;
 mod texts;
 mod writes;
 
-pub use rights::Rights;
+pub use permissions::Permissions;
 pub use rule::{AccessRule, Verb};
 pub use target::{AccessTarget, Labels, Scope, TargetPart};
 pub use writes::Denied;

@@ -25,7 +25,7 @@ pub enum Variable {
     Label(String),
     MachineName,
     HasAgent,
-    HasController,
+    HasBmc,
     HasOs,
     JobFailed,
 }
@@ -66,7 +66,7 @@ impl fmt::Display for Variable {
             Self::Label(name) => write!(f, "label `{name}`"),
             Self::MachineName => f.write_str("`machine.name`"),
             Self::HasAgent => f.write_str("`machine.has_agent`"),
-            Self::HasController => f.write_str("`machine.has_controller`"),
+            Self::HasBmc => f.write_str("`machine.has_controller`"),
             Self::HasOs => f.write_str("`machine.has_os`"),
             Self::JobFailed => f.write_str("`job.failed`"),
         }

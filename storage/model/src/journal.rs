@@ -99,7 +99,7 @@ pub struct Origin {
 pub enum ActEnding {
     /// It was done.
     Done,
-    /// Credentials or rights were missing.
+    /// Credentials or permissions were missing.
     Refused,
     /// It was allowed, but could not be done.
     Failed,

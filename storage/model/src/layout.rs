@@ -135,7 +135,7 @@ const BOOT: &str = "/boot";
 
 impl DiskGroup {
     /// Whether the OS is on it.
-    fn is_system(&self) -> bool {
+    fn is_for_os(&self) -> bool {
         self.volumes
             .iter()
             .any(|volume| volume.mount() == Some(ROOT))
@@ -144,7 +144,7 @@ impl DiskGroup {
     fn name(&self) -> String {
         match (&self.name, self.volumes.first()) {
             (Some(name), _) => name.clone(),
-            (None, Some(first)) if !self.is_system() => first.name(),
+            (None, Some(first)) if !self.is_for_os() => first.name(),
             (None, _) => "system".to_owned(),
         }
     }

@@ -54,13 +54,13 @@ pub use records::{
     HealthReport, INSTALL_DISK, Identifier, Install, InstallDisks, InstallPhase, InstallStatus,
     InstallVerdict, InstalledMedium, Inventory, Job, JobPhase, JobStatus, JobStep, JoinToken,
     KeptPassword, Lease, LeaseRule, LeaseState, Lifecycle, Lock, LoginOutcome, MachineClaim, Mark,
-    MarkSelection, Member, MemoryModule, NetworkCard, NextAction, Output, OutputValue, PoolExit,
-    PoolPhase, Pooled, Power, PowerAction, PowerOrder, PowerPhase, PowerState, PowerStep,
-    ProviderKeys, RAID_PARAM, RaidChange, RaidDrives, RaidVolume, Reading, RefusedLogins,
-    ReturnedFile, Run, RunChange, RunFailure, RunPhase, ScriptLog, Sealed, SealedKey, Seen, Served,
-    ServiceNote, SetName, SignOnSession, SkippedTarget, Start, StepOutcome, StepResult, StepWork,
-    StoredRecord, Tally, Timeline, TimelineStep, Token, Turn, UnderWay, UnerasedMachine,
-    is_bios_password, printable, real_serial, real_uuid,
+    MarkSelection, Member, MemoryModule, NextAction, Nic, Output, OutputValue, PoolExit, PoolPhase,
+    Pooled, Power, PowerAction, PowerOrder, PowerPhase, PowerState, PowerStep, ProviderKeys,
+    RAID_PARAM, RaidChange, RaidDrives, RaidVolume, Reading, RefusedLogins, ReturnedFile, Run,
+    RunChange, RunFailure, RunPhase, ScriptLog, Sealed, SealedKey, Seen, Served, ServiceNote,
+    SetName, SignOnSession, SkippedTarget, Start, StepOutcome, StepResult, StepWork, StoredRecord,
+    Tally, Timeline, TimelineStep, Token, Turn, UnderWay, UnerasedMachine, is_bios_password,
+    printable, real_serial, real_uuid,
 };
 pub use rules::is_host_name;
 pub use state::State;

@@ -65,7 +65,7 @@ pub fn read(written: &Value) -> Value {
         return written.clone();
     };
     let mut settings = version_1::convert(settings).unwrap_or_else(|| settings.clone());
-    // Each system uses the service that it has.
+    // Each OS uses the service that it has.
     settings.remove("renderer");
     if let Some(version) = settings.get_mut("version").filter(|it| **it == "2") {
         *version = 2.into();
@@ -88,7 +88,7 @@ pub fn read(written: &Value) -> Value {
             }
         }
     }
-    // A VLAN, a bridge and another VLAN may stand between a link and its card.
+    // A VLAN, a bridge and another VLAN may stand between a link and its NIC.
     for _ in KINDS {
         raise_lower_links(&mut settings);
     }
@@ -178,7 +178,7 @@ fn time(word: &str, unit: u64) -> Option<u64> {
     millis.is_multiple_of(unit).then(|| millis / unit)
 }
 
-/// A VLAN or a bridge with a large MTU needs it on the links below. A bond sets that of its cards itself.
+/// A VLAN or a bridge with a large MTU needs it on the links below. A bond sets that of its NICs itself.
 fn raise_lower_links(settings: &mut Map<String, Value>) {
     let uppers = ["vlans", "bridges"].map(|kind| settings.get(kind).and_then(Value::as_object));
     let mut needs = Vec::new();

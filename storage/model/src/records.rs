@@ -50,8 +50,8 @@ pub use discovery::{
 pub use disk_states::{DiskContents, DiskState, DiskUnlock, InstallDisks, InstalledMedium};
 pub use diskless::{DISKLESS_HOST_KEY, DisklessBoot, DisklessReport};
 pub use hardware::{
-    ChooseDisks, Disk, DiskChoice, Hardware, HardwarePart, INSTALL_DISK, Mark, MemoryModule,
-    NetworkCard, printable, real_serial, real_uuid,
+    ChooseDisks, Disk, DiskChoice, Hardware, HardwarePart, INSTALL_DISK, Mark, MemoryModule, Nic,
+    printable, real_serial, real_uuid,
 };
 pub(crate) use hardware::{HardwareMarks, listed_serials};
 pub use health::{

@@ -10,8 +10,8 @@ use serde_json::json;
 
 use crate::lease_world::*;
 
-/// A node with this address joins; `cards` are the last octets of those that it tells of.
-fn join(world: &mut World, address: Ipv4Addr, cards: &[u8]) {
+/// A node with this address joins; `nics` are the last octets of those that it tells of.
+fn join(world: &mut World, address: Ipv4Addr, nics: &[u8]) {
     let member = Member {
         id: NodeId(0),
         name: format!("n{}", world.state.members().count() + 1),
@@ -24,7 +24,7 @@ fn join(world: &mut World, address: Ipv4Addr, cards: &[u8]) {
         max_schema: schema::CURRENT,
         key_hash: Sha256([0; 32]),
         identifiers: vec![address],
-        macs: cards.iter().copied().map(mac_of).collect(),
+        macs: nics.iter().copied().map(mac_of).collect(),
         addresses6: Vec::new(),
         witness: false,
         room: None,
@@ -124,7 +124,7 @@ fn what_the_site_takes_into_use_is_taken_back() {
     world.release(&client(2), ip(102)).result.unwrap();
     world.reclaim();
     assert_eq!(world.offer(&client(2)), Some((ip(102), Grant::Previous)));
-    // Of a node that has not told its cards yet, nobody takes the address away.
+    // Of a node that has not told its NICs yet, nobody takes the address away.
     world.bind(&client(4), ip(104)).unwrap();
     assert_eq!(world.bind(&client(5), ip(104)), foreign(ip(104)));
 }

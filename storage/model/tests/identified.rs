@@ -1,4 +1,4 @@
-//! A lease under a client identifier counts for the card that has it.
+//! A lease under a client identifier counts for the NIC that has it.
 
 use muster_model::command::DhcpClient;
 use muster_model::state::BootClient;
@@ -8,11 +8,11 @@ use crate::lease_world::{World, client, ip, mac_of};
 
 fn with_lease() -> World {
     let mut world = World::founded();
-    let system = DhcpClient {
+    let os = DhcpClient {
         client_id: Some(Octets(b"system".to_vec())),
         ..client(1)
     };
-    let lease = world.bind(&system, ip(100)).unwrap();
+    let lease = world.bind(&os, ip(100)).unwrap();
     assert!(matches!(lease.client, ClientKey::Id(_)));
     world
 }

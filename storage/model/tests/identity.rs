@@ -9,7 +9,7 @@ use muster_model::{Object, Octets, Reservation, Subnet, TextOctets};
 use crate::lease_world::*;
 
 /// RFC 4578 §2.3: the ROM sends its UUID, the operating system does not; both have the address. The
-/// second card of the machine gets another.
+/// second NIC of the machine gets another.
 #[test]
 fn a_reservation_by_uuid_lasts_through_the_boot() {
     let uuid = uuid::Uuid::from_u128(0x0011_2233_4455_6677_8899_aabb_ccdd_eeff);
@@ -26,18 +26,18 @@ fn a_reservation_by_uuid_lasts_through_the_boot() {
         rom.traits.uuid = Some(sent);
         assert_eq!(world.offer(&rom), Some((ip(50), Grant::Reservation)));
         world.bind(&rom, ip(50)).unwrap();
-        let system = DhcpClient {
+        let os = DhcpClient {
             client_id: Some(Octets(vec![1, 2, 3])),
             ..client(1)
         };
-        assert_eq!(world.offer(&system), Some((ip(50), Grant::Reservation)));
-        world.bind(&system, ip(50)).unwrap();
-        let second_card = DhcpClient {
+        assert_eq!(world.offer(&os), Some((ip(50), Grant::Reservation)));
+        world.bind(&os, ip(50)).unwrap();
+        let second_nic = DhcpClient {
             mac: Some(mac_of(2)),
             ..rom
         };
-        assert_eq!(world.bind(&second_card, ip(50)), taken(ip(50)));
-        assert_eq!(world.offer(&second_card).unwrap().1, Grant::Pool);
+        assert_eq!(world.bind(&second_nic, ip(50)), taken(ip(50)));
+        assert_eq!(world.offer(&second_nic).unwrap().1, Grant::Pool);
         assert_ne!(world.offer(&client(3)).unwrap().0, ip(50));
     }
 }
@@ -184,8 +184,8 @@ fn classes_have_pools_and_times() {
     assert_eq!(first.promised_until, START.plus_secs(600));
     assert_eq!(world.bind(&ipxe, ip(110)).unwrap().address, ip(110));
     assert_eq!(world.offer(&client(1)), Some((ip(110), Grant::Binding)));
-    let system = world.bind(&client(1), ip(110)).unwrap();
-    assert_eq!(system.promised_until, START.plus_secs(LEASE));
+    let os = world.bind(&client(1), ip(110)).unwrap();
+    assert_eq!(os.promised_until, START.plus_secs(LEASE));
     // A class that is full gives nobody another's addresses.
     assert_eq!(world.offer(&rom(5, 9)), None);
     // A renewal by unicast is of the port's class although it does not say so.

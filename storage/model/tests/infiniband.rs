@@ -58,7 +58,7 @@ fn firmware_and_linux_get_the_same_address_of_a_pool() {
     world.bind(&firmware, ip(100)).unwrap();
     assert_eq!(world.bind(&linux, ip(100)).unwrap().mac, Some(MAC));
 
-    // A system keeps the address that it has, until it boots from the network.
+    // An OS keeps the address that it has, until it boots from the network.
     let mut world = World::founded();
     world.bind(&linux, ip(101)).unwrap();
     let machine = Machine {

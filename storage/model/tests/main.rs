@@ -28,7 +28,7 @@ mod netplan;
 mod objects;
 mod params;
 mod promises;
-mod reserved_cards;
+mod reserved_nics;
 mod rules;
 mod stored_texts;
 mod upgrade;

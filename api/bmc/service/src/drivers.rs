@@ -48,7 +48,7 @@ async fn open(cluster: &Cluster, machine: &Machine) -> Result<Driver, BmcProblem
         if state.is_paused() {
             return Err(PAUSED.to_owned());
         }
-        if let Some(why) = state.foreign_controller(machine) {
+        if let Some(why) = state.foreign_bmc(machine) {
             return Err(why);
         }
         let (driver, id) = state

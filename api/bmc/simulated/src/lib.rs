@@ -1,4 +1,4 @@
-//! A Redfish controller (DMTF DSP0266) that can be slow, busy and sloppy.
+//! A Redfish BMC (DMTF DSP0266) that can be slow, busy and sloppy.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -114,7 +114,7 @@ impl SimulatedBmcReply {
 /// An error with which one request is answered. The request is not done.
 pub struct Stray {
     pub method: &'static str,
-    /// How many things the controller has done before.
+    /// How many things the BMC has done before.
     pub after: usize,
     pub status: u16,
     pub id: &'static str,

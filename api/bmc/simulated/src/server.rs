@@ -52,7 +52,7 @@ pub struct SimulatedServer {
     pub bios: bios::Bios,
     pub media: media::Media,
     pub updates: flash::Updates,
-    pub controllers: Vec<raid::SimulatedRaid>,
+    pub raid_controllers: Vec<raid::SimulatedRaid>,
     /// The BIOS setting that must not be `Disabled` for a boot from the network.
     pub pxe_setting: Option<&'static str>,
     /// Its disks have no OS, so its boot order ends with the network.

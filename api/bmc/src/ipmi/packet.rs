@@ -17,8 +17,8 @@ const PROTECTED: u8 = 0xc0;
 /// The same for Serial over LAN.
 pub const SERIAL: u8 = 0xc1;
 
-/// The addresses of the controller and of remote software (§5.5).
-const CONTROLLER: u8 = 0x20;
+/// The addresses of the BMC and of remote software (§5.5).
+const BMC: u8 = 0x20;
 const CONSOLE: u8 = 0x81;
 
 /// How a session authenticates. All suites here encrypt by AES-CBC-128.
@@ -162,7 +162,7 @@ pub fn request((function, command): (u8, u8), number: u8, data: &[u8]) -> Vec<u8
         .concat()
     };
     [
-        checked(&[CONTROLLER, function << 2]),
+        checked(&[BMC, function << 2]),
         checked(&[&[CONSOLE, number << 2, command], data].concat()),
     ]
     .concat()

@@ -28,7 +28,7 @@ const PRIVILEGES: [u8; 2] = [4, 3];
 /// A status of table 13-15.
 const NO_MATCHING_SUITE: u8 = 0x11;
 
-/// Says that the controller is to find the user by name alone.
+/// Says that the BMC is to find the user by name alone.
 const BY_NAME: u8 = 0x10;
 
 /// How long to wait for the answer to each copy of a request that may be repeated, and to one that may not.
@@ -36,11 +36,11 @@ const WAITS: &[u64] = &[1, 2, 3];
 const WAIT_ONCE: &[u64] = &[10];
 
 pub struct IpmiSession {
-    /// What the controller said in the login.
+    /// What the BMC said in the login.
     pub guid: [u8; 16],
     wire: Wire,
     keys: Keys,
-    /// The controller's id of the session.
+    /// The BMC's id of the session.
     id: [u8; 4],
     sequence: u32,
 }
@@ -67,7 +67,7 @@ impl IpmiSession {
             ));
         }
         let wire = Wire::to(target).await?;
-        // Some controllers take no login without this request of IPMI 1.5 before it.
+        // Some BMCs take no login without this request of IPMI 1.5 before it.
         let hello = packet::request(GET_AUTHENTICATION_CAPABILITIES, 0, &[0x8e, 4]);
         wire.exchange(
             WAITS,
@@ -95,7 +95,7 @@ impl IpmiSession {
                 Err(LoginRefusal::Other(problem)) if problem.cause == BmcCause::Login => {
                     return Err(problem);
                 }
-                // Some controllers do not answer a suite that they lack.
+                // Some BMCs do not answer a suite that they lack.
                 Err(LoginRefusal::Other(problem)) => problem,
                 Err(LoginRefusal::Status(0x0c | 0x0d | 0x0f)) => {
                     return Err(login_refused(&target.user));

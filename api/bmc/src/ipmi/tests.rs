@@ -1,4 +1,4 @@
-//! No emulator has cipher suite 17. So here is a controller that has only that one, and `ipmitool` vouches for it.
+//! No emulator has cipher suite 17. So here is a BMC that has only that one, and `ipmitool` vouches for it.
 
 use std::net::UdpSocket;
 
@@ -130,14 +130,14 @@ impl Suite17Bmc {
     }
 }
 
-/// Starts a controller, and returns its port.
-fn start(mut controller: Suite17Bmc) -> u16 {
+/// Starts a BMC, and returns its port.
+fn start(mut simulated: Suite17Bmc) -> u16 {
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     let port = socket.local_addr().unwrap().port();
     std::thread::spawn(move || {
         let mut buffer = [0; 1024];
         while let Ok((length, from)) = socket.recv_from(&mut buffer) {
-            if let Some(answer) = controller.answer(&buffer[..length]) {
+            if let Some(answer) = simulated.answer(&buffer[..length]) {
                 socket.send_to(&answer, from).unwrap();
             }
         }
@@ -147,7 +147,7 @@ fn start(mut controller: Suite17Bmc) -> u16 {
 
 #[test]
 #[ignore = "needs ipmitool"]
-fn ipmitool_agrees_with_the_controller_of_these_tests() {
+fn ipmitool_agrees_with_the_bmc_of_these_tests() {
     let call = format!(
         "-I lanplus -C 17 -H 127.0.0.1 -p {} -U root -P {PASSWORD} chassis power status",
         start(Suite17Bmc::default())
@@ -164,22 +164,22 @@ fn ipmitool_agrees_with_the_controller_of_these_tests() {
 }
 
 #[tokio::test]
-async fn a_controller_with_only_suite_17_is_read() {
+async fn a_bmc_with_only_suite_17_is_read() {
     is_read_with_the_right_password(Suite17Bmc::default()).await;
 }
 
 #[tokio::test]
-async fn a_controller_that_answers_with_suite_3_is_read() {
-    let controller = Suite17Bmc {
+async fn a_bmc_that_answers_with_suite_3_is_read() {
+    let simulated = Suite17Bmc {
         imposes_suite_3: true,
         ..Suite17Bmc::default()
     };
-    is_read_with_the_right_password(controller).await;
+    is_read_with_the_right_password(simulated).await;
 }
 
-async fn is_read_with_the_right_password(controller: Suite17Bmc) {
+async fn is_read_with_the_right_password(simulated: Suite17Bmc) {
     let bmc = Bmc {
-        address: format!("ipmi://127.0.0.1:{}", start(controller)),
+        address: format!("ipmi://127.0.0.1:{}", start(simulated)),
         user: "root".to_owned(),
         ..Bmc::default()
     };

@@ -104,11 +104,11 @@ impl Readback {
 
 impl<C: Configurable, F: Fence> OrderWork<'_, C, F> {
     pub(super) fn is_in_post(&self) -> bool {
-        !self.is(PowerState::Off) && self.controller.boot_progress().stage == BootStage::Post
+        !self.is(PowerState::Off) && self.bmc.boot_progress().stage == BootStage::Post
     }
 
     async fn pending(&mut self) -> Result<BiosSettings, Stop> {
-        self.controller.pending_bios().await.map_err(unusable)
+        self.bmc.pending_bios().await.map_err(unusable)
     }
 
     /// The state of the task, once it has had time to be scheduled.
@@ -169,12 +169,12 @@ impl<C: Configurable, F: Fence> OrderWork<'_, C, F> {
         self.look().await?;
         let pending = self.pending().await?;
         if self.task.is_none() && !pending.is_empty() && differing(&pending, values).is_empty() {
-            self.task = self.controller.open_bios_job().await.map_err(unusable)?;
+            self.task = self.bmc.open_bios_job().await.map_err(unusable)?;
         }
         self.delete_waiting_task().await?;
         let mut left = self.pending_among(values).await?;
         if !left.is_empty() {
-            let mut present = self.controller.bios().await.map_err(unusable)?.present;
+            let mut present = self.bmc.bios().await.map_err(unusable)?.present;
             present.retain(|name, _| left.contains_key(name));
             self.set(Setting::RestoreBios(&present), PowerStep::Configure)
                 .await?;
@@ -211,7 +211,7 @@ impl<C: Configurable, F: Notes> OrderWork<'_, C, F> {
             }
             Ok(_) | Err(_) => {}
         }
-        let before = self.controller.bios().await.ok();
+        let before = self.bmc.bios().await.ok();
         let readback = Readback {
             former_result: before.map(|bios| bios.last_result),
             ..Readback::default()
@@ -229,7 +229,7 @@ impl<C: Configurable, F: Notes> OrderWork<'_, C, F> {
 
     /// Sees to it that the BIOS has the wanted values after the next restart. False if it has them now.
     async fn stage_bios(&mut self, wanted: &BiosSettings) -> Result<bool, Stop> {
-        let present = self.controller.bios().await.map_err(unusable)?.present;
+        let present = self.bmc.bios().await.map_err(unusable)?.present;
         check_known(wanted, &present)?;
         let mut changes = differing(wanted, &present);
         let mut pending = self.pending().await?;
@@ -241,17 +241,14 @@ impl<C: Configurable, F: Notes> OrderWork<'_, C, F> {
             }
             return Ok(false);
         }
-        self.controller
-            .check_bios(&changes)
-            .await
-            .map_err(unusable)?;
+        self.bmc.check_bios(&changes).await.map_err(unusable)?;
         if self.is_resumed && pending.is_empty() {
             // The request of the former leader may still be on its way through the BMC.
             self.await_late_bios(&changes).await?;
         }
         if !pending.is_empty() && pending != changes && !has_foreign {
             // The job of an earlier request would block this one.
-            self.task = self.controller.open_bios_job().await.map_err(unusable)?;
+            self.task = self.bmc.open_bios_job().await.map_err(unusable)?;
             self.delete_waiting_task().await?;
         }
         let overruled = wanted
@@ -305,10 +302,10 @@ impl<C: Configurable, F: Notes> OrderWork<'_, C, F> {
             | TaskState::Abandoned(_)
             | TaskState::Unknown => false,
         };
-        let bios = self.controller.bios().await?;
+        let bios = self.bmc.bios().await?;
         let missing = differing(wanted, &bios.present);
         if !missing.is_empty() {
-            let stage = self.controller.boot_progress().stage;
+            let stage = self.bmc.boot_progress().stage;
             let why = readback.why_missing(&missing, &bios, stage)?;
             let is_over = has_completed && stage != BootStage::Post;
             readback.completed_at = readback
@@ -331,7 +328,7 @@ impl<C: Configurable, F: Notes> OrderWork<'_, C, F> {
 
     /// A job may run whose task is not known, as after a lost answer. It ends before the OS starts.
     fn has_left_post(&self, applied_at: &mut Option<Instant>) -> bool {
-        match self.controller.boot_progress().stage {
+        match self.bmc.boot_progress().stage {
             BootStage::Booted => true,
             BootStage::Post => {
                 *applied_at = None;

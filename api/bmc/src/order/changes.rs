@@ -68,17 +68,17 @@ pub(crate) trait Configurable: Flasher {
 
 /// As [`super::carry_out`], for an order with a change, or an eject.
 pub(crate) async fn configure(
-    controller: &mut impl Volumes,
+    bmc: &mut impl Volumes,
     fence: &mut impl Notes,
     (power, order): (&Power, &PowerOrder),
     firmware: Firmware,
     source: &ImageSource,
 ) -> Option<OrderEnding> {
-    let mut work = OrderWork::new(controller, fence, (power, order));
+    let mut work = OrderWork::new(bmc, fence, (power, order));
     let result = match order.change.as_deref() {
         Some(BmcChange::Firmware(update)) => {
             return update_firmware(
-                work.controller,
+                work.bmc,
                 work.fence,
                 (power, order),
                 (update, source),
@@ -108,7 +108,7 @@ impl<C: Configurable, F: Fence> OrderWork<'_, C, F> {
             step,
             identity: &self.power.identity,
         };
-        self.controller.set(setting, &mut turns).await
+        self.bmc.set(setting, &mut turns).await
     }
 
     /// Sends a setting, in turns for this step, until the BMC accepts or refuses it.
@@ -128,7 +128,7 @@ impl<C: Configurable, F: Fence> OrderWork<'_, C, F> {
                     if let Setting::Bios(values) = setting
                         && self.await_late_bios(values).await?
                     {
-                        return Ok(self.controller.open_bios_job().await.unwrap_or_default());
+                        return Ok(self.bmc.open_bios_job().await.unwrap_or_default());
                     }
                     why
                 }

@@ -6,26 +6,26 @@ use super::shutdown::SHUTDOWN;
 use super::{BmcControl, Fence, OrderEnding, OrderWork, Stop, Volumes, failed};
 use crate::ImageSource;
 
-/// The part of a clean-up that any controller can do. None if this node did not get the turn.
+/// The part of a clean-up that any BMC can do. None if this node did not get the turn.
 pub async fn power_on_again(
-    controller: &mut impl BmcControl,
+    bmc: &mut impl BmcControl,
     fence: &mut impl Fence,
     power: &Power,
     cleanup: &Cleanup,
 ) -> Option<OrderEnding> {
-    let work = OrderWork::for_cleanup(controller, fence, power, cleanup);
+    let work = OrderWork::for_cleanup(bmc, fence, power, cleanup);
     work.finish_cleanup(cleanup, Outcomes::default()).await
 }
 
 /// The power comes last, because a start would apply pending settings, or boot the ISO.
 pub(crate) async fn clean_up(
-    controller: &mut impl Volumes,
+    bmc: &mut impl Volumes,
     fence: &mut impl Fence,
     power: &Power,
     cleanup: &Cleanup,
     source: &ImageSource,
 ) -> Option<OrderEnding> {
-    let mut work = OrderWork::for_cleanup(controller, fence, power, cleanup);
+    let mut work = OrderWork::for_cleanup(bmc, fence, power, cleanup);
     let mut outcomes = Outcomes::default();
     if !cleanup.bios.is_empty() {
         if cleanup.is_in_doubt {
@@ -72,14 +72,9 @@ impl Outcomes {
 }
 
 impl<'a, C: BmcControl, F: Fence> OrderWork<'a, C, F> {
-    fn for_cleanup(
-        controller: &'a mut C,
-        fence: &'a mut F,
-        power: &Power,
-        cleanup: &Cleanup,
-    ) -> Self {
+    fn for_cleanup(bmc: &'a mut C, fence: &'a mut F, power: &Power, cleanup: &Cleanup) -> Self {
         Self {
-            controller,
+            bmc,
             fence,
             power: power.clone(),
             is_resumed: true,

@@ -24,7 +24,7 @@ impl<C: Configurable, F: Fence> OrderWork<'_, C, F> {
             self.reach(PowerState::Off).await?;
         }
         // A machine that was booting may have used the override up.
-        is_boot_set &= self.controller.boots_from_cd();
+        is_boot_set &= self.bmc.boots_from_cd();
         if !is_boot_set && !self.is(PowerState::On) {
             self.set(Setting::BootFromCd(firmware), PowerStep::On)
                 .await?;

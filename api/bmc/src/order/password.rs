@@ -56,12 +56,12 @@ pub(crate) trait Accounts: Flasher {
 
 /// As [`super::carry_out`], for a new password.
 pub(crate) async fn change_password(
-    controller: &mut impl Accounts,
+    bmc: &mut impl Accounts,
     fence: &mut impl Notes,
     (power, order): (&Power, &PowerOrder),
     new: &NewPassword,
 ) -> Option<OrderEnding> {
-    let mut work = OrderWork::new(controller, fence, (power, order));
+    let mut work = OrderWork::new(bmc, fence, (power, order));
     let result = work.change_password(order, new).await;
     work.ending(result)
 }
@@ -74,16 +74,16 @@ impl<C: Accounts, F: Notes> OrderWork<'_, C, F> {
     ) -> Result<String, Stop> {
         self.log_in().await?;
         let has_own = self
-            .controller
+            .bmc
             .accepted_password()
             .is_some_and(|password| password.is_generated);
         let is_enough =
             order.change.as_deref() == Some(&BmcChange::OwnPassword) && order.step.is_none();
-        if has_own && is_enough && !self.controller.demands_new_password() {
+        if has_own && is_enough && !self.bmc.demands_new_password() {
             return Ok("the BMC had a password of its own already".to_owned());
         }
         if !self.uses(&new.password) {
-            let account = self.controller.find_account().await;
+            let account = self.bmc.find_account().await;
             let account = account.map_err(|problem| failed(problem.detail))?;
             // The turn comes first, because it checks that this BMC is the machine's, and that its batch has room.
             self.permit(PowerStep::Configure).await?;
@@ -98,13 +98,13 @@ impl<C: Accounts, F: Notes> OrderWork<'_, C, F> {
 
     async fn log_in(&mut self) -> Result<(), BmcProblem> {
         match self.look().await {
-            Err(_) if self.controller.demands_new_password() => Ok(()),
+            Err(_) if self.bmc.demands_new_password() => Ok(()),
             looked => looked,
         }
     }
 
     fn uses(&self, new: &Password) -> bool {
-        self.controller
+        self.bmc
             .accepted_password()
             .is_some_and(|password| password.id == new.id)
     }
@@ -113,16 +113,13 @@ impl<C: Accounts, F: Notes> OrderWork<'_, C, F> {
     async fn set_password(&mut self, account: &C::Account, new: &Password) -> Result<(), Stop> {
         let mut pauses = Pauses::begin();
         loop {
-            self.controller.expect_password(new);
+            self.bmc.expect_password(new);
             let mut turns = Turns {
                 fence: &mut *self.fence,
                 step: PowerStep::Configure,
                 identity: &self.power.identity,
             };
-            let sent = self
-                .controller
-                .send_password(account, new, &mut turns)
-                .await;
+            let sent = self.bmc.send_password(account, new, &mut turns).await;
             if let Err(NotSet::NoTurn(why)) = sent {
                 return Err(self.without_turn(why));
             }
@@ -155,8 +152,8 @@ impl<C: Accounts, F: Notes> OrderWork<'_, C, F> {
 
     /// Whether a new login ends up with the new password.
     async fn logs_in_with(&mut self, new: &Password, tries_it_first: bool) -> Result<bool, Stop> {
-        self.controller.expect_password(new);
-        self.controller.log_out(tries_it_first).await;
+        self.bmc.expect_password(new);
+        self.bmc.log_out(tries_it_first).await;
         self.is_resumed = true;
         match self.log_in().await {
             Ok(()) => Ok(self.uses(new)),

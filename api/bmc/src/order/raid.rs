@@ -29,7 +29,7 @@ const SEE_DIFF: &str = "see `muster machines raid diff`";
 /// What changes of volumes need of a BMC.
 pub(crate) trait Volumes: Configurable {
     /// False if the last status has shown that the POST has not found them yet.
-    fn has_found_controllers(&self) -> bool;
+    fn has_found_raid_controllers(&self) -> bool;
 
     fn storage(&mut self) -> impl Future<Output = Result<Vec<RaidController>, BmcProblem>> + Send;
 
@@ -135,7 +135,7 @@ impl<C: Volumes, F: Notes> OrderWork<'_, C, F> {
 
     /// A start of the machine would run somebody else's job.
     async fn check_no_raid_job(&mut self) -> Result<(), Stop> {
-        match self.controller.open_raid_job().await? {
+        match self.bmc.open_raid_job().await? {
             Some(_) => Err(failed(
                 "the BMC has an unfinished job for its storage; let it end or delete it, and apply again",
             )),
@@ -145,8 +145,8 @@ impl<C: Volumes, F: Notes> OrderWork<'_, C, F> {
 
     /// The changes that are left.
     async fn changes(&mut self, change: &RaidChange) -> Result<Vec<VolumeStep>, Stop> {
-        let controllers = self.controller.storage().await?;
-        let mut steps = raid::plan(&controllers, change).map_err(failed)?;
+        let raid_controllers = self.bmc.storage().await?;
+        let mut steps = raid::plan(&raid_controllers, change).map_err(failed)?;
         steps.retain(|step| step.action != VolumeAction::Keep);
         Ok(steps)
     }
@@ -167,7 +167,7 @@ impl<C: Volumes, F: Notes> OrderWork<'_, C, F> {
         }
         let began = Instant::now();
         loop {
-            let is_ready = self.controller.has_found_controllers();
+            let is_ready = self.bmc.has_found_raid_controllers();
             let may_come = self.may_be_starting(progress);
             if is_ready {
                 match self.changes(progress.change).await {
@@ -190,7 +190,7 @@ impl<C: Volumes, F: Notes> OrderWork<'_, C, F> {
         progress
             .started_at
             .is_some_and(|at| at.elapsed() < UNSEEN_POST)
-            && self.controller.boot_progress().stage != BootStage::Booted
+            && self.bmc.boot_progress().stage != BootStage::Booted
     }
 
     /// Sends the first of `left` changes, and returns those that are left when the BMC shows it.
@@ -226,8 +226,8 @@ impl<C: Volumes, F: Notes> OrderWork<'_, C, F> {
                 identity: &self.power.identity,
             };
             let sent = match step.action {
-                VolumeAction::Delete => self.controller.delete_volume(step, &mut turns).await,
-                _ => self.controller.create_volume(step, &mut turns).await,
+                VolumeAction::Delete => self.bmc.delete_volume(step, &mut turns).await,
+                _ => self.bmc.create_volume(step, &mut turns).await,
             };
             match sent {
                 Ok(task) => {
@@ -289,7 +289,7 @@ impl<C: Volumes, F: Notes> OrderWork<'_, C, F> {
     /// A job whose path has not come with an answer is searched for. A BMC that is away may be working.
     async fn follow_raid_task(&mut self) -> Result<TaskState, Stop> {
         if self.task.is_none() {
-            self.task = self.controller.open_raid_job().await.unwrap_or_default();
+            self.task = self.bmc.open_raid_job().await.unwrap_or_default();
             self.note_task().await;
         }
         match self.follow_task().await {
@@ -316,7 +316,7 @@ impl<C: Volumes, F: Fence> OrderWork<'_, C, F> {
         self.look().await?;
         let end = Instant::now() + if is_in_doubt { LATE } else { Duration::ZERO };
         while self.task.is_none() {
-            self.task = self.controller.open_raid_job().await?;
+            self.task = self.bmc.open_raid_job().await?;
             if self.task.is_some() || Instant::now() >= end {
                 break;
             }
@@ -326,7 +326,7 @@ impl<C: Volumes, F: Fence> OrderWork<'_, C, F> {
             Stop::Ended(..) => failed(format!("the BMC's job for a volume may be running, and was left alone; when it has ended, {SEE_DIFF}")),
             other => other,
         })?;
-        match self.controller.open_raid_job().await? {
+        match self.bmc.open_raid_job().await? {
             Some(_) => Err(failed(
                 "the BMC keeps a job for its storage; delete it in the BMC before the next restart",
             )),

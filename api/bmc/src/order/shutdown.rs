@@ -31,7 +31,7 @@ impl<C: BmcControl, F: Fence> OrderWork<'_, C, F> {
 
     async fn send_shutdown(&mut self) -> Result<String, Stop> {
         let permit = self.permit(PowerStep::Shutdown).await?;
-        match self.controller.send(PowerStep::Shutdown, permit).await {
+        match self.bmc.send(PowerStep::Shutdown, permit).await {
             Ok(()) => Ok("the BMC has accepted the shutdown".to_owned()),
             Err(Unsent::Error(why) | Unsent::Silent(why)) => Ok(why),
             Err(Unsent::Refused(problem)) => Err(failed(problem.detail)),

@@ -42,7 +42,7 @@ impl<C: Flasher, F: Fence> OrderWork<'_, C, F> {
     pub(super) async fn look_at_task(&mut self) -> Result<TaskState, BmcProblem> {
         self.look().await?;
         match &mut self.task {
-            Some(path) => self.controller.task(path).await,
+            Some(path) => self.bmc.task(path).await,
             None => Ok(TaskState::Unknown),
         }
     }

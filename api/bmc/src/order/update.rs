@@ -22,14 +22,14 @@ const REFUSED_LOGINS: (u32, Duration) = (15, Duration::from_secs(60));
 
 /// As [`super::carry_out`], for an update.
 pub async fn update_firmware(
-    controller: &mut impl Flasher,
+    bmc: &mut impl Flasher,
     fence: &mut impl Notes,
     (power, order): (&Power, &PowerOrder),
     (update, source): (&FirmwareUpdate, &ImageSource),
     patience: Patience,
 ) -> Option<OrderEnding> {
     let mut flash = Flash {
-        work: OrderWork::new(controller, fence, (power, order)),
+        work: OrderWork::new(bmc, fence, (power, order)),
         update,
         patience,
         former_version: order.former_version.clone(),
@@ -102,11 +102,7 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
     }
 
     async fn component(&mut self) -> Result<Option<Component>, BmcProblem> {
-        let found = self
-            .work
-            .controller
-            .component(&self.update.component)
-            .await?;
+        let found = self.work.bmc.component(&self.update.component).await?;
         self.kind = self.kind.or(found.as_ref().map(|component| component.kind));
         Ok(found)
     }
@@ -124,7 +120,7 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
     }
 
     async fn start(&mut self, present: &Component, source: &ImageSource) -> Result<(), Stop> {
-        let request = self.work.controller.prepare_flash(present, source).await;
+        let request = self.work.bmc.prepare_flash(present, source).await;
         let request = request.map_err(|problem| failed(problem.detail))?;
         self.former_version = Some(present.version());
         // Without this note, the next leader waits for the expected version.
@@ -132,7 +128,7 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
         let _ = self.work.fence.note(note).await;
         let permit = self.work.permit(PowerStep::Flash).await?;
         self.may_run = true;
-        let refusal = match self.work.controller.flash(request, permit).await {
+        let refusal = match self.work.bmc.flash(request, permit).await {
             Ok(task) => {
                 self.work.task = task;
                 self.work.note_task().await;
@@ -166,7 +162,7 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
         progress.observe(
             &task,
             self.work.steady_state(),
-            self.work.controller.boot_progress(),
+            self.work.bmc.boot_progress(),
         );
         let component = match task {
             TaskState::Failed(why) => return Ok(UpdateVerdict::Failed(why)),
@@ -184,7 +180,7 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
         {
             self.refused_logins += 1;
             sleep(REFUSED_LOGINS.1).await;
-            self.work.controller.allow_one_login();
+            self.work.bmc.allow_one_login();
             return true;
         }
         may_pass(problem)
@@ -194,7 +190,7 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
     async fn follow(&mut self, has_restarted: bool) -> Result<Option<Component>, Stop> {
         let (update, former) = (self.update, self.former_version.clone());
         let versions = (former.as_deref(), update.version.as_str());
-        let guard = RestartGuard::new(self.work.controller.boot_progress(), self.work.is_resumed);
+        let guard = RestartGuard::new(self.work.bmc.boot_progress(), self.work.is_resumed);
         let mut progress = UpdateProgress::new(versions, self.patience, guard, has_restarted);
         loop {
             sleep(self.patience.look).await;

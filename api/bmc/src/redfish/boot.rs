@@ -1,4 +1,4 @@
-//! Asks for one boot from the network or a CD. Each request takes a turn of its own, so a slow controller loses none.
+//! Asks for one boot from the network or a CD. Each request takes a turn of its own, so a slow BMC loses none.
 
 use muster_model::BmcProblem;
 use serde_json::{Value, json};
@@ -20,7 +20,7 @@ fn wishes(quirks: &Quirks, present: &Value, target: &str, firmware: Firmware) ->
         (Some(BootMode::Firmware), Firmware::Bios) => vec![Some("Legacy"), None],
         (Some(BootMode::Firmware), _) => vec![Some("UEFI"), None],
         (None, _) if present.get(MODE).is_none() => vec![None],
-        // This is the mode of the override. Many controllers have `Legacy` there, whatever the machine boots with.
+        // This is the mode of the override. Many BMCs have `Legacy` there, whatever the machine boots with.
         (None, Firmware::Uefi) if has == Some("Legacy") => vec![Some("UEFI")],
         (None, Firmware::Uefi) => vec![Some("UEFI"), None],
         (None, _) if has.is_some() => vec![has, None],
@@ -131,7 +131,7 @@ impl Redfish {
         Err(NotSet::Failed(failure))
     }
 
-    /// Some controllers move a change from the settings object to the system at once.
+    /// Some BMCs move a change from the settings object to the system at once.
     async fn has_kept(
         &mut self,
         target: &str,

@@ -1,6 +1,6 @@
 //! Requests to a Redfish service: the login, redirects and collections (DSP0266).
 //!
-//! Each request has the password, because sessions run out and then lock everybody out. Only a controller that refuses
+//! Each request has the password, because sessions run out and then lock everybody out. Only a BMC that refuses
 //! this gets a session, which is closed afterwards.
 
 use std::collections::BTreeMap;
@@ -26,10 +26,10 @@ pub const MEMBERS_MAX: usize = 1024;
 /// The most requests for one resource: redirects, a login and another spelling of its path all count.
 const REQUESTS_MAX: u32 = 8;
 
-/// How often a read is repeated after an error of the controller, and the longest wait for that. Orders wait longer.
+/// How often a read is repeated after an error of the BMC, and the longest wait for that. Orders wait longer.
 const REPEATS: (u64, Duration) = (3, Duration::from_secs(5));
 
-/// The most sessions for one order or one reading. Controllers have few.
+/// The most sessions for one order or one reading. BMCs have few.
 const SESSIONS_MAX: usize = 4;
 
 /// Messages of the base registry for a login that finds no free session. Some come with the status 400 or 403.
@@ -109,7 +109,7 @@ fn offers_basic(answer: &RedfishAnswer) -> bool {
     schemes.any(|it| it.eq_ignore_ascii_case("basic"))
 }
 
-/// Some controllers know a path only with a slash at the end, and some only without.
+/// Some BMCs know a path only with a slash at the end, and some only without.
 fn respelled(path: &str) -> String {
     match path.strip_suffix('/') {
         Some(shorter) => shorter.to_owned(),
@@ -165,7 +165,7 @@ impl RedfishClient {
     /// Logs in and connects, so that a change leaves at once.
     pub async fn get_ready(&mut self) -> Result<(), BmcProblem> {
         self.log_in().await?;
-        // The controller might close an old connection just when the change is sent, and leave it in doubt.
+        // The BMC might close an old connection just when the change is sent, and leave it in doubt.
         self.link = None;
         self.connect().await.map(drop)
     }
@@ -298,12 +298,12 @@ impl RedfishClient {
         Ok(())
     }
 
-    /// Asks for a session. Afterwards there is a token, or one more refusal. False if the controller has no sessions.
+    /// Asks for a session. Afterwards there is a token, or one more refusal. False if the BMC has no sessions.
     async fn try_session(&mut self) -> Result<bool, BmcProblem> {
         if self.sessions.len() >= SESSIONS_MAX {
             return Err(nonsense("it does not keep its sessions"));
         }
-        // Some controllers close the connection after a refusal, and do not say so.
+        // Some BMCs close the connection after a refusal, and do not say so.
         self.link = None;
         let root = self.ask_anonymously(Method::GET, ROOT, None).await?;
         let named = linked(&root.body["Links"]["Sessions"]);
@@ -388,7 +388,7 @@ impl RedfishClient {
         None
     }
 
-    /// Reads a resource. None if the controller does not have it.
+    /// Reads a resource. None if the BMC does not have it.
     pub async fn find(&mut self, path: &str) -> Result<Option<FoundResource>, BmcProblem> {
         if let Some(known) = self
             .recording

@@ -1,4 +1,4 @@
-//! HTTPS to a controller that is known by the digest of its certificate.
+//! HTTPS to a BMC that is known by the digest of its certificate.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,16 +63,16 @@ impl Timeouts {
 
 /// A connection. Dropping it discards what was not delivered yet.
 pub struct RedfishLink {
-    /// The digest of the certificate. The controller has proved that it has the key.
+    /// The digest of the certificate. The BMC has proved that it has the key.
     pub certificate: Sha256,
     sender: SendRequest<Payload>,
     task: AbortHandle,
     answer_max: usize,
-    /// The passwords, as in a Basic login and as they are. Some controllers repeat a request in their error.
+    /// The passwords, as in a Basic login and as they are. Some BMCs repeat a request in their error.
     secrets: Vec<String>,
 }
 
-/// What a controller has answered.
+/// What a BMC has answered.
 #[derive(Clone)]
 pub struct RedfishAnswer {
     pub status: StatusCode,
@@ -115,7 +115,7 @@ impl RedfishLink {
             .peer_certificates()
             .and_then(<[_]>::first);
         let certificate = Sha256::of(shown.map_or(&[], |it| it));
-        // Some controllers read only headers in their usual spelling.
+        // Some BMCs read only headers in their usual spelling.
         let handshake = Builder::new()
             .title_case_headers(true)
             .handshake(TokioIo::new(stream));
@@ -150,7 +150,7 @@ impl RedfishLink {
                 .await?
                 .to_bytes();
             let body = String::from_utf8_lossy(&body);
-            // Some controllers send Latin-1, or a byte-order mark.
+            // Some BMCs send Latin-1, or a byte-order mark.
             let body: Value =
                 serde_json::from_str(body.trim_start_matches('\u{feff}')).unwrap_or_default();
             Ok::<_, Box<dyn std::error::Error + Send + Sync>>(RedfishAnswer {
@@ -216,7 +216,7 @@ async fn connect(target: &BmcTarget, patience: Duration) -> Result<TcpStream, Bm
     Err(failure)
 }
 
-/// Old controllers have only what is no longer safe. Some say so, and some close the connection.
+/// Old BMCs have only what is no longer safe. Some say so, and some close the connection.
 fn no_handshake(target: &BmcTarget, error: &std::io::Error) -> BmcProblem {
     const NEEDED: &str = "TLS 1.2 or 1.3 with ECDHE, and AES-GCM or ChaCha20";
     let inner = error
@@ -284,7 +284,7 @@ impl RedfishAnswer {
         has_failed(&self.body)
     }
 
-    /// If it says that the controller is busy: the wait that it asks for. A date is ignored, as clocks are often wrong.
+    /// If it says that the BMC is busy: the wait that it asks for. A date is ignored, as clocks are often wrong.
     pub fn busy_for(&self) -> Option<Duration> {
         let secs = self
             .header("retry-after")
@@ -319,7 +319,7 @@ impl RedfishAnswer {
 struct KeyHolder;
 
 impl KeyHolder {
-    /// The usual check refuses certificates of X.509 version 1, which many controllers have.
+    /// The usual check refuses certificates of X.509 version 1, which many BMCs have.
     fn check(
         message: &[u8],
         certificate: &[u8],

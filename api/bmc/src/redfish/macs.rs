@@ -1,6 +1,6 @@
-//! Finds the MACs of a machine: on the cards of its system, or else on the adapters of its chassis.
+//! Finds the MACs of a machine: on the NICs of its system, or else on the adapters of its chassis.
 
-use muster_model::{BmcProblem, Mac, NetworkCard};
+use muster_model::{BmcProblem, Mac, Nic};
 use serde_json::Value;
 
 use super::client::MEMBERS_MAX;
@@ -9,7 +9,7 @@ use super::{Redfish, linked, links, nonsense};
 /// The collections of an adapter that have MACs. `NetworkPorts` is the older form of `Ports`.
 const PARTS: [&str; 3] = ["NetworkDeviceFunctions", "Ports", "NetworkPorts"];
 
-/// Where a card, a function or a port has a MAC or a list of them. The one in use comes first.
+/// Where a NIC, a function or a port has a MAC or a list of them. The one in use comes first.
 const PLACES: [&str; 6] = [
     "/MACAddress",
     "/PermanentMACAddress",
@@ -19,10 +19,10 @@ const PLACES: [&str; 6] = [
     "/AssociatedNetworkAddresses",
 ];
 
-/// The MACs of one card.
-type Card = Vec<Mac>;
+/// The MACs of one NIC.
+type NicMacs = Vec<Mac>;
 
-fn card_of(resource: &Value) -> Card {
+fn nic_of(resource: &Value) -> NicMacs {
     let values = PLACES.iter().filter_map(|place| resource.pointer(place));
     let values = values.flat_map(|value| match value {
         Value::Array(items) => items.as_slice(),
@@ -34,35 +34,35 @@ fn card_of(resource: &Value) -> Card {
         .collect()
 }
 
-/// Whether a card has a MAC from its maker. The USB link to the controller has only one that is made up.
-fn is_from_maker(card: &[Mac]) -> bool {
-    card.iter().any(|mac| mac.0[0] & 2 == 0)
+/// Whether a NIC has a MAC from its maker. The USB link to the BMC has only one that is made up.
+fn is_from_maker(nic: &[Mac]) -> bool {
+    nic.iter().any(|mac| mac.0[0] & 2 == 0)
 }
 
 /// Whether a MAC that no maker has given stays, as those of hypervisors do.
 fn stays(mac: &Mac) -> bool {
-    let card = NetworkCard {
+    let nic = Nic {
         mac: mac.to_string(),
-        ..NetworkCard::default()
+        ..Nic::default()
     };
-    card.own_mac().is_some()
+    nic.own_mac().is_some()
 }
 
 impl Redfish {
     /// The MACs of the system that was read last.
     pub(super) async fn read_macs(&mut self) -> Result<Vec<Mac>, BmcProblem> {
-        let mut cards = self
-            .cards_in(linked(&self.system["EthernetInterfaces"]))
+        let mut nics = self
+            .nics_in(linked(&self.system["EthernetInterfaces"]))
             .await?;
-        if !cards.iter().any(|card| is_from_maker(card)) {
-            cards.extend(self.cards_of_adapters().await?);
+        if !nics.iter().any(|nic| is_from_maker(nic)) {
+            nics.extend(self.nics_of_adapters().await?);
         }
-        match cards.iter().any(|card| is_from_maker(card)) {
-            true => cards.retain(|card| is_from_maker(card)),
-            false => cards.iter_mut().for_each(|card| card.retain(stays)),
+        match nics.iter().any(|nic| is_from_maker(nic)) {
+            true => nics.retain(|nic| is_from_maker(nic)),
+            false => nics.iter_mut().for_each(|nic| nic.retain(stays)),
         }
         let mut macs = Vec::new();
-        for mac in cards.into_iter().flatten() {
+        for mac in nics.into_iter().flatten() {
             if !macs.contains(&mac) {
                 macs.push(mac);
             }
@@ -78,26 +78,24 @@ impl Redfish {
     /// The MACs of the BMC itself.
     pub async fn own_macs(&mut self) -> Result<Vec<Mac>, BmcProblem> {
         let manager = self.manager().await?;
-        let nics = self
-            .cards_in(linked(&manager["EthernetInterfaces"]))
-            .await?;
+        let nics = self.nics_in(linked(&manager["EthernetInterfaces"])).await?;
         Ok(nics.concat())
     }
 
-    async fn cards_in(&mut self, collection: Option<String>) -> Result<Vec<Card>, BmcProblem> {
-        let mut cards = Vec::new();
+    async fn nics_in(&mut self, collection: Option<String>) -> Result<Vec<NicMacs>, BmcProblem> {
+        let mut nics = Vec::new();
         for path in self.client.members(collection).await? {
-            // This is the USB link to the controller, which has the same MAC in many machines.
+            // This is the USB link to the BMC, which has the same MAC in many machines.
             let is_internal = path.contains("ToManager") || path.to_lowercase().contains("usb");
             if !is_internal {
-                cards.push(card_of(&self.client.content(Some(path)).await?));
+                nics.push(nic_of(&self.client.content(Some(path)).await?));
             }
         }
-        Ok(cards)
+        Ok(nics)
     }
 
-    async fn cards_of_adapters(&mut self) -> Result<Vec<Card>, BmcProblem> {
-        let mut cards = Vec::new();
+    async fn nics_of_adapters(&mut self) -> Result<Vec<NicMacs>, BmcProblem> {
+        let mut nics = Vec::new();
         for path in self.chassis().await? {
             let chassis = self.client.content(Some(path)).await?;
             // Nothing says which adapter of a shared chassis belongs to which machine.
@@ -111,14 +109,14 @@ impl Redfish {
             for path in adapters {
                 let adapter = self.client.content(Some(path)).await?;
                 for part in PARTS {
-                    cards.extend(self.cards_in(linked(&adapter[part])).await?);
+                    nics.extend(self.nics_in(linked(&adapter[part])).await?);
                 }
             }
         }
-        Ok(cards)
+        Ok(nics)
     }
 
-    /// The chassis that the system names, or else the only one of the controller.
+    /// The chassis that the system names, or else the only one of the BMC.
     pub(super) async fn chassis(&mut self) -> Result<Vec<String>, BmcProblem> {
         let mut named = links(&self.system["Links"]["Chassis"]);
         named.truncate(MEMBERS_MAX);

@@ -1,4 +1,4 @@
-//! What one vendor's controllers need, from the site's settings and from `quirks.yaml`.
+//! What one vendor's BMCs need, from the site's settings and from `quirks.yaml`.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -13,7 +13,7 @@ const HEADINGS: [&str; 3] = ["vendor", "model", "source"];
 
 static BUILT_IN: LazyLock<Vec<Value>> = LazyLock::new(|| read().unwrap_or_default());
 
-/// The sum of the entries that fit a controller.
+/// The sum of the entries that fit a BMC.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Quirks {
@@ -170,7 +170,7 @@ pub struct PartHealth {
     pub skip: Vec<String>,
 }
 
-/// Which request is tried first. By default, it names UEFI if the machine is known to have it, and else repeats the mode of the controller.
+/// Which request is tried first. By default, it names UEFI if the machine is known to have it, and else repeats the mode of the BMC.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BootMode {

@@ -98,18 +98,18 @@ fn drive_of(path: &str, drive: &Value) -> Drive {
 impl Redfish {
     /// A controller that cannot be read whole is an error, because a missing volume would be created again.
     pub(crate) async fn read_storage(&mut self) -> Result<Vec<RaidController>, BmcProblem> {
-        let mut controllers = Vec::new();
+        let mut raid_controllers = Vec::new();
         for path in self.client.members(linked(&self.system["Storage"])).await? {
             let storage = self.client.get(&path).await?.answer.body;
             if let Some(list) = linked(&storage["Volumes"]) {
-                controllers.extend(self.read_controller(&storage, list).await?);
+                raid_controllers.extend(self.read_raid_controller(&storage, list).await?);
             }
         }
-        Ok(controllers)
+        Ok(raid_controllers)
     }
 
     /// None if it makes no RAID volumes.
-    async fn read_controller(
+    async fn read_raid_controller(
         &mut self,
         storage: &Value,
         list: String,
@@ -140,7 +140,7 @@ impl Redfish {
                 None => Ok(None),
             };
         };
-        let mut controller = RaidController {
+        let mut raid_controller = RaidController {
             id,
             name: text(
                 chip.get("Model")
@@ -154,13 +154,13 @@ impl Redfish {
         };
         for path in self.client.members(Some(list)).await? {
             let volume = self.client.get(&path).await?.answer.body;
-            controller.volumes.push(volume_of(path, &volume));
+            raid_controller.volumes.push(volume_of(path, &volume));
         }
         for path in links(&storage["Drives"]) {
             let drive = self.client.get(&path).await?.answer.body;
-            controller.drives.push(drive_of(&path, &drive));
+            raid_controller.drives.push(drive_of(&path, &drive));
         }
-        Ok(Some(controller))
+        Ok(Some(raid_controller))
     }
 
     /// The forms of the request for a new volume, in the order in which they are tried.
@@ -190,7 +190,7 @@ impl Redfish {
 }
 
 impl Volumes for Redfish {
-    fn has_found_controllers(&self) -> bool {
+    fn has_found_raid_controllers(&self) -> bool {
         self.has_found_devices()
     }
 

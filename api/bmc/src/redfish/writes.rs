@@ -10,7 +10,7 @@ use super::client::{FoundResource, RedfishChange};
 use super::link::{RedfishAnswer, Timeouts};
 use crate::order::{Bios, Configurable, Fence, NotSet, Setting, Turns};
 
-/// The values of `If-Match` to try. Controllers differ in which they want.
+/// The values of `If-Match` to try. BMCs differ in which they want.
 pub fn conditions(read: Option<&RedfishAnswer>) -> Vec<Option<String>> {
     let etag = read.and_then(|read| read.header("etag").or(read.body["@odata.etag"].as_str()));
     let strong = etag.and_then(|it| it.strip_prefix("W/"));

@@ -1,4 +1,4 @@
-//! Finds out which system some files belong to, and how it boots.
+//! Finds out which OS some files belong to, and how it boots.
 
 use std::cmp::Reverse;
 
@@ -8,7 +8,7 @@ use super::rules::{Form, Probe, Rules};
 use super::source::MediumSource;
 use crate::ContentRefusal;
 
-/// The medium, if its volume id or its files tell which of these systems it is.
+/// The medium, if its volume id or its files tell which of these OSes it is.
 pub fn among(source: &mut MediumSource, rules: &[Rules]) -> Result<Option<Medium>, ContentRefusal> {
     for (rules, form) in bootable(source, rules) {
         if matches(source, form)? {
@@ -18,8 +18,8 @@ pub fn among(source: &mut MediumSource, rules: &[Rules]) -> Result<Option<Medium
     Ok(None)
 }
 
-/// The medium, if the caller knows its system. It only has to have the boot files.
-pub fn as_system(source: &mut MediumSource, rules: &[Rules]) -> Result<Medium, ContentRefusal> {
+/// The medium, if the caller knows its OS. It only has to have the boot files.
+pub fn as_os(source: &mut MediumSource, rules: &[Rules]) -> Result<Medium, ContentRefusal> {
     if let Some(medium) = among(source, rules)? {
         return Ok(medium);
     }
@@ -52,11 +52,11 @@ pub fn make_bootable(source: &mut MediumSource, medium: &mut Medium) -> Result<(
     Ok(())
 }
 
-/// The name that a medium gets by default. One of an unknown system is called like its file.
+/// The name that a medium gets by default. One of an unknown OS is called like its file.
 pub fn name(medium: &Medium, stem: &str) -> String {
-    match &medium.system {
+    match &medium.os {
         _ if !medium.name.is_empty() => medium.name.clone(),
-        Some(system) => Medium::default_name(system, medium.arch),
+        Some(os) => Medium::default_name(os, medium.arch),
         None => super::valid_name(stem),
     }
 }
@@ -134,7 +134,7 @@ fn describe(
     }
     let mut medium = Medium {
         name: form.name.clone().unwrap_or_default(),
-        system: Some(rules.system.clone()),
+        os: Some(rules.os.clone()),
         arch: rules.arch,
         boot: Some(boot),
         ..unknown(source)

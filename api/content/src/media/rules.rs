@@ -1,4 +1,4 @@
-//! Reads `media.yaml`: how the media of a system are recognised and fetched. `docs/reference/media.md` has the format.
+//! Reads `media.yaml`: how the media of an OS are recognised and fetched. `docs/reference/media.md` has the format.
 
 use std::collections::BTreeMap;
 
@@ -21,12 +21,12 @@ const PATTERN_MAX: usize = 256 << 10;
 /// The variable with the publisher's URL.
 const DOWNLOAD_SITE: &str = "download_site";
 
-/// The rules of one system on one architecture, with all variables filled in.
+/// The rules of one OS on one architecture, with all variables filled in.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Rules {
     #[serde(skip)]
-    pub system: String,
+    pub os: String,
     #[serde(skip)]
     pub arch: Arch,
     pub forms: Vec<Form>,
@@ -42,11 +42,11 @@ pub struct Rules {
     pub keys: Vec<String>,
 }
 
-/// One shape in which a system is published.
+/// One shape in which an OS is published.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Form {
-    /// The default name of such a medium, if it is not that of the system.
+    /// The default name of such a medium, if it is not that of the OS.
     pub name: Option<String>,
     pub volume: Option<Pattern>,
     /// Files, each with the patterns that it matches.
@@ -85,7 +85,7 @@ pub enum Probe {
     Folders { folders_with: String },
 }
 
-/// Where `media add` gets a system from.
+/// Where `media add` gets an OS from.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Fetch {
@@ -100,7 +100,7 @@ pub enum Fetch {
 pub enum Recipe {
     /// Muster's installer, and a disk image with cloud-init.
     Disk,
-    /// A system that runs in memory.
+    /// An OS that runs in memory.
     Live,
     /// A root archive that runs from memory, with its own kernel.
     Diskless,
@@ -153,7 +153,7 @@ pub struct Needs {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Listed {
-    /// The name of the mirror, if it is not the one that has the packages of the system.
+    /// The name of the mirror, if it is not the one that has the packages of the OS.
     pub mirror: Option<String>,
     pub folder: String,
     /// The file of checksums. Without one, each file has a signature.
@@ -210,13 +210,13 @@ struct WrittenMediaRules {
 }
 
 /// All content: the installed one first, then what is only built in.
-pub struct Systems(Vec<Content>);
+pub struct Oses(Vec<Content>);
 
-impl Systems {
+impl Oses {
     pub fn with_built_in(mut all: Vec<Content>) -> Result<Self, ContentRefusal> {
         let built_in =
             Catalog::built_in().map_err(|error| ContentRefusal::Failed(error.to_string()))?;
-        // A user's own system is often a variant of a built-in one, and must be tried before it.
+        // A user's own OS is often a variant of a built-in one, and must be tried before it.
         all.sort_by_key(|it| built_in.get(&it.name).is_some());
         for content in built_in.iter() {
             if !all.iter().any(|it| it.name == content.name) {
@@ -241,21 +241,21 @@ impl Systems {
         renamed.map_or("mirror", String::as_str)
     }
 
-    /// The systems that have rules. A family is not a system.
+    /// The OSes that have rules. A family is not an OS.
     pub fn names(&self) -> Vec<&str> {
-        let is_system = |it: &&Content| {
+        let is_os = |it: &&Content| {
             it.media
                 .as_ref()
                 .is_some_and(|media| media["family"] != true)
         };
         self.0
             .iter()
-            .filter(is_system)
+            .filter(is_os)
             .map(|it| it.name.as_str())
             .collect()
     }
 
-    /// The rules of all systems. One with a mistake does not keep the others from working.
+    /// The rules of all OSes. One with a mistake does not keep the others from working.
     pub fn all_rules(&self, mut tell: impl FnMut(ContentRefusal)) -> Vec<Rules> {
         let read = |name| self.rules(name).map_err(&mut tell).ok();
         self.names()
@@ -265,34 +265,34 @@ impl Systems {
             .collect()
     }
 
-    /// The rules of a system on one architecture.
-    pub fn rules_on(&self, system: &str, arch: Arch) -> Result<Rules, ContentRefusal> {
-        let found = self.rules(system)?.into_iter().find(|it| it.arch == arch);
+    /// The rules of an OS on one architecture.
+    pub fn rules_on(&self, os: &str, arch: Arch) -> Result<Rules, ContentRefusal> {
+        let found = self.rules(os)?.into_iter().find(|it| it.arch == arch);
         found.ok_or_else(|| {
-            let newest = Self::built_in().and_then(|built_in| built_in.rules(system));
+            let newest = Self::built_in().and_then(|built_in| built_in.rules(os));
             if newest.is_ok_and(|all| all.iter().any(|rules| rules.arch == arch)) {
                 return ContentRefusal::Usage(format!(
-                    "the site's version of content pack `{system}` has nothing for {arch}; run `muster content upgrade`"
+                    "the site's version of content pack `{os}` has nothing for {arch}; run `muster content upgrade`"
                 ));
             }
             ContentRefusal::Usage(format!(
-                "`{system}` is not available for {arch}; give another --arch"
+                "`{os}` is not available for {arch}; give another --arch"
             ))
         })
     }
 
-    /// The rules of a system, for each of its architectures.
-    pub fn rules(&self, system: &str) -> Result<Vec<Rules>, ContentRefusal> {
-        if !self.names().contains(&system) {
-            return Err(unknown_system(system, self.names()));
+    /// The rules of an OS, for each of its architectures.
+    pub fn rules(&self, os: &str) -> Result<Vec<Rules>, ContentRefusal> {
+        if !self.names().contains(&os) {
+            return Err(unknown_os(os, self.names()));
         }
         let mistake =
-            |why| ContentRefusal::Failed(format!("media.yaml of content pack `{system}`: {why}"));
-        self.read(system).map_err(mistake)
+            |why| ContentRefusal::Failed(format!("media.yaml of content pack `{os}`: {why}"));
+        self.read(os).map_err(mistake)
     }
 
-    fn read(&self, system: &str) -> Result<Vec<Rules>, String> {
-        let lineage = self.lineage(system)?;
+    fn read(&self, os: &str) -> Result<Vec<Rules>, String> {
+        let lineage = self.lineage(os)?;
         let mut merged = Value::Null;
         for media in lineage.iter().rev().filter_map(|it| it.media.as_ref()) {
             json_patch::merge(&mut merged, media);
@@ -318,7 +318,7 @@ impl Systems {
                 None => None,
             };
             Ok(Rules {
-                system: system.to_owned(),
+                os: os.to_owned(),
                 arch,
                 download_site,
                 keys: lineage
@@ -331,9 +331,9 @@ impl Systems {
         arches.into_iter().map(on).collect()
     }
 
-    /// The content of a system, then the one that it is like, and so on.
-    fn lineage(&self, system: &str) -> Result<Vec<&Content>, String> {
-        let (mut lineage, mut next) = (Vec::new(), Some(system));
+    /// The content of an OS, then the one that it is like, and so on.
+    fn lineage(&self, os: &str) -> Result<Vec<&Content>, String> {
+        let (mut lineage, mut next) = (Vec::new(), Some(os));
         while let Some(name) = next {
             if lineage.len() == LINEAGE_MAX {
                 return Err("`like` forms a loop".to_owned());
@@ -351,13 +351,13 @@ impl Systems {
     }
 }
 
-/// The names of the systems in this program.
-pub fn built_in_systems() -> Option<Vec<String>> {
-    let systems = Systems::built_in().ok()?;
-    Some(systems.names().into_iter().map(str::to_owned).collect())
+/// The names of the OSes in this program.
+pub fn built_in_oses() -> Option<Vec<String>> {
+    let oses = Oses::built_in().ok()?;
+    Some(oses.names().into_iter().map(str::to_owned).collect())
 }
 
-pub fn unknown_system(name: &str, mut known: Vec<&str>) -> ContentRefusal {
+pub fn unknown_os(name: &str, mut known: Vec<&str>) -> ContentRefusal {
     known.sort_unstable();
     known.dedup();
     ContentRefusal::Usage(format!(
@@ -394,28 +394,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_built_in_systems_with_listed_files_have_a_download_site() {
-        let systems = Systems::built_in().unwrap();
-        for rules in systems.all_rules(|refusal| panic!("{refusal}")) {
+    fn only_built_in_oses_with_listed_files_have_a_download_site() {
+        let oses = Oses::built_in().unwrap();
+        for rules in oses.all_rules(|refusal| panic!("{refusal}")) {
             let is_listed = matches!(rules.fetch, Some(Fetch::Listed(_)));
             let site = rules.download_site.as_deref();
             let is_https = site.map(|url| url.starts_with("https://") && !url.contains('$'));
-            assert_eq!(is_https, is_listed.then_some(true), "{}", rules.system);
+            assert_eq!(is_https, is_listed.then_some(true), "{}", rules.os);
         }
     }
 
     #[test]
     fn a_download_site_depends_on_the_release_and_the_architecture() {
-        let systems = Systems::built_in().unwrap();
-        for (system, arch, end) in [
+        let oses = Oses::built_in().unwrap();
+        for (os, arch, end) in [
             ("rocky-9", Arch::X86_64, "/rocky/9"),
             ("rocky-10", Arch::Arm64, "/rocky/10"),
             ("ubuntu-24.04", Arch::X86_64, "releases.ubuntu.com"),
             ("ubuntu-24.04", Arch::Arm64, "cdimage.ubuntu.com/releases"),
         ] {
-            let rules = systems.rules_on(system, arch).unwrap();
+            let rules = oses.rules_on(os, arch).unwrap();
             let url = rules.download_site.unwrap();
-            assert!(url.ends_with(end), "{system} on {arch}: {url}");
+            assert!(url.ends_with(end), "{os} on {arch}: {url}");
         }
     }
 

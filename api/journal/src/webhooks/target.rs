@@ -1,6 +1,6 @@
 //! A receiver as the state describes it, and what it gets to see.
 
-use muster_storage::access::{self, Rights, Scope, Verb};
+use muster_storage::access::{self, Permissions, Scope, Verb};
 use muster_storage::event::Subject;
 use muster_storage::journal::{Receiver, Stream};
 use muster_storage::model::{ObjectKind, Syslog, Webhook};
@@ -76,21 +76,23 @@ impl ReceiverTarget {
     }
 
     /// What it may read now.
-    pub fn rights(&self, state: &State) -> Result<Rights, String> {
+    pub fn permissions(&self, state: &State) -> Result<Permissions, String> {
         match self {
-            Self::Syslog(_) => Ok(Rights::of_root()),
-            Self::Webhook(webhook, _) => Rights::of_user(state, &webhook.owner).ok_or_else(|| {
-                "its owner is disabled; enable the user, or set another `owner`".to_owned()
-            }),
+            Self::Syslog(_) => Ok(Permissions::of_root()),
+            Self::Webhook(webhook, _) => {
+                Permissions::of_user(state, &webhook.owner).ok_or_else(|| {
+                    "its owner is disabled; enable the user, or set another `owner`".to_owned()
+                })
+            }
         }
     }
 
     /// Whether it can get anything of a stream.
-    pub fn follows(&self, rights: &Rights, stream: Stream) -> bool {
+    pub fn follows(&self, permissions: &Permissions, stream: Stream) -> bool {
         let Self::Webhook(webhook, _) = self else {
             return crate::RECORD.contains(&stream);
         };
-        let may_read = |scope| rights.may(Verb::Read, &access::AccessTarget::any(scope));
+        let may_read = |scope| permissions.may(Verb::Read, &access::AccessTarget::any(scope));
         events::wants_stream(&webhook.events, stream)
             && match stream {
                 Stream::Audit | Stream::Alerts | Stream::Machines => true,
@@ -100,7 +102,7 @@ impl ReceiverTarget {
     }
 
     /// The message for an item. None if the receiver does not want it, or may not see it.
-    pub fn event(&self, rights: &Rights, state: &State, item: &Item) -> Option<Event> {
+    pub fn event(&self, permissions: &Permissions, state: &State, item: &Item) -> Option<Event> {
         match item {
             Item::Gap(gap) => Some(Event::of_gap(
                 gap,
@@ -118,7 +120,7 @@ impl ReceiverTarget {
                     id: format!("{}-{}", found.id(), at.0),
                     name,
                     at,
-                    data: data(rights, state, found)?,
+                    data: data(permissions, state, found)?,
                 })
             }
         }
@@ -126,8 +128,8 @@ impl ReceiverTarget {
 }
 
 /// An entry as far as it may be read. An alert is stored without a detail, and gets it here.
-fn data(rights: &Rights, state: &State, found: &FoundEntry) -> Option<Value> {
-    let mut data = to_json(&crate::shown(rights, state, found)?);
+fn data(permissions: &Permissions, state: &State, found: &FoundEntry) -> Option<Value> {
+    let mut data = to_json(&crate::shown(permissions, state, found)?);
     if let Some(Subject::Alert(alert)) = found.act().and_then(|act| act.subject.as_deref()) {
         data["detail"] =
             muster_input::secrets::hidden_text(&alerts::detail(&alert.trouble, &data["object"]))

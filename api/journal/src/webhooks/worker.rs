@@ -169,14 +169,14 @@ impl DeliveryWorker {
     }
 
     fn backlog(&mut self) -> Result<Backlog, String> {
-        let (rights, heads) = self.cluster.read(|state| {
+        let (permissions, heads) = self.cluster.read(|state| {
             let heads = Stream::ALL.map(|it| (it, state.journal_head(it).0));
-            (self.target.rights(state), heads)
+            (self.target.permissions(state), heads)
         });
-        let (rights, mut backlog) = (rights?, Backlog::default());
+        let (permissions, mut backlog) = (permissions?, Backlog::default());
         for (stream, head) in heads {
             let sent = self.progress.sent(stream);
-            if !self.target.follows(&rights, stream) {
+            if !self.target.follows(&permissions, stream) {
                 self.progress.pass(stream, head);
             } else if sent < head {
                 backlog.add(&self.cluster, stream, sent + 1..=head);
@@ -195,8 +195,8 @@ impl DeliveryWorker {
         let Some(item) = item else { return Ok(false) };
         let event = self.cluster.read(|state| {
             self.target
-                .rights(state)
-                .map(|rights| self.target.event(&rights, state, &item))
+                .permissions(state)
+                .map(|permissions| self.target.event(&permissions, state, &item))
         })?;
         if let Some(event) = event {
             self.send(&item, event).await?;

@@ -49,7 +49,7 @@ fn may_have_another_loader(state: &State, machine: &Machine) -> bool {
             || !machine.boots_from_muster() && options::subnet_names_boot_file(state, subnet)
     };
     let mut macs = machine.macs.iter();
-    let leased = state.leases_on_cards(machine).map(|lease| lease.address);
+    let leased = state.leases_on_nics(machine).map(|lease| lease.address);
     let own = leased.chain(state.kept_for(machine));
     let mut own = own.filter_map(|it| state.subnet_with(&[it], it)).peekable();
     let sends6 = |subnet: &Subnet6| !subnet.loaders.is_empty();

@@ -183,8 +183,7 @@ impl RenderContext<'_> {
         values: BTreeMap<&str, ParamValue<'_>>,
     ) -> Seen {
         let mut variables = Map::new();
-        let medium =
-            bootenv.and_then(|it| state.medium_for(it.system.as_ref()?, self.machine).ok());
+        let medium = bootenv.and_then(|it| state.medium_for(it.os.as_ref()?, self.machine).ok());
         if let Some(medium) = medium {
             variables.insert(MEDIUM.to_owned(), self.medium_value(state, medium));
         }
@@ -285,7 +284,7 @@ impl RenderContext<'_> {
         };
         without_nulls(json!({
             "name": medium.name,
-            "system": medium.system,
+            "system": medium.os,
             "arch": medium.arch,
             "version": medium.version,
             "mirror": medium.mirror,
@@ -306,7 +305,7 @@ impl RenderContext<'_> {
             .iter()
             .map(|node| node.machine_url(machine))
             .collect();
-        let lease = state.leases_on_cards(machine).next();
+        let lease = state.leases_on_nics(machine).next();
         let address = lease.map(|lease| IpAddr::V4(lease.address));
         let address = address.or_else(|| self.address6(state).map(IpAddr::V6));
         let https_urls = self.nodes.iter().filter_map(|node| node.https_url(state));

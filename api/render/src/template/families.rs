@@ -25,10 +25,7 @@ pub fn chosen(state: &State, bootenv: Option<&Bootenv>, values: &Value) -> Value
 /// The content pack of a bootenv and that of its OS, each followed by all packs that it requires, the nearest first.
 fn families_of<'a>(state: &'a State, bootenv: &'a Bootenv) -> Vec<&'a str> {
     let own = state.content_with(ObjectKind::Bootenv, &bootenv.name);
-    let of_os = bootenv
-        .system
-        .as_ref()
-        .and_then(|system| state.get::<Content>(system));
+    let of_os = bootenv.os.as_ref().and_then(|os| state.get::<Content>(os));
     let (mut families, mut seen) = (Vec::new(), BTreeSet::new());
     for pack in own.into_iter().chain(of_os) {
         let mut waiting = VecDeque::from([pack.name.as_str()]);

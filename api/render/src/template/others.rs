@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
 use muster_storage::State;
-use muster_storage::access::{ADMIN, AccessTarget, Rights, Verb};
+use muster_storage::access::{ADMIN, AccessTarget, Permissions, Verb};
 use muster_storage::model::{Job, LeaseState, Machine, ObjectKind, Reservation, Selector};
 use muster_storage::state::AddressSource;
 use serde_json::{Map, Value, json};
@@ -12,13 +12,13 @@ use serde_json::{Map, Value, json};
 use super::context::harmless;
 use super::reader::only_readable;
 
-/// The rights on which a job runs. None if its user is gone.
-pub(super) fn rights_of(state: &State, job: &Job) -> Option<Rights> {
+/// The permissions on which a job runs. None if its user is gone.
+pub(super) fn permissions_of(state: &State, job: &Job) -> Option<Permissions> {
     let name = &state.user_of_job(job).0;
     // A discovery rule is no user. It acts for the site.
     match name == ADMIN || is_discovery_rule(state, name) {
-        true => Some(Rights::of_root()),
-        false => Rights::of_user(state, name),
+        true => Some(Permissions::of_root()),
+        false => Permissions::of_user(state, name),
     }
 }
 
@@ -68,7 +68,7 @@ fn ipv4_address_of(state: &State, machine: &Machine) -> Option<Ipv4Addr> {
         };
         (!is_of_another(address)).then_some(address)
     };
-    let mut leases = state.leases_on_cards(machine);
+    let mut leases = state.leases_on_nics(machine);
     let external = state
         .external_leases(machine)
         .next()
@@ -85,7 +85,7 @@ fn ipv4_address_of(state: &State, machine: &Machine) -> Option<Ipv4Addr> {
 pub(super) struct Others<'a> {
     pub state: &'a State,
     pub job: &'a Job,
-    pub rights: Option<&'a Rights>,
+    pub permissions: Option<&'a Permissions>,
     /// Whether the script asks for params. They are large, and so is the hardware.
     pub has_params: bool,
     pub has_hardware: bool,
@@ -94,7 +94,7 @@ pub(super) struct Others<'a> {
 impl<'a> Others<'a> {
     fn may_read(&self, machine: &Machine, field: &'static str) -> bool {
         let target = AccessTarget::machine(machine);
-        self.rights
+        self.permissions
             .is_some_and(|it| it.may(Verb::Read, &target.field(field)))
     }
 
@@ -109,12 +109,14 @@ impl<'a> Others<'a> {
     pub fn pools(&self) -> Vec<String> {
         let may_read = |subnet: &str| {
             let record = self.state.object(ObjectKind::Subnet, subnet);
-            self.rights.zip(record).is_some_and(|(rights, record)| {
-                rights.may(
-                    Verb::Read,
-                    &AccessTarget::object(self.state, &record.object).field("pools"),
-                )
-            })
+            self.permissions
+                .zip(record)
+                .is_some_and(|(permissions, record)| {
+                    permissions.may(
+                        Verb::Read,
+                        &AccessTarget::object(self.state, &record.object).field("pools"),
+                    )
+                })
         };
         let pools = self.state.pools().filter(|it| may_read(it.subnet));
         pools.map(|it| it.pool.to_string()).collect()
@@ -135,7 +137,7 @@ impl<'a> Others<'a> {
         let state = self.state;
         let record = state.object(ObjectKind::Reservation, address)?;
         if !self
-            .rights?
+            .permissions?
             .may(Verb::Read, &AccessTarget::object(state, &record.object))
         {
             return None;
@@ -184,11 +186,11 @@ impl<'a> Others<'a> {
     }
 
     fn params(&self, machine: &Machine) -> Map<String, Value> {
-        let Some(rights) = self.rights else {
+        let Some(permissions) = self.permissions else {
             return Map::new();
         };
         let params = self.state.params_in_job(self.job, Some(machine));
-        only_readable(rights, machine, params)
+        only_readable(permissions, machine, params)
             .into_iter()
             .filter(|(name, _)| !self.state.is_secure(name))
             .filter_map(|(name, it)| Some((name.to_owned(), it.value.plain()?.clone())))

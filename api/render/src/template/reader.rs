@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{HIDDEN, Machine, ObjectKind, bios_passwords};
 use muster_storage::state::{GLOBAL, Owner, ParamValue};
 use serde_json::{Value, json};
@@ -15,24 +15,24 @@ use super::context::{MEDIUM, PARAMS, STORAGE_PLAN};
 
 /// The params of a machine that may be read, both on the machine and on the object that sets them.
 pub fn readable_params<'a>(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &'a State,
     machine: &'a Machine,
 ) -> BTreeMap<&'a str, ParamValue<'a>> {
-    only_readable(rights, machine, state.params(Some(machine)))
+    only_readable(permissions, machine, state.params(Some(machine)))
 }
 
 /// Those of these params of a machine that may be read.
 pub fn only_readable<'a>(
-    rights: &Rights,
+    permissions: &Permissions,
     machine: &Machine,
     mut params: BTreeMap<&'a str, ParamValue<'a>>,
 ) -> BTreeMap<&'a str, ParamValue<'a>> {
     let on_machine =
-        |field: &str| rights.may(Verb::Read, &AccessTarget::machine(machine).field(field));
+        |field: &str| permissions.may(Verb::Read, &AccessTarget::machine(machine).field(field));
     params.retain(|name, ParamValue { from, .. }| {
         let on_owner = |field: &str| {
-            rights.may(
+            permissions.may(
                 Verb::Read,
                 &AccessTarget::named(from.kind, from.key).field(field),
             )
@@ -50,33 +50,43 @@ pub fn only_readable<'a>(
 }
 
 /// Whether all params may be read from which the storage plan of a machine follows.
-pub fn reads_storage_plan(rights: &Rights, state: &State, machine: &Machine) -> bool {
+pub fn reads_storage_plan(permissions: &Permissions, state: &State, machine: &Machine) -> bool {
     let sources: Vec<&str> = state.plan_params().collect();
-    reads_params(rights, state, machine, &sources)
+    reads_params(permissions, state, machine, &sources)
 }
 
 /// Whether all of these params may be read that a machine has.
-pub fn reads_params(rights: &Rights, state: &State, machine: &Machine, names: &[&str]) -> bool {
+pub fn reads_params(
+    permissions: &Permissions,
+    state: &State,
+    machine: &Machine,
+    names: &[&str],
+) -> bool {
     let mut params = state.params(Some(machine));
     params.retain(|name, _| names.contains(name));
-    params.len() == only_readable(rights, machine, params).len()
+    params.len() == only_readable(permissions, machine, params).len()
 }
 
-/// Whether a secret of a machine may be read. The right on the machine is not enough: who may give it a profile would
+/// Whether a secret of a machine may be read. The permission on the machine is not enough: who may give it a profile would
 /// get the secrets of that profile.
-pub fn may_open(rights: &Rights, machine: &Machine, owner: Owner<'_>) -> bool {
-    rights.may(Verb::Secrets, &AccessTarget::machine(machine))
+pub fn may_open(permissions: &Permissions, machine: &Machine, owner: Owner<'_>) -> bool {
+    permissions.may(Verb::Secrets, &AccessTarget::machine(machine))
         && (matches!(owner.kind, ObjectKind::Machine | ObjectKind::MachinePool)
-            || rights.may(Verb::Secrets, &AccessTarget::named(owner.kind, owner.key)))
+            || permissions.may(Verb::Secrets, &AccessTarget::named(owner.kind, owner.key)))
 }
 
 impl RenderJob {
     /// Leaves out the templates, the params, the artifacts and the medium that may not be read.
     #[must_use]
-    pub fn for_reader(mut self, rights: &Rights, state: &State, machine: &Machine) -> Self {
-        if !rights.may(Verb::Read, &AccessTarget::all(ObjectKind::Template)) {
+    pub fn for_reader(
+        mut self,
+        permissions: &Permissions,
+        state: &State,
+        machine: &Machine,
+    ) -> Self {
+        if !permissions.may(Verb::Read, &AccessTarget::all(ObjectKind::Template)) {
             self.sources = self.sources.only(|it| {
-                rights.may(
+                permissions.may(
                     Verb::Read,
                     &AccessTarget::object(state, it).field("contents"),
                 )
@@ -84,8 +94,8 @@ impl RenderJob {
         }
         self.seen
             .artifacts
-            .retain(|it| rights.may(Verb::Read, &AccessTarget::object(state, it)));
-        let readable = readable_params(rights, state, machine);
+            .retain(|it| permissions.may(Verb::Read, &AccessTarget::object(state, it)));
+        let readable = readable_params(permissions, state, machine);
         self.seen
             .secrets
             .retain(|it| readable.contains_key(it.name.as_str()));
@@ -93,12 +103,12 @@ impl RenderJob {
             if let Some(Value::Object(params)) = variables.get_mut(PARAMS) {
                 params.retain(|name, _| readable.contains_key(name.as_str()));
             }
-            if !reads_storage_plan(rights, state, machine) {
+            if !reads_storage_plan(permissions, state, machine) {
                 variables.remove(STORAGE_PLAN);
             }
             let medium = variables.get(MEDIUM).and_then(|it| it["name"].as_str());
             if medium.is_some_and(|name| {
-                !rights.may(Verb::Read, &AccessTarget::named(ObjectKind::Medium, name))
+                !permissions.may(Verb::Read, &AccessTarget::named(ObjectKind::Medium, name))
             }) {
                 variables.remove(MEDIUM);
             }
@@ -109,7 +119,7 @@ impl RenderJob {
     /// Puts placeholders where the secrets are that may not be read. Returns the names of the others.
     pub fn hide_secrets(
         &mut self,
-        rights: &Rights,
+        permissions: &Permissions,
         state: &State,
         machine: &Machine,
     ) -> Vec<String> {
@@ -117,7 +127,7 @@ impl RenderJob {
         let is_allowed = |name: &str| {
             params
                 .get(name)
-                .is_some_and(|it| may_open(rights, machine, it.from))
+                .is_some_and(|it| may_open(permissions, machine, it.from))
         };
         for secret in self.seen.secrets.extract_if(.., |it| !is_allowed(&it.name)) {
             let schema = state.param(&secret.name).and_then(|it| it.schema.as_ref());

@@ -6,14 +6,14 @@ use std::sync::Arc;
 
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::model::{self, HIDDEN, Machine, ObjectKind, Output, OutputValue, Run, Task};
 use muster_storage::state::{Kept, Owner, ParamValue};
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
 use super::context::{OUTPUTS, PARAMS, Secret, Seen, harmless};
-use super::others::{Others, addresses_in_job, rights_of};
+use super::others::{Others, addresses_in_job, permissions_of};
 use super::preview::{LATER, Preview};
 use super::tags::{fields_of, is_in_word, tags};
 use super::{RenderContext, RenderJob, Sources, What};
@@ -42,20 +42,20 @@ impl StepScript<'_> {
         context: &RenderContext<'_>,
         keyring: &Keyring,
     ) -> (RenderJob, Vec<String>) {
-        let rights = rights_of(state, self.job);
-        self.prepare_for(rights.as_ref(), runs, state, context, keyring)
+        let permissions = permissions_of(state, self.job);
+        self.prepare_for(permissions.as_ref(), runs, state, context, keyring)
     }
 
-    /// The rendering for an order, as far as somebody with these rights may see it.
+    /// The rendering for an order, as far as somebody with these permissions may see it.
     pub fn preview<'r>(
         self,
-        rights: &Rights,
+        permissions: &Permissions,
         runs: impl Iterator<Item = &'r Run>,
         state: &State,
         context: &RenderContext<'_>,
         keyring: &Keyring,
     ) -> Preview {
-        let (mut rendering, _) = self.prepare_for(Some(rights), runs, state, context, keyring);
+        let (mut rendering, _) = self.prepare_for(Some(permissions), runs, state, context, keyring);
         let mut made_up = BTreeSet::from_iter(rendering.secret_names());
         let params = &mut Arc::make_mut(&mut rendering.seen.variables)[PARAMS];
         // Earlier steps will have set those that are kept.
@@ -71,7 +71,7 @@ impl StepScript<'_> {
 
     fn prepare_for<'r>(
         &self,
-        rights: Option<&Rights>,
+        permissions: Option<&Permissions>,
         runs: impl Iterator<Item = &'r Run>,
         state: &State,
         context: &RenderContext<'_>,
@@ -98,7 +98,7 @@ impl StepScript<'_> {
             others: Others {
                 state,
                 job: self.job,
-                rights,
+                permissions,
                 has_params: texts.have_field(PARAMS),
                 has_hardware: texts.have_field("hardware"),
             },

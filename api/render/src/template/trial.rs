@@ -223,7 +223,7 @@ impl<'a> Overlay<'a> {
 
     /// The subnets that a machine has addresses in now.
     fn subnets(&self, machine: &Machine) -> Vec<&'a Subnet> {
-        let leases = self.state.leases_on_cards(machine);
+        let leases = self.state.leases_on_nics(machine);
         let names: BTreeSet<&str> = leases.map(|lease| lease.subnet.as_str()).collect();
         names
             .into_iter()
@@ -342,7 +342,7 @@ impl<'a> Overlay<'a> {
         }));
         // Other checks report a missing medium. Without it, every text would fail for this one reason.
         let is_ready =
-            bootenv.is_some_and(|it| it.system.is_none()) || seen.variables.get(MEDIUM).is_some();
+            bootenv.is_some_and(|it| it.os.is_none()) || seen.variables.get(MEDIUM).is_some();
         let (args, files) = (args.filter(|_| is_ready), files.filter(|_| is_ready));
         texts.extend(args.map(|args| Text {
             place: KERNEL_ARGS.to_owned(),

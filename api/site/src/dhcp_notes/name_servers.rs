@@ -17,7 +17,7 @@ const OTHER_WAYS: [&str; 3] = ["http-proxy", "network", "network-hook"];
 pub fn missing(state: &State, machine: &Machine, bootenv: &str) -> Option<String> {
     let param = |name: &str| state.plain_param(Some(machine), state.install_param(name));
     let medium = state.medium_of(bootenv, Some(machine))?;
-    let chosen = param("mirror").and_then(|mirrors| mirrors.get(medium.system.as_ref()?)?.as_str());
+    let chosen = param("mirror").and_then(|mirrors| mirrors.get(medium.os.as_ref()?)?.as_str());
     let mirror = Url::parse(chosen.or(medium.mirror.as_deref())?).ok()?;
     let host = mirror.domain()?;
     let subnets = possible_subnets(state, machine);

@@ -10,7 +10,7 @@ use muster_input::options;
 use muster_input::options::boot::{BOOT_FILE, BootSettings, SERVER_NAME, deciding, option};
 use muster_render::template::boot_address6;
 use muster_storage::State;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::{DhcpClient, Traits};
 use muster_storage::model::{
     Arch, ClientKey, Loader, Mac, Machine, RecordValue, Subnet, SubnetMode,
@@ -322,7 +322,7 @@ impl Redirect {
     }
 
     /// The note, as far as the user may read it.
-    pub fn note(&self, rights: &Rights) -> DhcpNote {
+    pub fn note(&self, permissions: &Permissions) -> DhcpNote {
         let (code, effect) = match self.server() {
             Some(_) => (
                 DhcpNoteCode::OtherBootServer,
@@ -330,7 +330,7 @@ impl Redirect {
             ),
             None => (DhcpNoteCode::NoBootFile, "gives it no boot file"),
         };
-        let text = if visible::site(rights) {
+        let text = if visible::site(permissions) {
             format!("{}DHCP {effect}: {}", self.condition, self.details())
         } else {
             let may = if self.condition.is_empty() {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use muster_input::merge::{Before, Digest, MergedFields, changes, edited, left, merge, remembered};
 use muster_input::{Draft, PASSWORD, PASSWORD_HASH, required};
 use muster_input::{options, options6};
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{
     Applied, AppliedBootenv, AppliedFields, LOCAL, Object, ObjectKind, SetName, Settings,
@@ -92,7 +92,7 @@ pub struct ApplyStep {
 impl Applying {
     /// Merges the object of a file into the stored one. The second value is what to write.
     pub fn new(
-        rights: &Rights,
+        permissions: &Permissions,
         state: &State,
         set: &SetName,
         draft: Draft,
@@ -112,7 +112,7 @@ impl Applying {
         let may = |verb| {
             known
                 .as_ref()
-                .is_none_or(|it| rights.may(verb, &AccessTarget::object(state, &it.object)))
+                .is_none_or(|it| permissions.may(verb, &AccessTarget::object(state, &it.object)))
         };
         let reads_secrets = may(Verb::Secrets);
         let is_limited = is_partial || !may(Verb::Write);
@@ -135,7 +135,7 @@ impl Applying {
                 .collect();
         }
         let mut fields = match &known {
-            Some(record) => editable(rights, state, &record.object),
+            Some(record) => editable(permissions, state, &record.object),
             None => MergedFields::new(),
         };
         let names = |owner: &&str| file.get(*owner).is_some_and(|value| !value.is_null());
@@ -467,13 +467,13 @@ impl Applying {
 }
 
 /// The fields of a stored object that changes are merged into. A hidden machine is given by its UUID.
-pub fn editable(rights: &Rights, state: &State, object: &Object) -> MergedFields {
+pub fn editable(permissions: &Permissions, state: &State, object: &Object) -> MergedFields {
     let mut fields = view::public_fields(state, object);
     if let Object::Reservation(reservation) = object
         && let Some(machine) = reservation
             .machine
             .and_then(|uuid| state.machine_with_uuid(uuid))
-        && !rights.sees(&AccessTarget::machine(machine))
+        && !permissions.sees(&AccessTarget::machine(machine))
     {
         fields.insert("machine".to_owned(), machine.uuid.to_string().into());
     }

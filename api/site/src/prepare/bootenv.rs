@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{
     Applied, AppliedBootenv, Install, InstallPhase, LOCAL, Machine, Object, ObjectKind, Run,
 };
@@ -122,13 +122,17 @@ fn no_order(machine: &Machine, install: &Install) -> Warning {
 }
 
 /// One warning for each installing bootenv that machines among `written` have without an install.
-pub fn without_install(rights: &Rights, state: &State, written: &[&Object]) -> Vec<Warning> {
+pub fn without_install(
+    permissions: &Permissions,
+    state: &State,
+    written: &[&Object],
+) -> Vec<Warning> {
     let mut by_bootenv = BTreeMap::<&str, (&str, usize)>::new();
     for object in written {
         if let Object::Machine(machine) = object
             && lacks_install(state, machine)
-            && rights.may(Verb::Read, &AccessTarget::machine(machine))
-            && rights.may(
+            && permissions.may(Verb::Read, &AccessTarget::machine(machine))
+            && permissions.may(
                 Verb::Read,
                 &AccessTarget::named(ObjectKind::Bootenv, &*machine.bootenv),
             )

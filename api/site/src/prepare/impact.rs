@@ -11,7 +11,7 @@ use std::net::Ipv4Addr;
 
 use muster_raft::Cluster;
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::listing::shortened;
 use muster_storage::model::{Listed, Machine, Object, ObjectKind, Profile};
 use muster_types::writes::CAN_HURT;
@@ -78,7 +78,11 @@ impl<'a> Proposed<'a> {
 }
 
 /// Who loses something by a change. The texts tell the user nothing hidden. The state is locked anew for each object.
-pub async fn hurts(rights: &Rights, cluster: &Cluster, proposed: &Proposed<'_>) -> Vec<Warning> {
+pub async fn hurts(
+    permissions: &Permissions,
+    cluster: &Cluster,
+    proposed: &Proposed<'_>,
+) -> Vec<Warning> {
     let mut found = Vec::new();
     for kind in CAN_HURT {
         let Some(objects) = proposed.objects.get(&kind) else {
@@ -87,11 +91,11 @@ pub async fn hurts(rights: &Rights, cluster: &Cluster, proposed: &Proposed<'_>) 
         for key in objects.keys() {
             let texts = match kind {
                 ObjectKind::Subnet => {
-                    Vec::from_iter(leases::of_subnet(rights, cluster, proposed, key).await)
+                    Vec::from_iter(leases::of_subnet(permissions, cluster, proposed, key).await)
                 }
                 _ => cluster.read(|state| {
                     let site = SiteImpact {
-                        rights,
+                        permissions,
                         state,
                         proposed,
                     };
@@ -115,7 +119,7 @@ pub fn told_of_hurts(hurts: &[Warning]) -> Vec<String> {
 
 /// The site before and after a change, and who asks.
 struct SiteImpact<'a> {
-    rights: &'a Rights,
+    permissions: &'a Permissions,
     state: &'a State,
     proposed: &'a Proposed<'a>,
 }
@@ -164,7 +168,7 @@ impl<'a> SiteImpact<'a> {
             && !self.proposed.machines.contains_key(&machine.uuid);
         let passwords = &self.state.power(machine.uuid)?.passwords;
         let has_generated = passwords.iter().any(|kept| kept.is_generated);
-        (is_deleted && has_generated && self.rights.may(Verb::Read, &AccessTarget::machine(machine))).then(|| {
+        (is_deleted && has_generated && self.permissions.may(Verb::Read, &AccessTarget::machine(machine))).then(|| {
             format!(
                 "Muster has generated the password of its BMC, and keeps that only for `deleted_secrets_days`; to save it, run \
                  `muster machines bmc password {key} --all`"
@@ -191,7 +195,7 @@ impl<'a> SiteImpact<'a> {
     /// The name of an object for a text. `None` if the user may not read the object.
     fn name_of(&self, object: &Object) -> Option<String> {
         let target = AccessTarget::object(self.state, object);
-        let is_readable = self.rights.may(Verb::Read, &target);
+        let is_readable = self.permissions.may(Verb::Read, &target);
         is_readable.then(|| format!("{} `{}`", object.kind(), object.key()))
     }
 }

@@ -74,7 +74,7 @@ pub fn unusable_key(state: &State, object: &Object) -> Option<(String, String)> 
     counts.then(|| (field, problem.to_string()))
 }
 
-/// Values that are unlikely to work. They are not refused, because a system may be newer than this program.
+/// Values that are unlikely to work. They are not refused, because an OS may be newer than this program.
 pub fn warnings(state: &State, object: &Object) -> Vec<String> {
     type InstallParamRule = fn(&Value) -> Vec<String>;
     let rules: [(&str, InstallParamRule); 3] = [

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use muster_content::Catalog;
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::model::{
     BIOS_PARAM, Bootenv, MachinePool, Object, ObjectKind, RAID_PARAM, Task, Template, Workflow,
 };
@@ -28,25 +28,25 @@ static BUILT_IN: LazyLock<Vec<String>> = LazyLock::new(|| {
 
 /// Finds misspelt names. It remembers them, because many machines have the same params.
 pub struct ParamTypos<'a> {
-    rights: &'a Rights,
+    permissions: &'a Permissions,
     state: &'a State,
     meant: BTreeMap<String, Option<&'a str>>,
 }
 
 /// The warnings about these names of params.
 pub fn misspelt_params<'n>(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     names: impl Iterator<Item = &'n String>,
 ) -> Vec<String> {
-    let mut typos = ParamTypos::new(rights, state);
+    let mut typos = ParamTypos::new(permissions, state);
     names.filter_map(|name| typos.of_name(name)).collect()
 }
 
 impl<'a> ParamTypos<'a> {
-    pub fn new(rights: &'a Rights, state: &'a State) -> Self {
+    pub fn new(permissions: &'a Permissions, state: &'a State) -> Self {
         Self {
-            rights,
+            permissions,
             state,
             meant: BTreeMap::new(),
         }
@@ -105,7 +105,7 @@ impl<'a> ParamTypos<'a> {
         let declared = self.state.declared().map(|param| &param.name);
         let is_similar = |known: &&String| is_misspelling(name, known);
         let visible = declared.filter(is_similar).find(|known| {
-            self.rights
+            self.permissions
                 .sees(&AccessTarget::named(ObjectKind::Param, known.as_str()))
         });
         let meant = visible.or_else(|| BUILT_IN.iter().find(is_similar))?;

@@ -193,9 +193,9 @@ fn hidden(params: &BTreeMap<String, Value>) -> Vec<Violation> {
         .collect()
 }
 
-/// MACs that no network card has, and repeated ones.
+/// MACs that no NIC has, and repeated ones.
 fn odd_macs(macs: &[Mac], field: impl Fn(usize) -> String) -> Vec<Violation> {
-    let of_no_card = macs.iter().enumerate().filter_map(|(index, mac)| {
+    let of_no_nic = macs.iter().enumerate().filter_map(|(index, mac)| {
         let why = match mac.0 {
             [0, 0, 0, 0, 0, 0] => "has only zeros",
             [0xff, 0xff, 0xff, 0xff, 0xff, 0xff] => "is the broadcast address",
@@ -209,7 +209,7 @@ fn odd_macs(macs: &[Mac], field: impl Fn(usize) -> String) -> Vec<Violation> {
         let what = format!("`{mac}` is listed twice; keep one of them");
         (field(index), what)
     });
-    of_no_card.chain(twice).collect()
+    of_no_nic.chain(twice).collect()
 }
 
 fn same_options_in(

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use muster_input::secrets::names::is_password_setting;
 use muster_input::{missing_secret, no_value};
 use muster_raft::{Cluster, Keyring, Purpose};
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{
     BIOS_PARAM, Bmc, HIDDEN, KeptPassword, Listed as _, Machine, MachineClaim, Object, ObjectKind,
     ParamsMut, Sealed, StoredRecord, Webhook, bios_passwords, is_bios_password,
@@ -41,7 +41,11 @@ pub struct Sealing {
 }
 
 /// Takes from the state what is needed to encrypt `objects`.
-pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sealing, Problem> {
+pub fn sealing(
+    state: &State,
+    objects: &[Object],
+    permissions: &Permissions,
+) -> Result<Sealing, Problem> {
     let mut secure = BTreeSet::new();
     let mut holders: BTreeMap<(ObjectKind, String), Arc<StoredRecord<Object>>> = BTreeMap::new();
     for object in objects {
@@ -84,7 +88,8 @@ pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sea
     let known = objects.iter().filter_map(|object| {
         let (kind, key) = (object.kind(), object.key());
         let record = state.object(kind, &key)?;
-        let may_compare = rights.may(Verb::Secrets, &AccessTarget::object(state, &record.object));
+        let may_compare =
+            permissions.may(Verb::Secrets, &AccessTarget::object(state, &record.object));
         may_compare.then(|| ((kind, key), Arc::clone(record)))
     });
     Ok(Sealing {
@@ -374,7 +379,7 @@ pub fn resealed(keyring: &Keyring, sealed: &Sealed, place: &str) -> Result<Seale
     keyring.seal(Purpose::Params, &secret, place).or_problem()
 }
 
-/// Decrypts the secret of a webhook, the private key of a certificate, or the password of a controller.
+/// Decrypts the secret of a webhook, the private key of a certificate, or the password of a BMC.
 pub fn open_secret(cluster: &Cluster, object: &Object) -> Result<String, Problem> {
     let name = muster_input::secret_field(object.kind()).unwrap_or(Bmc::SEALED_NAME);
     open_value(cluster, object, name)

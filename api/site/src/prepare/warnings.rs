@@ -6,7 +6,7 @@ use std::fmt;
 use muster_input::outdated_advice;
 use muster_input::secrets;
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::bios_passwords::hidden_in;
 use muster_storage::model::{
     BIOS_PARAM, LOCAL, Object, ObjectKind, RAID_PARAM, RaidVolume, Reference, Settings, Webhook,
@@ -110,44 +110,44 @@ type Meant = BTreeMap<(ObjectKind, String), Option<String>>;
 
 /// Warnings about these stored objects.
 pub fn warnings<'a>(state: &State, objects: impl IntoIterator<Item = &'a Object>) -> Vec<Warning> {
-    of_each(&Rights::of_root(), state, objects)
+    of_each(&Permissions::of_root(), state, objects)
 }
 
 /// The warnings for a user who writes these objects.
 pub fn warnings_for<'a>(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     objects: impl IntoIterator<Item = &'a Object>,
 ) -> Vec<Warning> {
     let objects = Vec::from_iter(objects);
-    let mut warnings = of_each(rights, state, objects.iter().copied());
-    warnings.extend(bootenv::without_install(rights, state, &objects));
+    let mut warnings = of_each(permissions, state, objects.iter().copied());
+    warnings.extend(bootenv::without_install(permissions, state, &objects));
     warnings
 }
 
 /// Those [`warnings`] that tell a user nothing hidden.
 fn of_each<'a>(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     objects: impl IntoIterator<Item = &'a Object>,
 ) -> Vec<Warning> {
-    let site_rules = if visible::site(rights) {
+    let site_rules = if visible::site(permissions) {
         SITE_RULES
     } else {
         &[]
     };
-    let reads_names = visible::site(rights) && visible::all(rights, ObjectKind::Zone);
+    let reads_names = visible::site(permissions) && visible::all(permissions, ObjectKind::Zone);
     let mut meant = Meant::new();
-    let mut typos = ParamTypos::new(rights, state);
+    let mut typos = ParamTypos::new(permissions, state);
     let of_one = |object: &Object| {
-        let mut texts = names_nothing(rights, state, object, &mut meant);
-        texts.extend(stops_webhooks(rights, state, object));
-        texts.extend(differs_in_case(rights, state, object));
+        let mut texts = names_nothing(permissions, state, object, &mut meant);
+        texts.extend(stops_webhooks(permissions, state, object));
+        texts.extend(differs_in_case(permissions, state, object));
         texts.extend(typos.of_object(object));
         let conflicts = state.address_conflicts(object).into_iter();
-        texts.extend(conflicts.map(|conflict| visible::address_conflict(rights, &conflict)));
+        texts.extend(conflicts.map(|conflict| visible::address_conflict(permissions, &conflict)));
         if let Object::Machine(machine) = object
-            && visible::field(rights, &AccessTarget::machine(machine), fields::IN_USE)
+            && visible::field(permissions, &AccessTarget::machine(machine), fields::IN_USE)
         {
             texts.extend(state.pending_loss_of_purpose(machine));
         }
@@ -172,7 +172,7 @@ fn of_each<'a>(
         texts.into_iter().map(warning).collect::<Vec<_>>()
     };
     let is_readable =
-        |object: &&Object| rights.may(Verb::Read, &AccessTarget::object(state, object));
+        |object: &&Object| permissions.may(Verb::Read, &AccessTarget::object(state, object));
     objects
         .into_iter()
         .filter(is_readable)
@@ -180,20 +180,19 @@ fn of_each<'a>(
         .collect()
 }
 
-fn stops_webhooks(rights: &Rights, state: &State, object: &Object) -> Option<String> {
+fn stops_webhooks(permissions: &Permissions, state: &State, object: &Object) -> Option<String> {
     let Object::User(user) = object else {
         return None;
     };
     let own = state
         .all::<Webhook>()
         .filter(|it| user.disabled && it.owner == user.name);
-    let names =
-        own.map(
-            |it| match rights.sees(&AccessTarget::named(ObjectKind::Webhook, &*it.name)) {
-                true => format!("`{}`", it.name),
-                false => "one that you may not read".to_owned(),
-            },
-        );
+    let names = own.map(|it| {
+        match permissions.sees(&AccessTarget::named(ObjectKind::Webhook, &*it.name)) {
+            true => format!("`{}`", it.name),
+            false => "one that you may not read".to_owned(),
+        }
+    });
     let names = Some(Vec::from_iter(names).join(", ")).filter(|it| !it.is_empty())?;
     Some(format!(
         "while it is disabled, its webhooks send nothing: {names}; to let one go on, run `muster webhooks patch NAME -p 'owner: USER'`"
@@ -201,7 +200,7 @@ fn stops_webhooks(rights: &Rights, state: &State, object: &Object) -> Option<Str
 }
 
 /// Of two objects whose names differ only in letter case, the newer one gets the warning.
-fn differs_in_case(rights: &Rights, state: &State, object: &Object) -> Option<String> {
+fn differs_in_case(permissions: &Permissions, state: &State, object: &Object) -> Option<String> {
     let (kind, name) = (object.kind(), object.key());
     if kind.key_field() != "name" {
         return None;
@@ -211,7 +210,7 @@ fn differs_in_case(rights: &Rights, state: &State, object: &Object) -> Option<St
     let older = others.find(|other| {
         let own = state.object(kind, &name);
         own.is_none_or(|own| (other.created_at, other.revision) <= (own.created_at, own.revision))
-            && rights.sees(&AccessTarget::object(state, &other.object))
+            && permissions.sees(&AccessTarget::object(state, &other.object))
     })?;
     Some(format!(
         "name: it differs from {kind} `{}` only in letter case; if you meant that one, delete this one",
@@ -268,20 +267,20 @@ pub fn told(warnings: &[Warning]) -> Vec<String> {
 }
 
 fn names_nothing(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     object: &Object,
     meant: &mut Meant,
 ) -> Vec<String> {
     let missing = state.missing(object.references());
-    let missing = missing.filter(|it| rights.sees(&AccessTarget::named(it.kind, &*it.key)));
+    let missing = missing.filter(|it| permissions.sees(&AccessTarget::named(it.kind, &*it.key)));
     let mut told = BTreeSet::new();
     let missing = missing.filter(|it| told.insert((it.kind, it.key.to_string())));
     let texts = missing.map(|named| {
         let name = (named.kind, named.key.to_string());
         let near = meant
             .entry(name)
-            .or_insert_with(|| nearest(rights, state, &named));
+            .or_insert_with(|| nearest(permissions, state, &named));
         match near {
             Some(near) => format!("{named}; did you mean `{near}`?"),
             None => named.to_string(),
@@ -365,7 +364,7 @@ fn is_too_large(_: &State, object: &Object) -> Vec<String> {
 }
 
 /// The existing key that is most similar to a missing one, if there is a similar one.
-fn nearest(rights: &Rights, state: &State, named: &Reference<'_>) -> Option<String> {
+fn nearest(permissions: &Permissions, state: &State, named: &Reference<'_>) -> Option<String> {
     if named.kind == ObjectKind::Machine {
         return None;
     }
@@ -374,7 +373,8 @@ fn nearest(rights: &Rights, state: &State, named: &Reference<'_>) -> Option<Stri
         _ => Vec::new(),
     };
     let known = state.objects_after(named.kind, None);
-    let known = known.filter(|record| rights.sees(&AccessTarget::object(state, &record.object)));
+    let known =
+        known.filter(|record| permissions.sees(&AccessTarget::object(state, &record.object)));
     let known = known.map(|record| record.object.key()).chain(built_in);
     muster_types::nearest::nearest(&named.key, known)
 }

@@ -7,13 +7,13 @@ mod field;
 mod order;
 mod parse;
 mod pattern;
-mod rights;
+mod permissions;
 mod row;
 mod scan;
 
 pub use condition::Condition;
 pub use field::Field;
 pub use order::{Order, Rank};
-pub use rights::require;
+pub use permissions::require;
 pub use row::{Item, ItemReader};
 pub use scan::Scan;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use muster_raft::{Cluster, Placement};
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::model::{HIDDEN, Lease, Machine, Object, ObjectKind, StoredRecord};
 use muster_types::fields::{self, lookup, splits};
 use muster_types::liveness::AGENT;
@@ -33,7 +33,7 @@ pub enum Item {
 }
 
 impl Item {
-    /// What rights are asked about.
+    /// What permissions are asked about.
     pub fn target<'a>(&'a self, state: &'a State) -> AccessTarget<'a> {
         match self {
             Self::Object(record) => AccessTarget::object(state, &record.object),
@@ -115,7 +115,7 @@ pub(super) struct ItemRow {
 
 /// Reads items of one resource, as far as a user may read them.
 pub struct ItemReader {
-    rights: Rights,
+    permissions: Permissions,
     /// Whether all items and all their fields may be read.
     reads_all: bool,
     checks: Checks,
@@ -129,7 +129,7 @@ pub struct ItemReader {
 impl ItemReader {
     /// A reader for these fields.
     pub fn new<'a>(
-        rights: &Rights,
+        permissions: &Permissions,
         cluster: &Cluster,
         resource: Resource,
         fields: impl IntoIterator<Item = &'a Field>,
@@ -141,9 +141,9 @@ impl ItemReader {
             Resource::Leases | Resource::Nodes => ObjectKind::User,
         };
         Self {
-            rights: rights.clone(),
-            reads_all: visible::all(rights, resource.scope())
-                && visible::reads_url(rights, &AccessTarget::all(resource.scope())),
+            permissions: permissions.clone(),
+            reads_all: visible::all(permissions, resource.scope())
+                && visible::reads_url(permissions, &AccessTarget::all(resource.scope())),
             checks: Checks::of(cluster, kind),
             placement: view::placement(cluster, kind),
             joined: joined.map(|it| it.split().0.to_owned()).collect(),
@@ -176,10 +176,10 @@ impl ItemReader {
             Item::Object(record) => {
                 let shown = view::object(state, &self.checks, record);
                 let shown = view::placed(state, shown, &record.object, &self.placement);
-                visible::object(&self.rights, state, &record.object, shown)
+                visible::object(&self.permissions, state, &record.object, shown)
             }
             Item::Lease(record) => {
-                visible::lease(&self.rights, state, record).map(|it| to_json(&it))
+                visible::lease(&self.permissions, state, record).map(|it| to_json(&it))
             }
             Item::Node(node) => self.reads_all.then(|| node.1.clone()),
         };
@@ -190,7 +190,7 @@ impl ItemReader {
     pub fn text(&self, state: &State, item: &Item) -> String {
         let text = match item {
             Item::Lease(record) => {
-                serde_json::to_string(&visible::lease(&self.rights, state, record))
+                serde_json::to_string(&visible::lease(&self.permissions, state, record))
             }
             _ => serde_json::to_string(&self.show(state, item)),
         };
@@ -227,10 +227,10 @@ impl ItemReader {
     ) -> Option<ItemRow> {
         let is_readable = self.reads_all || {
             let target = item.target(state);
-            self.rights.sees(&target)
+            self.permissions.sees(&target)
                 && fields
                     .iter()
-                    .all(|it| it.is_readable(&self.rights, &target))
+                    .all(|it| it.is_readable(&self.permissions, &target))
         };
         is_readable.then(|| match fields {
             [] => ItemRow {
@@ -245,7 +245,8 @@ impl ItemReader {
     fn row(&self, state: &State, item: Item) -> ItemRow {
         let is_partial = !self.reads_all && {
             let target = item.target(state);
-            !self.rights.may(Verb::Read, &target) || !visible::reads_url(&self.rights, &target)
+            !self.permissions.may(Verb::Read, &target)
+                || !visible::reads_url(&self.permissions, &target)
         };
         let whole = OnceCell::new();
         let whole = || whole.get_or_init(|| self.show(state, &item));
@@ -254,11 +255,13 @@ impl ItemReader {
         let available = OnceCell::new();
         for name in &self.joined {
             let quick = match &item {
-                _ if is_partial && !visible::field(&self.rights, &item.target(state), name) => {
+                _ if is_partial
+                    && !visible::field(&self.permissions, &item.target(state), name) =>
+                {
                     continue;
                 }
                 Item::Object(record) => self.of_object(state, &record.object, name, &available),
-                Item::Lease(record) if visible::all(&self.rights, Scope::MACHINES) => {
+                Item::Lease(record) if visible::all(&self.permissions, Scope::MACHINES) => {
                     view::lease_owner(state, &record.object, name)
                 }
                 Item::Lease(_) | Item::Node(_) => None,
@@ -288,7 +291,11 @@ impl ItemReader {
             (Object::Machine(machine), fields::STATUS_FLAG) => {
                 let may_read = |source: &str| {
                     self.reads_all
-                        || visible::field(&self.rights, &AccessTarget::machine(machine), source)
+                        || visible::field(
+                            &self.permissions,
+                            &AccessTarget::machine(machine),
+                            source,
+                        )
                 };
                 let flag = view::status_flag(state, machine, may_read, is_available);
                 Some(to_json(&flag))
@@ -312,7 +319,7 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
     let uuid = machine.uuid;
     let leases = || {
         state
-            .leases_on_cards(machine)
+            .leases_on_nics(machine)
             .filter_map(|it| state.lease(it.address))
     };
     let value = match name {

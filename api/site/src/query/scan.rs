@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use muster_raft::Cluster;
 use muster_storage::State;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::model::{Object, ObjectKind, StoredRecord};
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
@@ -62,7 +62,7 @@ pub struct Scan<'a> {
 impl<'a> Scan<'a> {
     /// Begins after a key, or at the start.
     pub fn new(
-        rights: &Rights,
+        permissions: &Permissions,
         cluster: &'a Cluster,
         resource: Resource,
         condition: Condition,
@@ -73,8 +73,8 @@ impl<'a> Scan<'a> {
         Self {
             cluster,
             resource,
-            reader: ItemReader::new(rights, cluster, resource, fields()),
-            allowed: require(rights, resource, fields()),
+            reader: ItemReader::new(permissions, cluster, resource, fields()),
+            allowed: require(permissions, resource, fields()),
             query: Arc::new((condition, order)),
             after,
             rest: Vec::new(),

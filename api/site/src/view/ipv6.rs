@@ -3,7 +3,7 @@
 use std::net::Ipv6Addr;
 
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::model::{Mac, Machine, ObjectKind, Subnet6, Subnet6Mode};
 use muster_types::dhcp::Dhcp6Answer;
 
@@ -20,12 +20,12 @@ pub fn addresses6(state: &State, machine: &Machine) -> Vec<String> {
 }
 
 /// What a NIC would get in each IPv6 subnet that may be read. The one in which it was last comes first.
-pub fn dhcp6_answers(rights: &Rights, state: &State, mac: Mac) -> Vec<Dhcp6Answer> {
+pub fn dhcp6_answers(permissions: &Permissions, state: &State, mac: Mac) -> Vec<Dhcp6Answer> {
     let last = last_address(state, mac);
     let is_last = |subnet: &Subnet6| last.is_some_and(|address| subnet.cidr.contains(&address));
     let mut subnets: Vec<&Subnet6> = state
         .all::<Subnet6>()
-        .filter(|subnet| rights.sees(&AccessTarget::named(ObjectKind::Subnet6, &subnet.name)))
+        .filter(|subnet| permissions.sees(&AccessTarget::named(ObjectKind::Subnet6, &subnet.name)))
         .collect();
     subnets.sort_by_key(|subnet| (!is_last(subnet), !subnet.is_served()));
     let answer = |subnet: &Subnet6| {

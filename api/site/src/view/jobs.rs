@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Denied, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Denied, Permissions, Scope, Verb};
 use muster_storage::model::{
     self, HIDDEN, Job, JobStatus, Run, RunPhase, StepOutcome, StepResult, StepWork,
 };
@@ -99,9 +99,9 @@ fn shown_params(state: &State, params: &BTreeMap<String, Value>) -> Map<String, 
 }
 
 /// One machine in a job. A delegate that is deleted, or hidden from the reader, has its UUID as its name.
-pub fn job_machine(rights: &Rights, state: &State, job: &Job, run: &Run) -> JobMachine {
+pub fn job_machine(permissions: &Permissions, state: &State, job: &Job, run: &Run) -> JobMachine {
     let name_of = |uuid: Uuid| match state.machine_with_uuid(uuid) {
-        Some(machine) if rights.sees(&AccessTarget::machine(machine)) => machine.name.clone(),
+        Some(machine) if permissions.sees(&AccessTarget::machine(machine)) => machine.name.clone(),
         _ => uuid.to_string(),
     };
     let delegate = run.delegate.map(name_of);
@@ -118,7 +118,7 @@ pub fn job_machine(rights: &Rights, state: &State, job: &Job, run: &Run) -> JobM
         delegate: it.delegate.map(name_of),
         began_at: it.began_at.into(),
         ended_at: it.ended_at.into(),
-        files: files(rights, state, run, it),
+        files: files(permissions, state, run, it),
     });
     JobMachine {
         machine: run.name.clone(),
@@ -138,7 +138,7 @@ pub fn job_machine(rights: &Rights, state: &State, job: &Job, run: &Run) -> JobM
 
 /// Whether the files of a result may be fetched. They may have all secrets of the machines that had a part in it.
 pub fn check_fetch(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     run: &Run,
     result: &StepResult,
@@ -146,15 +146,16 @@ pub fn check_fetch(
     for uuid in std::iter::once(run.machine).chain(result.delegate) {
         let known = state.machine_with_uuid(uuid).map(AccessTarget::machine);
         // No rule names a deleted machine, and no refusal may name a hidden one.
-        let seen = known.filter(|it| rights.sees(it));
+        let seen = known.filter(|it| permissions.sees(it));
         let target = seen.unwrap_or_else(|| AccessTarget::all(Scope::MACHINES));
-        rights.require(Verb::Secrets, &target)?;
+        permissions.require(Verb::Secrets, &target)?;
     }
     Ok(())
 }
 
-fn files(rights: &Rights, state: &State, run: &Run, result: &StepResult) -> Vec<JobFile> {
-    let may_fetch = !result.files.is_empty() && check_fetch(rights, state, run, result).is_ok();
+fn files(permissions: &Permissions, state: &State, run: &Run, result: &StepResult) -> Vec<JobFile> {
+    let may_fetch =
+        !result.files.is_empty() && check_fetch(permissions, state, run, result).is_ok();
     let files = result.files.iter().map(|it| JobFile {
         name: it.name.clone(),
         size: it.size,

@@ -88,7 +88,7 @@ fn single_disk((serial, disk): (&String, &DiskState)) -> api::SingleDisk {
         bootenv: disk.bootenv.clone(),
         title: installed_medium(disk).and_then(|medium| medium.title.clone()),
         since: disk.since.map(Into::into),
-        system: disk.is_system,
+        os: disk.is_for_os,
         kept: disk.is_kept,
     }
 }

@@ -1,7 +1,7 @@
 //! Who may read a claim: whoever may read the field `claim` of its machines.
 
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::model::{HIDDEN, Machine, MachineClaim, Pooled};
 use muster_storage::state::AddressSource;
 use muster_types::claims::{Claim, ClaimedMachine, CreationPhase};
@@ -15,28 +15,28 @@ use crate::view;
 const WARNINGS_MAX: usize = 10;
 
 /// Whether it may be read where a machine stands in its pool. Who has released it sees how that ends.
-pub fn pooled(rights: &Rights, state: &State, pooled: &Pooled) -> bool {
+pub fn pooled(permissions: &Permissions, state: &State, pooled: &Pooled) -> bool {
     let is_own = pooled
         .user
         .as_ref()
-        .is_some_and(|user| user.0 == rights.user());
-    is_own && !pooled.is_held() || field(rights, &machine(state, pooled.machine), CLAIM)
+        .is_some_and(|user| user.0 == permissions.user());
+    is_own && !pooled.is_held() || field(permissions, &machine(state, pooled.machine), CLAIM)
 }
 
 /// A claim, with those of its `held` machines that may be read. None if there is none.
 pub fn claim(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     claim: &MachineClaim,
     held: &[&Pooled],
 ) -> Option<Claim> {
     let mut machines: Vec<(&Machine, &Pooled)> = held
         .iter()
-        .filter(|it| pooled(rights, state, it))
+        .filter(|it| pooled(permissions, state, it))
         .filter_map(|it| Some((state.machine_with_uuid(it.machine)?, *it)))
         .collect();
     machines.sort_by(|(left, _), (right, _)| left.name.cmp(&right.name));
-    // All its machines have its params, so the right on one of them is enough.
+    // All its machines have its params, so the permission on one of them is enough.
     let target = AccessTarget::machine(machines.first()?.0);
     let plain = claim
         .params
@@ -51,7 +51,7 @@ pub fn claim(
         .map(|name| (name.clone(), Value::from(HIDDEN)));
     let mut params: Map<String, Value> = plain.collect();
     params.extend(sealed);
-    params.retain(|name, _| field(rights, &target, &format!("params.{name}")));
+    params.retain(|name, _| field(permissions, &target, &format!("params.{name}")));
     let keys = params
         .remove(MachineClaim::SSH_KEYS)
         .filter(|keys| *keys != HIDDEN);
@@ -73,10 +73,10 @@ pub fn claim(
         params: params.into(),
         machines: machines
             .iter()
-            .map(|(machine, pooled)| claimed(rights, state, machine, pooled))
+            .map(|(machine, pooled)| claimed(permissions, state, machine, pooled))
             .collect(),
         warnings: address_warnings(
-            rights,
+            permissions,
             state,
             &machines
                 .iter()
@@ -95,9 +95,14 @@ fn texts(value: Value) -> Vec<String> {
     }
 }
 
-fn claimed(rights: &Rights, state: &State, machine: &Machine, pooled: &Pooled) -> ClaimedMachine {
+fn claimed(
+    permissions: &Permissions,
+    state: &State,
+    machine: &Machine,
+    pooled: &Pooled,
+) -> ClaimedMachine {
     let target = AccessTarget::machine(machine);
-    let reads = |name: &str| field(rights, &target, name);
+    let reads = |name: &str| field(permissions, &target, name);
     let mut shown = ClaimedMachine {
         name: machine.name.clone(),
         uuid: machine.uuid.to_string(),
@@ -157,17 +162,21 @@ fn addresses(state: &State, machine: &Machine) -> Vec<String> {
 }
 
 /// The conflicts of the static addresses that the machines of a claim have, and what its `network` has in vain.
-fn address_warnings(rights: &Rights, state: &State, machines: &[&Machine]) -> Vec<String> {
+fn address_warnings(
+    permissions: &Permissions,
+    state: &State,
+    machines: &[&Machine],
+) -> Vec<String> {
     let readable = machines
         .iter()
-        .filter(|machine| field(rights, &AccessTarget::machine(machine), "address"));
+        .filter(|machine| field(permissions, &AccessTarget::machine(machine), "address"));
     let warnings = readable.flat_map(|machine| {
         let conflicts = state.address_conflicts_of(machine).into_iter();
         let of_claim = state.has_network_of_claim(machine);
         let omissions = of_claim.then(|| state.network_omissions(machine));
         let omissions = omissions.into_iter().flatten();
         conflicts
-            .map(|conflict| super::address_conflict(rights, &conflict))
+            .map(|conflict| super::address_conflict(permissions, &conflict))
             .chain(omissions.map(|omission| super::network_omission(&omission)))
             .map(|text| format!("machine `{}`: {text}", machine.name))
     });

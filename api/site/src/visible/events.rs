@@ -1,6 +1,6 @@
 //! Who may read an event or an act: whoever may read the thing that it is about.
 
-use muster_storage::access::{AccessTarget, JOBS, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, JOBS, Permissions, Scope, Verb};
 use muster_storage::event::Subject;
 use muster_storage::journal::{Act, JournalEntry};
 use muster_storage::model::{AlertKind, Object, ObjectKind};
@@ -19,13 +19,13 @@ pub const OF_PROFILE: &str = "profiles/";
 use crate::view;
 
 /// An event, as far as it may be read. None if it is hidden.
-pub fn change(rights: &Rights, state: &State, change: &StateChange) -> Option<Event> {
+pub fn change(permissions: &Permissions, state: &State, change: &StateChange) -> Option<Event> {
     let written = (change.revision, change.at);
     // Building the JSON form costs much more than this.
-    event(rights, state, &change.subject, written, Value::Null)?;
+    event(permissions, state, &change.subject, written, Value::Null)?;
     let mut shown = view::change(state, change);
     let object = &mut shown.object.as_mut()?.0;
-    *object = event(rights, state, &change.subject, written, object.take())?;
+    *object = event(permissions, state, &change.subject, written, object.take())?;
     match &change.subject {
         Subject::Object(stored) => super::hide_secrets(Some(stored), object),
         _ => super::hide_secrets(None, object),
@@ -36,24 +36,24 @@ pub fn change(rights: &Rights, state: &State, change: &StateChange) -> Option<Ev
 /// As [`subject`], for something that was written at this revision and time. This decides for event streams, for
 /// webhooks and for the audit log.
 fn event(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     about: &Subject,
     (revision, at): (Revision, Timestamp),
     shown: Value,
 ) -> Option<Value> {
-    if is_own_claim(rights, state, about, at) {
+    if is_own_claim(permissions, state, about, at) {
         return Some(shown);
     }
     let machine = present_machine(state, about);
-    if machine.is_some_and(|uuid| is_before_claim(rights, state, uuid, revision)) {
+    if machine.is_some_and(|uuid| is_before_claim(permissions, state, uuid, revision)) {
         return None;
     }
-    subject(rights, state, about, shown)
+    subject(permissions, state, about, shown)
 }
 
 /// Whether an event is about a claim of the reader. It stays readable after the release, or no holder would hear of that.
-fn is_own_claim(rights: &Rights, state: &State, about: &Subject, at: Timestamp) -> bool {
+fn is_own_claim(permissions: &Permissions, state: &State, about: &Subject, at: Timestamp) -> bool {
     let (user, pool) = match about {
         Subject::Pooled(pooled) => (pooled.user.as_ref().map(|user| &user.0), &pooled.pool),
         Subject::Alert(alert) => match &alert.trouble {
@@ -62,33 +62,38 @@ fn is_own_claim(rights: &Rights, state: &State, about: &Subject, at: Timestamp) 
         },
         _ => return false,
     };
-    let reader = user.filter(|user| *user == rights.user());
+    let reader = user.filter(|user| *user == permissions.user());
     let account = reader.and_then(|user| state.object(ObjectKind::User, user));
     // A deleted user may have had the same name.
     account.is_some_and(|account| account.created_at <= at)
-        && rights.may(
+        && permissions.may(
             Verb::Claim,
             &AccessTarget::named(Scope::POOLS, pool.as_str()),
         )
 }
 
 /// Whether a revision is older than the claim by which a machine is read.
-pub fn is_before_claim(rights: &Rights, state: &State, machine: Uuid, revision: Revision) -> bool {
-    held_without_rule(rights, state, machine).is_some_and(|claimed| revision < claimed)
+pub fn is_before_claim(
+    permissions: &Permissions,
+    state: &State,
+    machine: Uuid,
+    revision: Revision,
+) -> bool {
+    held_without_rule(permissions, state, machine).is_some_and(|claimed| revision < claimed)
 }
 
 /// The revision at which a machine was claimed, if that claim lets more of it be read. Its holder may read it as it
 /// is, but not what former holders have done with it.
-fn held_without_rule(rights: &Rights, state: &State, uuid: Uuid) -> Option<Revision> {
+fn held_without_rule(permissions: &Permissions, state: &State, uuid: Uuid) -> Option<Revision> {
     let pooled = state.pooled(uuid).filter(|it| it.is_held())?;
     let target = machine(state, uuid);
     let needs_claim = |part: &AccessTarget<'_>| {
-        rights.may(Verb::Read, part) && !rights.may_by_rule(Verb::Read, part)
+        permissions.may(Verb::Read, part) && !permissions.may_by_rule(Verb::Read, part)
     };
     (needs_claim(&target) || needs_claim(&target.any_field())).then_some(pooled.revision)
 }
 
-/// As [`machine_of`]. Rights go by names, so a deleted machine counts as the one that has its name now.
+/// As [`machine_of`]. Permissions go by names, so a deleted machine counts as the one that has its name now.
 fn present_machine(state: &State, subject: &Subject) -> Option<Uuid> {
     match subject {
         Subject::Object(Object::Machine(then)) => {
@@ -101,24 +106,24 @@ fn present_machine(state: &State, subject: &Subject) -> Option<Uuid> {
 
 /// The JSON form of what an event is about, as far as it may be read. None if it is hidden.
 pub fn subject(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     subject: &Subject,
     mut shown: Value,
 ) -> Option<Value> {
-    let part = |uuid, name| field(rights, &machine(state, uuid), name);
+    let part = |uuid, name| field(permissions, &machine(state, uuid), name);
     let is_visible = match subject {
-        Subject::Object(it) => return version(rights, state, it, shown),
+        Subject::Object(it) => return version(permissions, state, it, shown),
         Subject::Lease(it) => {
             if let Some(name) = shown
                 .get_mut("machine")
-                .filter(|_| hides_machine(rights, state, it))
+                .filter(|_| hides_machine(permissions, state, it))
             {
                 *name = Value::Null;
             }
-            leases_of(rights, state, it.mac)
+            leases_of(permissions, state, it.mac)
         }
-        Subject::Member(_) | Subject::Schema(_) => all(rights, Scope::Cluster),
+        Subject::Member(_) | Subject::Schema(_) => all(permissions, Scope::Cluster),
         Subject::Install(it) => part(it.machine, INSTALL),
         Subject::Lifecycle(changed) => {
             part(changed.machine, MAINTENANCE) && part(changed.machine, RETIRED)
@@ -127,13 +132,13 @@ pub fn subject(
         Subject::Pooled(it) => part(it.machine, CLAIM),
         Subject::Power(it) => part(it.machine, POWER),
         Subject::Hardware(machine) => part(*machine, HARDWARE),
-        Subject::Job(it) => rights.sees_job(state, it.job),
+        Subject::Job(it) => permissions.sees_job(state, it.job),
         Subject::Run(it) => part(it.machine, JOBS),
-        Subject::Discovered(_) => all(rights, Scope::MACHINES),
+        Subject::Discovered(_) => all(permissions, Scope::MACHINES),
         Subject::Report(it) => part(it.machine, "report"),
         Subject::Step(step) => {
             if let Some(why) = shown.get_mut("why")
-                && super::hides_reason(rights, &step.fact.step)
+                && super::hides_reason(permissions, &step.fact.step)
             {
                 *why = super::HIDDEN_REASON.into();
             }
@@ -152,49 +157,51 @@ pub fn subject(
             AlertKind::BootStalled { machine, .. } => part(*machine, TIMELINE),
             // They name clients.
             AlertKind::ForeignServer { .. } | AlertKind::AddressInUse { .. } => {
-                all(rights, ObjectKind::Subnet) && all(rights, Scope::Leases)
+                all(permissions, ObjectKind::Subnet) && all(permissions, Scope::Leases)
             }
             AlertKind::AddressDeclined { .. } => {
-                all(rights, ObjectKind::Subnet6) && all(rights, Scope::Leases)
+                all(permissions, ObjectKind::Subnet6) && all(permissions, Scope::Leases)
             }
             AlertKind::Minority { .. } | AlertKind::NodeCopied { .. } => {
-                all(rights, Scope::Cluster)
+                all(permissions, Scope::Cluster)
             }
-            AlertKind::ArtifactDamaged { .. } => all(rights, ObjectKind::Artifact),
+            AlertKind::ArtifactDamaged { .. } => all(permissions, ObjectKind::Artifact),
         },
     };
     is_visible.then_some(shown)
 }
 
 /// An object as it once was. A machine that has left a selector takes its past with it.
-fn version(rights: &Rights, state: &State, then: &Object, shown: Value) -> Option<Value> {
-    let shown = object(rights, state, then, shown)?;
+fn version(permissions: &Permissions, state: &State, then: &Object, shown: Value) -> Option<Value> {
+    let shown = object(permissions, state, then, shown)?;
     if let Object::Machine(then) = then
         && let Some(now) = state.machine_with_uuid(then.uuid)
     {
-        return readable_fields(rights, &AccessTarget::machine(now), shown);
+        return readable_fields(permissions, &AccessTarget::machine(now), shown);
     }
     Some(shown)
 }
 
 /// Whether an act may be seen: if its event may, and if its machine could be read with the name and the labels that it
 /// had then. Only these are left of a machine that was deleted.
-pub fn act(rights: &Rights, state: &State, entry: &JournalEntry, act: &Act) -> bool {
+pub fn act(permissions: &Permissions, state: &State, entry: &JournalEntry, act: &Act) -> bool {
     let claimed = || {
         let machine = state.machine(&act.key).filter(|_| is_of_machine(act))?;
-        held_without_rule(rights, state, machine.uuid)
+        held_without_rule(permissions, state, machine.uuid)
     };
     let Some(about) = act.subject.as_deref() else {
-        return claimed().is_none_or(|since| since < entry.revision) && as_recorded(rights, act);
+        return claimed().is_none_or(|since| since < entry.revision)
+            && as_recorded(permissions, act);
     };
     let written = (entry.revision, entry.at);
     let is_deleted = |uuid| state.machine_with_uuid(uuid).is_none();
-    if is_own_claim(rights, state, about, entry.at) {
+    if is_own_claim(permissions, state, about, entry.at) {
         true
     } else if part_of_machine(act).is_some() && machine_of(about).is_some_and(is_deleted) {
-        claimed().is_none() && as_recorded(rights, act)
+        claimed().is_none() && as_recorded(permissions, act)
     } else {
-        event(rights, state, about, written, Value::Null).is_some() && as_recorded(rights, act)
+        event(permissions, state, about, written, Value::Null).is_some()
+            && as_recorded(permissions, act)
     }
 }
 
@@ -217,13 +224,13 @@ fn part_of_machine(act: &Act) -> Option<&'static str> {
 }
 
 /// Whether the thing with the key and the labels of an act may be read. True if only its subject can decide that.
-fn as_recorded(rights: &Rights, act: &Act) -> bool {
+fn as_recorded(permissions: &Permissions, act: &Act) -> bool {
     let target = |scope| match act.key.as_str() {
         "" => AccessTarget::all(scope),
         key => AccessTarget::named(scope, key).labelled(Some(&act.labels)),
     };
     if let Some(part) = part_of_machine(act) {
-        return field(rights, &target(Scope::MACHINES), part);
+        return field(permissions, &target(Scope::MACHINES), part);
     }
     match (act.kind.as_str(), &act.subject) {
         (_, Some(_)) => true,
@@ -232,12 +239,12 @@ fn as_recorded(rights: &Rights, act: &Act) -> bool {
                 Some(name) => AccessTarget::named(ObjectKind::Profile, name),
                 None => target(Scope::MACHINES),
             };
-            all(rights, Scope::Audit) && rights.sees(&owner)
+            all(permissions, Scope::Audit) && permissions.sees(&owner)
         }
-        ("token", None) => field(rights, &target(Scope::USERS), "tokens"),
-        ("key" | "join_token", None) => all(rights, Scope::Cluster),
-        ("set", None) => site(rights),
-        (kind, None) => rights.sees(&target(Scope::named(kind).unwrap_or(Scope::Audit))),
+        ("token", None) => field(permissions, &target(Scope::USERS), "tokens"),
+        ("key" | "join_token", None) => all(permissions, Scope::Cluster),
+        ("set", None) => site(permissions),
+        (kind, None) => permissions.sees(&target(Scope::named(kind).unwrap_or(Scope::Audit))),
     }
 }
 

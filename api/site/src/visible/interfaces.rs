@@ -1,7 +1,7 @@
 //! The interfaces of a machine, and the conflicts of its static addresses in words.
 
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::model::Machine;
 use muster_storage::model::netplan::{InterfaceKind, NetworkOmission};
 use muster_storage::state::{AddressConflict, AddressRival, AddressSource, MachineInterface};
@@ -10,7 +10,11 @@ use muster_types::interfaces::{InterfaceAddress, MachineInterfaces, NetworkInter
 use super::site;
 
 /// The interfaces of a machine, for a user who may read all that they follow from.
-pub fn interfaces(rights: &Rights, state: &State, machine: &Machine) -> MachineInterfaces {
+pub fn interfaces(
+    permissions: &Permissions,
+    state: &State,
+    machine: &Machine,
+) -> MachineInterfaces {
     let (now, conflicts) = (state.time(), state.address_conflicts_of(machine));
     let primary_address = state.primary_address(machine, now);
     let interfaces = state.interfaces_of(machine, now);
@@ -20,7 +24,7 @@ pub fn interfaces(rights: &Rights, state: &State, machine: &Machine) -> MachineI
         interfaces: interfaces.iter().map(interface).collect(),
         warnings: conflicts
             .iter()
-            .map(|conflict| address_conflict(rights, conflict))
+            .map(|conflict| address_conflict(permissions, conflict))
             .chain(network_warnings(state, machine))
             .collect(),
     }
@@ -61,21 +65,21 @@ fn source_in_words(source: AddressSource) -> &'static str {
 }
 
 /// A warning about a static address. It says whose the address is only to a user who may know.
-pub fn address_conflict(rights: &Rights, conflict: &AddressConflict<'_>) -> String {
+pub fn address_conflict(permissions: &Permissions, conflict: &AddressConflict<'_>) -> String {
     let address = conflict.address;
     let problem = match conflict.rival {
         AddressRival::Pool => {
             "is in a DHCP pool, so another client may get it; choose one outside the pools, or ask an administrator to reserve it"
                 .to_owned()
         }
-        AddressRival::Machine(other) if rights.sees(&AccessTarget::machine(other)) => {
+        AddressRival::Machine(other) if permissions.sees(&AccessTarget::machine(other)) => {
             format!("is also that of machine `{}`; change one of them", other.name)
         }
-        AddressRival::Site(fixed) if site(rights) => format!("is {fixed}; choose another one"),
-        AddressRival::Reservation if site(rights) => {
+        AddressRival::Site(fixed) if site(permissions) => format!("is {fixed}; choose another one"),
+        AddressRival::Reservation if site(permissions) => {
             format!("is reserved for another client; choose another one, or run `muster reservations delete {address}`")
         }
-        AddressRival::Client(mac) if site(rights) => {
+        AddressRival::Client(mac) if site(permissions) => {
             let client = mac.map_or("another client".to_owned(), |mac| mac.to_string());
             format!("is leased to {client}, which keeps it; choose another one, or end that lease")
         }

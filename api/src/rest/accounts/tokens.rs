@@ -84,7 +84,7 @@ fn check_count(state: &Remembered, sender: &Sender, new: &Token) -> Result<(), P
     let mut valid = state
         .tokens()
         .filter(|it| it.user == new.user && it.expires_at > state.time() && sees(sender, it));
-    if !sender.rights.is_administrator() && valid.nth(TOKENS_MAX - 1).is_some() {
+    if !sender.permissions.is_administrator() && valid.nth(TOKENS_MAX - 1).is_some() {
         let detail = format!(
             "user `{}` has {TOKENS_MAX} tokens; revoke some, and give new ones a shorter time",
             new.user
@@ -103,7 +103,7 @@ fn join_session(app: &App, sender: &Sender, new: &mut Token) {
     let own = token_of(app, sender);
     if let Some(named) = own
         .as_ref()
-        .filter(|it| it.name.is_some() && !sender.rights.is_administrator())
+        .filter(|it| it.name.is_some() && !sender.permissions.is_administrator())
     {
         (new.made_by, new.expires_at) = (Some(named.hash), new.expires_at.min(named.expires_at));
     }
@@ -193,7 +193,7 @@ async fn revoke_all(
     let missing = |state: &Remembered| match state.user(&user) {
         Some(_) => Ok(()),
         None => Err(lookup::not_found(
-            caller.rights(),
+            caller.permissions(),
             state,
             ObjectKind::User,
             &user,
@@ -209,13 +209,13 @@ async fn revoke_all(
 /// Whether a token is there for the sender. One with roles of its own does not see its user's other tokens.
 fn sees(sender: &Sender, token: &Token) -> bool {
     let is_own = match sender.credential {
-        Credential::Token(hash) if sender.rights.is_narrowed() => token.hash == hash,
+        Credential::Token(hash) if sender.permissions.is_narrowed() => token.hash == hash,
         _ => token.user == sender.actor.0,
     };
     token.parent.is_none()
         && (is_own
             || sender
-                .rights
+                .permissions
                 .may(Verb::Read, &AccessTarget::named(Scope::USERS, &token.user)))
 }
 
@@ -224,9 +224,11 @@ pub fn check_known(state: &Remembered, sender: &Sender, name: &str) -> Result<()
     let target = AccessTarget::named(Scope::USERS, name);
     match state.user(name) {
         Some(_) if name == sender.actor.0 => Ok(()),
-        Some(_) if sender.rights.sees(&target) => Ok(sender.rights.require(Verb::Read, &target)?),
+        Some(_) if sender.permissions.sees(&target) => {
+            Ok(sender.permissions.require(Verb::Read, &target)?)
+        }
         _ => Err(lookup::not_found(
-            &sender.rights,
+            &sender.permissions,
             state,
             ObjectKind::User,
             name,

@@ -29,11 +29,11 @@ async fn set_password(
     body: Document<NewPassword>,
 ) -> Result<StatusCode, Problem> {
     let NewPassword { password } = body.read()?;
-    // Hashing is expensive, so the rights are first checked with a placeholder.
+    // Hashing is expensive, so the permissions are first checked with a placeholder.
     app.cluster.read(|state| {
         caller
             .access
-            .rights
+            .permissions
             .check(state, &with_hash(state, &name, HIDDEN)?.0)?;
         check_length(state, &password)
     })?;

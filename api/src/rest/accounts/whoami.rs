@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use axum::Json;
 use axum::extract::State;
 use muster_storage::State as Remembered;
-use muster_storage::access::{ADMIN, AccessTarget, Rights, Scope, Verb};
+use muster_storage::access::{ADMIN, AccessTarget, Permissions, Scope, Verb};
 use muster_storage::model::{Object, Role, Token, User};
 use muster_types::Problem;
-use muster_types::access::{self as api, Account, Decision, RightQuery};
+use muster_types::access::{self as api, Account, Decision, PermissionQuery};
 use muster_types::nearest::advice;
 use muster_types::values::OpenFields;
 
@@ -21,7 +21,7 @@ use crate::rest::request::extract::{KeyInPath, Params};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::WHOAMI, whoami);
-    handlers.on(&api::CHECK_RIGHT, can);
+    handlers.on(&api::CHECK_PERMISSION, can);
 }
 
 async fn whoami(State(app): State<SharedApp>, access: Access) -> Json<Account> {
@@ -45,12 +45,12 @@ async fn whoami(State(app): State<SharedApp>, access: Access) -> Json<Account> {
         let held = all
             .into_iter()
             .filter_map(|name| state.get::<Role>(name))
-            .filter(|it| access.rights.covers(it));
+            .filter(|it| access.permissions.covers(it));
         Json(Account {
             user: access.actor.0.clone(),
-            robot: user.is_some_and(User::is_robot),
+            service_account: user.is_some_and(User::is_service_account),
             roles: roles.into_iter().map(str::to_owned).collect(),
-            administrator: access.rights.is_administrator(),
+            administrator: access.permissions.is_administrator(),
             rules: held
                 .flat_map(|role| &role.rules)
                 .map(OpenFields::of)
@@ -75,7 +75,7 @@ async fn can(
     State(app): State<SharedApp>,
     access: Access,
     KeyInPath(user): KeyInPath,
-    Params(asked): Params<RightQuery>,
+    Params(asked): Params<PermissionQuery>,
 ) -> Result<Json<Decision>, Problem> {
     let unknown = |what: &str, word: &str, known: &[&str]| {
         Problem::of_parameter(
@@ -96,15 +96,15 @@ async fn can(
     app.cluster.read(|state| {
         tokens::check_known(state, &access, &user)?;
         let (mut target, object) = match &asked.key {
-            Some(key) => find(&access.rights, state, scope, key),
+            Some(key) => find(&access.permissions, state, scope, key),
             None => (AccessTarget::all(scope), None),
         };
         if let Some(field) = &asked.field {
             target = target.field(field);
         }
         let decision =
-            decide(state, &user, verb, &target).and_then(|rights| match (verb, object) {
-                (Verb::Write | Verb::Delete, Some(object)) => rights
+            decide(state, &user, verb, &target).and_then(|permissions| match (verb, object) {
+                (Verb::Write | Verb::Delete, Some(object)) => permissions
                     .check_reach(state, verb, object, asked.field.as_slice())
                     .map_err(|it| it.to_string()),
                 _ => Ok(()),
@@ -122,7 +122,7 @@ async fn can(
 
 /// The thing with a key. One that is hidden from who asks counts as missing, or the answer would tell its labels.
 fn find<'a>(
-    asker: &Rights,
+    asker: &Permissions,
     state: &'a Remembered,
     scope: Scope,
     key: &'a str,
@@ -141,21 +141,21 @@ fn find<'a>(
     found.unwrap_or_else(|| (AccessTarget::named(scope, key), None))
 }
 
-/// The rights of the user if its rules allow this, else why they do not.
+/// The permissions of the user if its rules allow this, else why they do not.
 fn decide(
     state: &Remembered,
     user: &str,
     verb: Verb,
     target: &AccessTarget<'_>,
-) -> Result<Rights, String> {
-    let rights =
-        Rights::of_user(state, user).ok_or_else(|| format!("user `{user}` is disabled"))?;
-    if rights.may(verb, target) {
-        return Ok(rights);
+) -> Result<Permissions, String> {
+    let permissions =
+        Permissions::of_user(state, user).ok_or_else(|| format!("user `{user}` is disabled"))?;
+    if permissions.may(verb, target) {
+        return Ok(permissions);
     }
-    let less = if rights.may(verb, &target.any_field()) {
+    let less = if permissions.may(verb, &target.any_field()) {
         ", only on some fields".to_owned()
-    } else if rights.may(verb, &AccessTarget::any(target.scope)) {
+    } else if permissions.may(verb, &AccessTarget::any(target.scope)) {
         format!(", only on some {}", target.scope)
     } else {
         String::new()
@@ -172,7 +172,7 @@ fn why_allowed(state: &Remembered, user: &str, verb: Verb, target: &AccessTarget
             roles: Some(vec![(*role).to_owned()]),
             ..Token::default()
         };
-        Rights::of_token(state, &only).is_some_and(|it| it.may(verb, target))
+        Permissions::of_token(state, &only).is_some_and(|it| it.may(verb, target))
     };
     let by = roles_of(state, user)
         .into_iter()

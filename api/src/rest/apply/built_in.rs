@@ -46,7 +46,7 @@ async fn lacking(
 ) -> Result<Json<ContentOrder>, Problem> {
     // The answer tells of all installed content.
     let all = AccessTarget::all(ObjectKind::Content);
-    access.rights.require(Verb::Read, &all)?;
+    access.permissions.require(Verb::Read, &all)?;
     let catalogs = Catalogs {
         built_in: catalog().await?,
         installed: app

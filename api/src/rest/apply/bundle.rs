@@ -18,7 +18,7 @@ use axum::http::{HeaderMap, header};
 use muster_input::read::{Content, InputNode};
 use muster_input::{Draft, Repeated};
 use muster_site::prepare::{self, Applying, Digests, Warning, warnings_for};
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, SetName};
 use muster_storage::{Command, Effect};
@@ -138,11 +138,11 @@ async fn read_and_apply(
     sources: Sources,
     items: Vec<InputNode>,
 ) -> Result<Applied, Problem> {
-    let mut sent = valid(app, caller.rights(), &set, options, items).await?;
+    let mut sent = valid(app, caller.permissions(), &set, options, items).await?;
     let mut drafts = sent.iter().filter_map(|item| item.draft.as_ref().ok());
     let renames = match drafts.any(identity::has_source_id) {
         true => app.read_for(sent.len(), |state| {
-            renames::postpone(caller.rights(), state, &set, options.prune, &mut sent)
+            renames::postpone(caller.permissions(), state, &set, options.prune, &mut sent)
         }),
         false => Vec::new(),
     };
@@ -164,7 +164,7 @@ async fn read_and_apply(
 /// Reads the objects of a request.
 async fn valid(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     set: &SetName,
     options: api::Pruning,
     items: Vec<InputNode>,
@@ -175,7 +175,7 @@ async fn valid(
         );
         return Err(Problem::new(Code::TooLarge, detail));
     }
-    let sent = read(app, rights, items).await?;
+    let sent = read(app, permissions, items).await?;
     let broken = sent.iter().find_map(|it| {
         let problem = it.draft.as_ref().err()?.clone();
         Some(problem.inside(&format!("object {}", it.index + 1)))
@@ -184,7 +184,7 @@ async fn valid(
     match broken.or_else(repeated) {
         Some(problem) => Err(problems::with_all(
             app,
-            rights,
+            permissions,
             set,
             options.prune,
             &sent,
@@ -195,7 +195,11 @@ async fn valid(
 }
 
 /// The objects of a bundle. An object that is sent several times with the same contents is kept once.
-async fn read(app: &App, rights: &Rights, items: Vec<InputNode>) -> Result<Vec<Sent>, Problem> {
+async fn read(
+    app: &App,
+    permissions: &Permissions,
+    items: Vec<InputNode>,
+) -> Result<Vec<Sent>, Problem> {
     let read = items.into_iter().map(|mut item| {
         match item.take("if").map(muster_input::read_as).transpose() {
             Ok(expectation) => (draft(item), expectation),
@@ -217,7 +221,7 @@ async fn read(app: &App, rights: &Rights, items: Vec<InputNode>) -> Result<Vec<S
         let draft = match draft {
             Ok(draft) => {
                 let key = draft.key().unwrap_or_default().to_owned();
-                match admitted(app, rights, &key, draft, PutMode::Apply).await {
+                match admitted(app, permissions, &key, draft, PutMode::Apply).await {
                     Err(problem) if problem.code == Code::Forbidden => return Err(problem),
                     draft => draft,
                 }
@@ -297,7 +301,7 @@ impl Bundle<'_> {
                 Err(problem) => {
                     return Err(problems::with_all(
                         self.app,
-                        self.caller.rights(),
+                        self.caller.permissions(),
                         &self.set,
                         self.options.prune,
                         &self.sent,
@@ -321,7 +325,7 @@ impl Bundle<'_> {
         }
         let report = trial::before_write(
             app,
-            caller.rights(),
+            caller.permissions(),
             &prepared.objects,
             &prepared.deleted,
             self.force,
@@ -355,7 +359,7 @@ impl Bundle<'_> {
             }
         }
         prepared.told.extend(caller.read_written(app, |state| {
-            kept_secrets::of_created(caller.rights(), state, &prepared.items)
+            kept_secrets::of_created(caller.permissions(), state, &prepared.items)
         }));
         Ok(self.answer(prepared, renames, revision.0, report))
     }
@@ -372,11 +376,11 @@ impl Bundle<'_> {
     }
 
     fn prepare(&self, repeats: bool) -> Result<Prepared, Problem> {
-        let (app, rights) = (self.app, self.caller.rights());
+        let (app, permissions) = (self.app, self.caller.permissions());
         let digests = Digests::new(&app.cluster);
         let mut prepared = Prepared::default();
         if !repeats {
-            prepared.first = expectation::guards(app, rights, &self.sent)?;
+            prepared.first = expectation::guards(app, permissions, &self.sent)?;
         }
         let (all, mut objects) = self.merge(repeats, &digests)?;
         app.read_for(objects.len(), |state| {
@@ -386,8 +390,8 @@ impl Bundle<'_> {
                     .extend(self.sources.keep_purposes(state, sent, object));
             }
         });
-        permit::objects(app, rights, &objects, PutMode::Apply)?;
-        let before = settle_together(app, rights, &mut objects, self.force)?;
+        permit::objects(app, permissions, &objects, PutMode::Apply)?;
+        let before = settle_together(app, permissions, &mut objects, self.force)?;
         if self.options.skip_protected {
             prepared.skipped = app.read_for(objects.len(), |state| {
                 Skipped::find(&self.caller, state, &objects)
@@ -429,10 +433,10 @@ impl Bundle<'_> {
         repeats: bool,
         digests: &Digests,
     ) -> Result<(Vec<Applying>, Vec<Object>), Problem> {
-        let (app, rights) = (self.app, self.caller.rights());
+        let (app, permissions) = (self.app, self.caller.permissions());
         let drafts = self.sent.iter().filter_map(Sent::whole_draft).collect();
         let merged = app.read_for(self.sent.len(), |state| {
-            merged(rights, state, &self.set, drafts)
+            merged(permissions, state, &self.set, drafts)
         });
         let (mut all, mut objects) = (Vec::new(), Vec::new());
         for (applying, draft) in merged.into_iter().collect::<Result<Vec<_>, _>>()? {
@@ -440,9 +444,9 @@ impl Bundle<'_> {
             let object = draft.parse().map_err(|problem| problem.inside(&place))?;
             let object = app
                 .cluster
-                .read(|state| state.merged(&object, rights.user()));
+                .read(|state| state.merged(&object, permissions.user()));
             check_file(app, &object).map_err(|problem| problem.inside(&place))?;
-            unchanged_since(app, rights, digests, read_at, &object)?;
+            unchanged_since(app, permissions, digests, read_at, &object)?;
             all.push(applying);
             objects.push(object);
         }
@@ -459,7 +463,7 @@ impl Bundle<'_> {
         let machines = all.iter().map(|(_, object)| object);
         let machines = machines.filter(|object| object.kind() == ObjectKind::Machine);
         let protection = Protection {
-            rights: self.caller.rights(),
+            permissions: self.caller.permissions(),
             pruned: self.options.prune.then_some(&self.set),
             machines: machines.map(Object::key).collect(),
         };
@@ -504,9 +508,9 @@ impl Bundle<'_> {
         mut revision: u64,
         report: Option<WriteTrialReport>,
     ) -> Applied {
-        let (cluster, rights) = (&self.app.cluster, self.caller.rights());
+        let (cluster, permissions) = (&self.app.cluster, self.caller.permissions());
         if let Some(dry_run) = &self.caller.dry_run {
-            let (told, shown) = dry_run.result(rights, &prepared.objects);
+            let (told, shown) = dry_run.result(permissions, &prepared.objects);
             prepared.told.extend(told);
             let keys = prepared.objects.iter().map(|it| (it.kind(), it.key()));
             let mut shown: BTreeMap<_, _> = keys.zip(shown).collect();
@@ -522,7 +526,7 @@ impl Bundle<'_> {
                     .filter(|_| changes)
                     .map(|kind| Sides {
                         before: cluster.read(|state| {
-                            readable(rights, state, &state.object(kind, &item.key)?.object)
+                            readable(permissions, state, &state.object(kind, &item.key)?.object)
                                 .map(OpenFields)
                         }),
                         after: shown.remove(&(kind, item.key.clone())).map(OpenFields),
@@ -531,7 +535,7 @@ impl Bundle<'_> {
             revision = cluster.read(muster_storage::State::revision).0;
         } else {
             for objects in prepared.objects.chunks(Command::MANY_MAX) {
-                let warnings = cluster.read(|state| warnings_for(rights, state, objects));
+                let warnings = cluster.read(|state| warnings_for(permissions, state, objects));
                 prepared.told.extend(warnings);
             }
         }

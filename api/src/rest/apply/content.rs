@@ -7,7 +7,7 @@ use axum::extract;
 use muster_render::template;
 use muster_render::template::trial::{Overlay, TrialCase, varied};
 use muster_site::prepare;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::PutMode;
 use muster_storage::model::{InstallPhase, Machine, Object};
 use muster_storage::{Command, State};
@@ -38,10 +38,10 @@ async fn install(
         .into_iter()
         .map(|it| Object::Content(it.into()))
         .collect();
-    let (rights, mode) = (caller.rights(), PutMode::Apply);
-    permit::objects(&app, rights, &objects, mode)?;
-    let mut commands = settle_together(&app, rights, &mut objects, force)?;
-    let report = trial::before_write(&app, rights, &objects, &[], force).await?;
+    let (permissions, mode) = (caller.permissions(), PutMode::Apply);
+    permit::objects(&app, permissions, &objects, mode)?;
+    let mut commands = settle_together(&app, permissions, &mut objects, force)?;
+    let report = trial::before_write(&app, permissions, &objects, &[], force).await?;
     commands.extend(
         objects
             .iter()
@@ -63,13 +63,13 @@ async fn install(
     };
     let mut answer = ContentResult::default();
     if let Some(dry_run) = &caller.dry_run {
-        answer = changed_texts(&app, rights, &objects).await?;
-        answer.items = Some(dry_run.differences(&app, rights, &outcome));
+        answer = changed_texts(&app, permissions, &objects).await?;
+        answer.items = Some(dry_run.differences(&app, permissions, &outcome));
         answer.told.warnings = Some(Vec::from_iter(held_up));
     } else {
         let warnings = app
             .cluster
-            .read(|state| prepare::warnings_for(rights, state, &*prepare::unpacked(&objects)));
+            .read(|state| prepare::warnings_for(permissions, state, &*prepare::unpacked(&objects)));
         answer.told.warnings = Some(prepare::told(&warnings));
     }
     answer
@@ -84,10 +84,10 @@ async fn install(
 
 /// The machines that boot a bootenv, and those that were installed by one, as if they booted it. Only those
 /// whose texts the user may see.
-fn users(rights: &Rights, state: &State) -> Vec<Machine> {
+fn users(permissions: &Permissions, state: &State) -> Vec<Machine> {
     let users = state
         .all::<Machine>()
-        .filter(|it| insight::sees_texts(rights, state, it))
+        .filter(|it| insight::sees_texts(permissions, state, it))
         .filter_map(|machine| {
             let last = || state.bootenv(&state.install(machine.uuid)?.bootenv);
             let bootenv = state.bootenv(&machine.bootenv).or_else(last)?;
@@ -102,11 +102,11 @@ fn users(rights: &Rights, state: &State) -> Vec<Machine> {
 /// Renders the texts of machines of each sort, with and without the change.
 async fn changed_texts(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     content: &[Object],
 ) -> Result<ContentResult, Problem> {
     let cases = Cases::new(app);
-    let users = app.cluster.read(|state| users(rights, state));
+    let users = app.cluster.read(|state| users(permissions, state));
     let compared = varied(users.iter().collect());
     let written = prepare::unpacked(content);
     let [before, after] = app.cluster.read(|state| {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use muster_input::Draft;
 use muster_site::prepare::Applying;
 use muster_storage::State;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::model::{Mac, Machine, ObjectKind, SetName};
 use muster_types::Problem;
 use serde_json::Value;
@@ -15,18 +15,18 @@ use crate::rest::write::settle::machine_uuid;
 
 /// Returns for each object what to write, or its problem.
 pub fn merged(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     set: &SetName,
     drafts: Vec<Draft>,
 ) -> Vec<Result<(Applying, Draft), Problem>> {
-    let merge = |draft| Applying::new(rights, state, set, draft);
+    let merge = |draft| Applying::new(permissions, state, set, draft);
     let mut all: Vec<_> = drafts.into_iter().map(merge).collect();
     let good = all.iter_mut().flatten().map(|(_, draft)| draft);
     let machines = name_machines(state, good.collect());
     let find = |text: &str| {
         let sent = machines.get(text).or_else(|| machines.get(&plain(text)));
-        let known = || machine_uuid(rights, state, text);
+        let known = || machine_uuid(permissions, state, text);
         sent.copied().or_else(known)
     };
     for merged in &mut all {

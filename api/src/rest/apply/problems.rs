@@ -2,7 +2,7 @@
 
 use muster_input::{Draft, Finding, listed};
 use muster_site::prepare::Digests;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Mac, Object, ObjectKind, SetName};
 use muster_storage::state::DryRunState;
@@ -118,7 +118,7 @@ impl Sent {
 /// The first problem, with a list of all problems of the sent objects.
 pub fn with_all(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     set: &SetName,
     prunes: bool,
     sent: &[Sent],
@@ -130,7 +130,7 @@ pub fn with_all(
     {
         return first;
     }
-    let mut findings = match all(app, rights, set, prunes, sent) {
+    let mut findings = match all(app, permissions, set, prunes, sent) {
         Ok(findings) => findings,
         Err(refusal) => return refusal,
     };
@@ -169,16 +169,16 @@ fn named(finding: &Finding, problem: Problem) -> Problem {
 /// All problems that the sent objects have. Fails if one of them may not be written.
 fn all(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     set: &SetName,
     prunes: bool,
     sent: &[Sent],
 ) -> Result<Vec<Finding>, Problem> {
     let mut findings = repeated(sent);
-    let objects = parsed(app, rights, set, sent, &mut findings);
+    let objects = parsed(app, permissions, set, sent, &mut findings);
     permit::objects(
         app,
-        rights,
+        permissions,
         objects.iter().map(|(_, object)| object),
         PutMode::Apply,
     )?;
@@ -189,11 +189,11 @@ fn all(
             .iter()
             .filter_map(Sent::key)
             .map(|(kind, key)| (kind, key.to_owned()));
-        for (kind, key) in dropped(rights, rehearsal.state(), set, &present.collect()).1 {
+        for (kind, key) in dropped(permissions, rehearsal.state(), set, &present.collect()).1 {
             rehearsal.remove(kind, &key);
         }
     }
-    findings.extend(against(app, rights, rehearsal, objects));
+    findings.extend(against(app, permissions, rehearsal, objects));
     Ok(findings)
 }
 
@@ -222,13 +222,13 @@ pub fn repeated(sent: &[Sent]) -> Vec<Finding> {
 /// The objects that can be read. Adds the problems of the others to `findings`.
 fn parsed<'a>(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     set: &SetName,
     sent: &'a [Sent],
     findings: &mut Vec<Finding>,
 ) -> Vec<(&'a Sent, Object)> {
     let drafts = sent.iter().filter_map(Sent::whole_draft).collect();
-    let merged = app.read_for(sent.len(), |state| merged(rights, state, set, drafts));
+    let merged = app.read_for(sent.len(), |state| merged(permissions, state, set, drafts));
     let mut merged = merged.into_iter();
     let mut objects = Vec::new();
     for it in sent {
@@ -254,7 +254,7 @@ fn parsed<'a>(
 /// The problems of objects with their contents, and with stored objects.
 fn against(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     mut rehearsal: DryRunState,
     mut objects: Vec<(&Sent, Object)>,
 ) -> Vec<Finding> {
@@ -262,7 +262,7 @@ fn against(
     // In the order in which they would be written.
     objects.sort_by_key(|(_, object)| turn(object));
     let (places, objects): (Vec<&Sent>, Vec<Object>) = objects.into_iter().unzip();
-    let checked = faults(app, rights, &objects).into_iter();
+    let checked = faults(app, permissions, &objects).into_iter();
     let mut findings: Vec<Finding> = checked
         .filter_map(|(index, problem)| Some(places.get(index)?.finding(problem)))
         .collect();
@@ -273,7 +273,7 @@ fn against(
         let (kind, key) = (object.kind(), object.key());
         let known = app.cluster.read(|state| state.object(kind, &key).cloned());
         // An unchanged object is not written.
-        if known.is_some_and(|known| is_same(app, rights, digests, &known.object, &object)) {
+        if known.is_some_and(|known| is_same(app, permissions, digests, &known.object, &object)) {
             continue;
         }
         findings.extend(
@@ -282,11 +282,11 @@ fn against(
                 .map(|problem| it.finding(problem)),
         );
         let read_at = it.draft.as_ref().ok().and_then(|draft| draft.read_at);
-        let outdated = unchanged_since(app, rights, digests, read_at, &object).err();
+        let outdated = unchanged_since(app, permissions, digests, read_at, &object).err();
         findings.extend(outdated.and_then(|problem| it.named_by(&problem)));
         for rejection in rehearsal.write(object.clone()) {
             let field = field_of(&object, &rejection);
-            let problem = rejected::problem(rights, rehearsal.state(), rejection);
+            let problem = rejected::problem(permissions, rehearsal.state(), rejection);
             let problem = match field {
                 Some(field) => problem.with("field", field),
                 None => problem,

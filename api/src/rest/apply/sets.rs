@@ -8,7 +8,7 @@ use axum::extract::{FromRequestParts, Path, State};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use muster_storage::Command;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::model::{Applied, SetName};
 use muster_types::apply::{self as api, SetMembers, SetSummary};
 use muster_types::nearest::nearest;
@@ -43,34 +43,39 @@ impl<S: Send + Sync> FromRequestParts<S> for Set {
 
 /// The objects of a set that the user sees. Without any, the set is hidden too.
 pub fn members<'a>(
-    rights: &'a Rights,
+    permissions: &'a Permissions,
     state: &'a muster_storage::State,
     set: &'a SetName,
 ) -> impl Iterator<Item = &'a Arc<Applied>> {
     state
         .all_applied()
-        .filter(move |it| it.set == *set && stored(rights, state, it.kind, &it.key).is_some())
+        .filter(move |it| it.set == *set && stored(permissions, state, it.kind, &it.key).is_some())
 }
 
 /// The number of objects that the user sees in each set.
-fn sizes<'a>(rights: &Rights, state: &'a muster_storage::State) -> BTreeMap<&'a SetName, usize> {
+fn sizes<'a>(
+    permissions: &Permissions,
+    state: &'a muster_storage::State,
+) -> BTreeMap<&'a SetName, usize> {
     let mut sizes = BTreeMap::new();
     for applied in state
         .all_applied()
-        .filter(|it| stored(rights, state, it.kind, &it.key).is_some())
+        .filter(|it| stored(permissions, state, it.kind, &it.key).is_some())
     {
         *sizes.entry(&applied.set).or_default() += 1;
     }
     sizes
 }
 
-fn missing(rights: &Rights, app: &App, set: &SetName) -> Problem {
+fn missing(permissions: &Permissions, app: &App, set: &SetName) -> Problem {
     let name = set.to_string();
     let mut problem = Problem::not_found("set", &name);
-    if let Some(near) = app
-        .cluster
-        .read(|state| nearest(&name, sizes(rights, state).keys().map(ToString::to_string)))
-    {
+    if let Some(near) = app.cluster.read(|state| {
+        nearest(
+            &name,
+            sizes(permissions, state).keys().map(ToString::to_string),
+        )
+    }) {
         problem.detail += &format!("; did you mean `{near}`?");
     }
     problem
@@ -84,7 +89,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 async fn list(State(app): State<SharedApp>, access: Access) -> Json<Page<SetSummary>> {
     app.cluster.read(|state| {
-        let sets = sizes(&access.rights, state).into_iter();
+        let sets = sizes(&access.permissions, state).into_iter();
         let items = sets.map(|(name, objects)| SetSummary {
             name: name.to_string(),
             objects,
@@ -100,9 +105,9 @@ async fn get(
 ) -> Result<Json<SetMembers>, Problem> {
     let members: Vec<_> = app
         .cluster
-        .read(|state| members(&access.rights, state, &set).cloned().collect());
+        .read(|state| members(&access.permissions, state, &set).cloned().collect());
     if members.is_empty() {
-        return Err(missing(&access.rights, &app, &set));
+        return Err(missing(&access.permissions, &app, &set));
     }
     let items = members.iter().map(|it| ObjectKey {
         kind: it.kind.singular().to_owned(),
@@ -119,13 +124,13 @@ async fn forget(
     AuthenticatedCaller(caller): AuthenticatedCaller,
     Set(set): Set,
 ) -> Result<StatusCode, Problem> {
-    let rights = caller.rights();
+    let permissions = caller.permissions();
     if !caller.repeats(&app)
         && app
             .cluster
-            .read(|state| members(rights, state, &set).next().is_none())
+            .read(|state| members(permissions, state, &set).next().is_none())
     {
-        return Err(missing(rights, &app, &set));
+        return Err(missing(permissions, &app, &set));
     }
     write(&app, caller, None, Command::ForgetSet { set }).await?;
     Ok(DONE)

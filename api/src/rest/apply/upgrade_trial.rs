@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use muster_render::template::trial::{Overlay, TrialFailure};
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::listing::{shortened, some_of};
 use muster_storage::model::{Machine, Object, Token};
@@ -39,7 +39,7 @@ pub async fn run(app: &App, caller: &Caller, packs: &[Object], write: Command) -
         return Vec::new();
     }
     // The new templates could fail on purpose, to tell what they have read.
-    if !caller.rights().is_administrator() {
+    if !caller.permissions().is_administrator() {
         return vec!["only for an administrator are future installs, workflows and tokens tried against the new packs".to_owned()];
     }
     let copies = [(); 2].map(|()| DryRun::default());
@@ -141,16 +141,20 @@ async fn of_job(app: &App, caller: &Caller, order: &JobOrder) -> Vec<String> {
 }
 
 fn of_token(state: &State, token: &Token, order: &JobOrder) -> Vec<String> {
-    let Some(rights) = Rights::of_token(state, token) else {
+    let Some(permissions) = Permissions::of_token(state, token) else {
         return Vec::new();
     };
     let mut job = state
         .plan(order, &Actor(token.user.clone()), state.time())
         .job;
-    tokens::narrow(&rights, state, &mut job);
-    let permitted = permit::check(&rights, state, &JobCommand::Order(order.clone()).into());
+    tokens::narrow(&permissions, state, &mut job);
+    let permitted = permit::check(
+        &permissions,
+        state,
+        &JobCommand::Order(order.clone()).into(),
+    );
     let refusal = permitted
-        .and_then(|()| tokens::check(&rights, state, &job))
+        .and_then(|()| tokens::check(&permissions, state, &job))
         .err();
     let mut problems = tokens::warnings(state, &job);
     problems.extend(refusal.map(|problem| format!("it is refused: {}", problem.detail)));

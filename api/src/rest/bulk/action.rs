@@ -5,7 +5,7 @@ use muster_input::read::InputNode;
 use muster_site::prepare::{self, Proposed, Warning};
 use muster_site::query::Item;
 use muster_site::view;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::{LifecycleCommand, PowerCommand, PutMode};
 use muster_storage::model::{
     Batch, BmcChange, LeaseState, Listed as _, Machine, Object, ObjectKind, PowerAction,
@@ -57,7 +57,7 @@ impl PowerRequest {
     fn command(
         &self,
         app: &App,
-        rights: &Rights,
+        permissions: &Permissions,
         machine: &Machine,
         batch: &Batch,
     ) -> Result<PowerCommand, Problem> {
@@ -70,9 +70,9 @@ impl PowerRequest {
                     batch,
                 });
             }
-            Self::Bios => BmcChange::Bios(wanted_bios(app, rights, machine)?),
+            Self::Bios => BmcChange::Bios(wanted_bios(app, permissions, machine)?),
             Self::Password => BmcChange::NewPassword,
-            Self::Raid { may_erase } => raid_change(app, rights, machine, *may_erase)?,
+            Self::Raid { may_erase } => raid_change(app, permissions, machine, *may_erase)?,
             Self::Firmware(update) => BmcChange::Firmware(update.clone()),
         };
         Ok(PowerCommand::Change {
@@ -314,24 +314,26 @@ impl BulkAction {
     pub async fn plan(
         &self,
         app: &App,
-        rights: &Rights,
+        permissions: &Permissions,
         item: &Item,
         force: Force,
     ) -> Result<Decision, Problem> {
         match (self, item) {
             (Self::Patch(patch), Item::Object(record)) => {
-                plan_patch(app, rights, record, patch, force).await
+                plan_patch(app, permissions, record, patch, force).await
             }
-            (Self::Delete, Item::Object(record)) => plan_delete(app, rights, record, force).await,
+            (Self::Delete, Item::Object(record)) => {
+                plan_delete(app, permissions, record, force).await
+            }
             (Self::Install(order, batch), Item::Object(record)) => {
-                super::install::plan(app, rights, record, order, batch.as_ref(), force).await
+                super::install::plan(app, permissions, record, order, batch.as_ref(), force).await
             }
-            (_, Item::Object(record)) => self.plan_command(app, rights, record),
+            (_, Item::Object(record)) => self.plan_command(app, permissions, record),
             (Self::Delete, Item::Lease(record)) => {
                 let command = Command::EndLease {
                     address: record.object.address,
                 };
-                permit::command(app, rights, &command)?;
+                permit::command(app, permissions, &command)?;
                 let plan = BulkPlan {
                     if_match: Some(record.revision),
                     ..BulkPlan::of(command)
@@ -346,7 +348,7 @@ impl BulkAction {
     fn plan_command(
         &self,
         app: &App,
-        rights: &Rights,
+        permissions: &Permissions,
         record: &StoredRecord<Object>,
     ) -> Result<Decision, Problem> {
         let Object::Machine(stored) = &record.object else {
@@ -355,8 +357,8 @@ impl BulkAction {
         let (machine, cluster) = (stored.uuid, &app.cluster);
         let (command, is_needed) = match self {
             Self::Power(request, batch) => {
-                let order = request.command(app, rights, stored, batch)?;
-                redfish::check(app, rights, &order)?;
+                let order = request.command(app, permissions, stored, batch)?;
+                redfish::check(app, permissions, &order)?;
                 (
                     order.into(),
                     !cluster
@@ -392,7 +394,7 @@ impl BulkAction {
             ),
             Self::Patch(_) | Self::Delete | Self::Install(..) => return Ok(Decision::Unchanged),
         };
-        permit::command(app, rights, &command)?;
+        permit::command(app, permissions, &command)?;
         let may_erase = matches!(self, Self::Power(PowerRequest::Raid { may_erase: true }, _));
         let plan = BulkPlan {
             overwritten: may_erase.then(|| cluster.read(|state| view::overwritten(state, machine))),
@@ -404,20 +406,20 @@ impl BulkAction {
 
 async fn plan_patch(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     record: &StoredRecord<Object>,
     patch: &Patch,
     force: Force,
 ) -> Result<Decision, Problem> {
     let stored = &record.object;
     let settled = patch
-        .applied_to(app, rights, stored.kind(), &stored.key(), force)
+        .applied_to(app, permissions, stored.kind(), &stored.key(), force)
         .await?;
     if settled.object == *stored {
         return Ok(Decision::Unchanged);
     }
-    let report = trial::before_write(app, rights, settled.objects(), &[], force).await?;
-    let warnings = warnings_of(app, rights, settled.objects(), &[]).await;
+    let report = trial::before_write(app, permissions, settled.objects(), &[], force).await?;
+    let warnings = warnings_of(app, permissions, settled.objects(), &[]).await;
     let mut commands = settled.before;
     commands.push(Command::Put {
         object: settled.object,
@@ -432,17 +434,17 @@ async fn plan_patch(
 
 async fn plan_delete(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     record: &StoredRecord<Object>,
     force: Force,
 ) -> Result<Decision, Problem> {
     let (kind, key) = (record.object.kind(), record.object.key());
     let deleted = [(kind, key.clone())];
     let command = Command::Delete { kind, key };
-    permit::command(app, rights, &command)?;
+    permit::command(app, permissions, &command)?;
     Ok(Decision::from(BulkPlan {
-        report: trial::before_write(app, rights, &[], &deleted, force).await?,
-        warnings: warnings_of(app, rights, &[], &deleted).await,
+        report: trial::before_write(app, permissions, &[], &deleted, force).await?,
+        warnings: warnings_of(app, permissions, &[], &deleted).await,
         ..BulkPlan::new(record, vec![command])
     }))
 }
@@ -450,14 +452,14 @@ async fn plan_delete(
 /// Whom a change hurts, and what may be a mistake in it.
 async fn warnings_of(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     written: &[Object],
     deleted: &[(ObjectKind, String)],
 ) -> Vec<Warning> {
     let proposed = Proposed::new(written, deleted);
-    let hurts = prepare::hurts(rights, &app.cluster, &proposed).await;
+    let hurts = prepare::hurts(permissions, &app.cluster, &proposed).await;
     let of_objects = app
         .cluster
-        .read(|state| prepare::warnings_for(rights, state, written));
+        .read(|state| prepare::warnings_for(permissions, state, written));
     [hurts, of_objects].concat()
 }

@@ -3,7 +3,7 @@
 use muster_site::prepare::Warning;
 use muster_site::{dhcp_notes, view};
 use muster_storage::Command;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::{PowerCommand, PutMode};
 use muster_storage::model::{
     Batch, InstallPhase, Machine, Object, ObjectKind, PowerPhase, StoredRecord,
@@ -21,7 +21,7 @@ use crate::rest::write::{permit, trial};
 /// `batch` is that of the netboots, if the order has power.
 pub async fn plan(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     record: &StoredRecord<Object>,
     order: &InstallAll,
     batch: Option<&Batch>,
@@ -31,7 +31,7 @@ pub async fn plan(
         return Ok(Decision::Unchanged);
     };
     let (machine, bootenv, cluster) = (stored.uuid, &order.bootenv, &app.cluster);
-    let allowed = |command| permit::command(app, rights, &command).map(|()| command);
+    let allowed = |command| permit::command(app, permissions, &command).map(|()| command);
     let mut commands = vec![allowed(Command::OrderInstall {
         machine,
         bootenv: bootenv.clone(),
@@ -41,10 +41,15 @@ pub async fn plan(
         || order.power && cluster.read(|state| state.boots_by_virtual_media(machine));
     if batch.is_some() {
         let netboot = PowerCommand::netboot(machine, virtual_media, batch.cloned());
-        redfish::check(app, rights, &netboot)?;
+        redfish::check(app, permissions, &netboot)?;
         commands.push(allowed(netboot.into())?);
     }
-    let mut inputs = InstallInputs::read(app, rights, &order.ssh_keys, order.user_data.as_deref())?;
+    let mut inputs = InstallInputs::read(
+        app,
+        permissions,
+        &order.ssh_keys,
+        order.user_data.as_deref(),
+    )?;
     if let Some(why) =
         cluster.read(|state| state.why_install_skips(machine, bootenv, order.reinstall))
     {
@@ -58,14 +63,14 @@ pub async fn plan(
     }
     let mut given = stored.clone();
     if let Some(inputs) = &inputs {
-        given = inputs.given_to(app, rights, stored, bootenv)?;
-        commands.insert(0, inputs.put(app, rights, &given, PutMode::Replace)?);
+        given = inputs.given_to(app, permissions, stored, bootenv)?;
+        commands.insert(0, inputs.put(app, permissions, &given, PutMode::Replace)?);
     }
     let mut plan = BulkPlan::new(record, commands);
     if virtual_media {
         boot_iso::check(app, machine).await?;
     } else {
-        plan.warnings = dhcp_notes::before_install(cluster, rights, machine, bootenv);
+        plan.warnings = dhcp_notes::before_install(cluster, permissions, machine, bootenv);
     }
     let of_inputs = inputs.into_iter().flat_map(|inputs| inputs.warnings);
     plan.warnings.extend(of_inputs.map(|text| Warning {
@@ -73,7 +78,7 @@ pub async fn plan(
         key: stored.name.clone(),
         text,
     }));
-    plan.report = trial::before_install(app, rights, &given, bootenv, force).await?;
+    plan.report = trial::before_install(app, permissions, &given, bootenv, force).await?;
     plan.overwritten = Some(cluster.read(|state| view::overwritten(state, machine)));
     Ok(plan.into())
 }

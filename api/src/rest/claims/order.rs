@@ -8,7 +8,7 @@ use muster_site::prepare::Digests;
 use muster_site::query::{Condition, Item, Order, Scan};
 use muster_site::visible;
 use muster_storage::Command;
-use muster_storage::access::{Rights, Scope};
+use muster_storage::access::{Permissions, Scope};
 use muster_storage::command::{ClaimCommand, ClaimOrder};
 use muster_storage::model::{ClaimCreation, Object, ObjectKind, Pooled};
 use muster_types::claims::{self as api, Claim, ClaimsQuery, NewClaim};
@@ -45,23 +45,23 @@ async fn claim(
         holder: new.holder.clone(),
         count: new.count.unwrap_or(1),
         spread: new.spread.clone(),
-        limit: caller.rights().claim_limit(&new.pool),
+        limit: caller.permissions().claim_limit(&new.pool),
         bootenv: new.bootenv.clone(),
         power: new.power,
         ttl_secs: new.ttl_secs,
         ..ClaimOrder::default()
     };
-    permit::command(&app, caller.rights(), &command(&order))?;
+    permit::command(&app, caller.permissions(), &command(&order))?;
     let (values, mut warnings) = os_inputs::read(
         &app,
-        caller.rights(),
+        caller.permissions(),
         &new.params,
         &new.ssh_keys,
         new.user_data.as_deref(),
     )?;
     (order.params, order.sealed) = os_inputs::sealed(&app, &order.holder, &values, &[])?;
     if let Some(condition) = &new.r#where {
-        order.among = Some(matching(&app, caller.rights(), &new.pool, condition).await?);
+        order.among = Some(matching(&app, caller.permissions(), &new.pool, condition).await?);
     }
     order.creation = new.creation.map(|id| creation(&app, id, &new, &values));
     if let Some(released) = new.replaces {
@@ -134,7 +134,7 @@ fn explained(order: &ClaimOrder, mut problem: Problem) -> Problem {
 /// The machines of a pool that meet a condition, whether they are free or not.
 async fn matching(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     pool: &str,
     text: &str,
 ) -> Result<Vec<Uuid>, Problem> {
@@ -143,7 +143,7 @@ async fn matching(
         .fields()
         .into_iter()
         .find(|it| !OPEN_FIELDS.contains(&it.split().0));
-    if let Some(field) = closed.filter(|_| !visible::all(rights, Scope::MACHINES)) {
+    if let Some(field) = closed.filter(|_| !visible::all(permissions, Scope::MACHINES)) {
         let why = format!(
             "you may not choose by `{}`; use {}",
             field.path,
@@ -152,8 +152,8 @@ async fn matching(
         return Err(Problem::invalid("where", why));
     }
     let reader = match closed {
-        Some(_) => rights.clone(),
-        None => Rights::of_root(),
+        Some(_) => permissions.clone(),
+        None => Permissions::of_root(),
     };
     let mut scan = Scan::new(
         &reader,
@@ -187,13 +187,13 @@ async fn try_out(
     values: &Values,
     force: Force,
 ) -> Result<Vec<String>, Problem> {
-    let rights = caller.rights();
+    let permissions = caller.permissions();
     let chosen = app.cluster.read(|state| {
         let needs = state.check_needs(&command(order));
         needs.map_err(|it| Problem::new(Code::Conflict, it.to_string()))?;
         let chosen = state.choose(order, &caller.access.actor);
         chosen.map_err(
-            |rejection| match rejected::problem(rights, state, rejection) {
+            |rejection| match rejected::problem(permissions, state, rejection) {
                 problem if problem.code == Code::NoMachines => {
                     problem.with("matching", count_matching(state, order))
                 }
@@ -202,7 +202,9 @@ async fn try_out(
         )
     })?;
     match &order.bootenv {
-        Some(bootenv) => os_inputs::try_install(app, rights, &chosen, bootenv, values, force).await,
+        Some(bootenv) => {
+            os_inputs::try_install(app, permissions, &chosen, bootenv, values, force).await
+        }
         None => Ok(Vec::new()),
     }
 }
@@ -222,16 +224,17 @@ async fn try_replacement(
             "is only for a dry run; release the machine, and then claim",
         ));
     }
-    let rights = caller.rights();
-    let comes_back = app.cluster.read(|state| {
-        check_possible(state, order)?;
-        let pooled = eligible(state, order).find(|pooled| pooled.machine == released);
-        Ok::<_, Problem>(
-            pooled.is_some_and(|pooled| pooled.is_held() && visible::pooled(rights, state, pooled)),
-        )
-    })?;
+    let permissions = caller.permissions();
+    let comes_back =
+        app.cluster.read(|state| {
+            check_possible(state, order)?;
+            let pooled = eligible(state, order).find(|pooled| pooled.machine == released);
+            Ok::<_, Problem>(pooled.is_some_and(|pooled| {
+                pooled.is_held() && visible::pooled(permissions, state, pooled)
+            }))
+        })?;
     if comes_back && let Some(bootenv) = &order.bootenv {
-        os_inputs::try_install(app, rights, &[released], bootenv, values, force).await?;
+        os_inputs::try_install(app, permissions, &[released], bootenv, values, force).await?;
     }
     Ok(())
 }
@@ -286,7 +289,7 @@ fn count_matching(state: &muster_storage::State, order: &ClaimOrder) -> usize {
     }
 }
 
-/// The claim as it is after the write, which has given the caller rights on its machines.
+/// The claim as it is after the write, which has given the caller permissions on its machines.
 pub(super) fn held(app: &App, caller: &Caller, holder: &str, pool: &str) -> Result<Claim, Problem> {
     let query = ClaimsQuery {
         holder: Some(holder.to_owned()),
@@ -294,8 +297,8 @@ pub(super) fn held(app: &App, caller: &Caller, holder: &str, pool: &str) -> Resu
     };
     let now = app.cluster.now();
     caller.read_written(app, |state| {
-        let rights = caller.access.rights_now(state, now)?;
-        let claim = super::claims(&rights, state, &query).pop();
+        let permissions = caller.access.permissions_now(state, now)?;
+        let claim = super::claims(&permissions, state, &query).pop();
         claim.ok_or_else(|| {
             Problem::new(
                 Code::Conflict,

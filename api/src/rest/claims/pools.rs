@@ -59,7 +59,7 @@ async fn offer(
     body: Document<Offer>,
 ) -> Result<Json<PooledMachinePage>, Problem> {
     let Offer { pool, machines } = body.read()?;
-    let machines = named(&app, caller.rights(), &machines)?;
+    let machines = named(&app, caller.permissions(), &machines)?;
     app.cluster
         .read(|state| check_no_user_data(state, &machines))?;
     let mut command = Command::from(ClaimCommand::Offer {
@@ -174,7 +174,7 @@ async fn withdraw(
     body: Document<Withdrawal>,
 ) -> Result<Json<PooledMachinePage>, Problem> {
     let Withdrawal { machines } = body.read()?;
-    let machines = named(&app, caller.rights(), &machines)?;
+    let machines = named(&app, caller.permissions(), &machines)?;
     // Afterwards a free machine has no row.
     let mut answer = app.cluster.read(|state| {
         page(
@@ -204,7 +204,7 @@ async fn list(
         let meant = state.all_pooled().filter(|it| is_meant(&query, it));
         page(
             state,
-            meant.filter(|it| visible::pooled(&access.rights, state, it)),
+            meant.filter(|it| visible::pooled(&access.permissions, state, it)),
         )
     })))
 }
@@ -217,7 +217,7 @@ async fn usage(
         let items = state
             .all::<MachinePool>()
             .filter(|it| {
-                access.rights.sees(&AccessTarget::named(
+                access.permissions.sees(&AccessTarget::named(
                     ObjectKind::MachinePool,
                     it.name.as_str(),
                 ))

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_site::{view, visible};
 use muster_storage::Command;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::{ClaimCommand, RebuildOrder};
 use muster_storage::model::MachineClaim;
 use muster_types::claims::{Claim, Rebuild};
@@ -24,11 +24,11 @@ pub(super) async fn rebuild(
     Forced(force): Forced,
     body: Document<Rebuild>,
 ) -> Result<Json<Claim>, Problem> {
-    let (asked, rights): (Rebuild, _) = (body.read()?, caller.rights());
+    let (asked, permissions): (Rebuild, _) = (body.read()?, caller.permissions());
     let claim = app
         .cluster
-        .read(|state| meant_claim(rights, state, &asked))?;
-    let (machines, plan) = targets(&app, rights, &claim, &asked.machines)?;
+        .read(|state| meant_claim(permissions, state, &asked))?;
+    let (machines, plan) = targets(&app, permissions, &claim, &asked.machines)?;
     let bootenv = asked.bootenv.clone().or(claim.bootenv.clone());
     let mut order = RebuildOrder {
         holder: claim.holder.clone(),
@@ -41,10 +41,10 @@ pub(super) async fn rebuild(
         power: asked.power,
         ..RebuildOrder::default()
     };
-    permit::command(&app, rights, &command(&order))?;
+    permit::command(&app, permissions, &command(&order))?;
     app.cluster
         .read(|state| check_kept_user_data(state, &claim, &asked))?;
-    let (values, mut warnings) = new_values(&app, rights, &claim, &asked)?;
+    let (values, mut warnings) = new_values(&app, permissions, &claim, &asked)?;
     warnings.extend(app.cluster.read(|state| other_installs(state, &order)));
     (order.params, order.sealed) = os_inputs::sealed(
         &app,
@@ -56,12 +56,12 @@ pub(super) async fn rebuild(
         app.cluster.read(|state| {
             state
                 .rebuilt(&order)
-                .map_err(|rejection| rejected::problem(rights, state, rejection))
+                .map_err(|rejection| rejected::problem(permissions, state, rejection))
         })?;
         warnings.extend(
             os_inputs::try_install(
                 &app,
-                rights,
+                permissions,
                 &order.machines,
                 &order.bootenv,
                 &values,
@@ -85,14 +85,14 @@ fn command(order: &RebuildOrder) -> Command {
 }
 
 fn meant_claim(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &muster_storage::State,
     asked: &Rebuild,
 ) -> Result<MachineClaim, Problem> {
     let holder = &asked.holder;
     let mut claims = state
         .held_by(holder)
-        .filter(|pooled| visible::pooled(rights, state, pooled))
+        .filter(|pooled| visible::pooled(permissions, state, pooled))
         .filter_map(|pooled| state.claim_of(pooled.machine))
         .filter(|claim| asked.pool.as_ref().is_none_or(|pool| *pool == claim.pool))
         .filter(|claim| asked.claim.is_none_or(|id| id == claim.id.0));
@@ -117,7 +117,7 @@ fn meant_claim(
 /// The machines to install, and the plan.
 fn targets(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     claim: &MachineClaim,
     keys: &[String],
 ) -> Result<(Vec<Uuid>, Vec<PlannedMachine>), Problem> {
@@ -129,7 +129,7 @@ fn targets(
             held.map(|pooled| pooled.machine)
                 .partition(|machine| state.maintenance(*machine).is_none())
         }),
-        _ => (super::named(app, rights, keys)?, Vec::new()),
+        _ => (super::named(app, permissions, keys)?, Vec::new()),
     };
     if machines.is_empty() {
         let detail = format!(
@@ -206,13 +206,13 @@ fn other_installs(state: &muster_storage::State, order: &RebuildOrder) -> Vec<St
 /// All inputs that the claim will have, and the warnings about the new ones.
 fn new_values(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     claim: &MachineClaim,
     asked: &Rebuild,
 ) -> Result<(Values, Vec<String>), Problem> {
     let (given, mut warnings) = os_inputs::read(
         app,
-        rights,
+        permissions,
         &asked.params,
         &asked.ssh_keys,
         asked.user_data.as_deref(),

@@ -51,7 +51,7 @@ async fn get(
 ) -> Result<Response, Problem> {
     auth::informed_for(&app, &access).await?;
     access
-        .rights
+        .permissions
         .require(Verb::Secrets, &AccessTarget::all(Scope::Backups))?;
     let passphrase = passphrase(&headers)?;
     if artifacts {

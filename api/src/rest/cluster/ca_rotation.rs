@@ -24,7 +24,7 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 async fn status(State(app): State<SharedApp>, access: Access) -> Json<CaRotation> {
-    Json(ca_rotation::status(&app.cluster, &access.rights).await)
+    Json(ca_rotation::status(&app.cluster, &access.permissions).await)
 }
 
 async fn begin(
@@ -37,7 +37,7 @@ async fn begin(
     let begun = app.cluster.begin_ca_rotation(author).await;
     begun.map_err(|error| app.refusal(error))?;
     Ok(Json(
-        ca_rotation::status(&app.cluster, caller.rights()).await,
+        ca_rotation::status(&app.cluster, caller.permissions()).await,
     ))
 }
 
@@ -68,7 +68,7 @@ async fn finish(
 }
 
 async fn check_obstacles(app: &App, caller: &Caller) -> Result<(), Problem> {
-    let status = ca_rotation::status(&app.cluster, caller.rights()).await;
+    let status = ca_rotation::status(&app.cluster, caller.permissions()).await;
     if status.obstacles.is_empty() {
         return Ok(());
     }

@@ -7,7 +7,7 @@ use axum::response::Response;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::node::Question;
 use muster_site::visible;
-use muster_storage::access::{AccessTarget, Denied, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Denied, Permissions, Scope, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::ObjectKind;
 use muster_types::Problem;
@@ -38,35 +38,35 @@ async fn diagnose(
     access: Access,
     Params(asked): Params<Probe>,
 ) -> Result<Json<Diagnosis>, Problem> {
-    require_site(&access.rights)?;
+    require_site(&access.permissions)?;
     let mut diagnosis = app.node.diagnose(asked.probe, !asked.quick).await;
-    let rights = &access.rights;
+    let permissions = &access.permissions;
     diagnosis
         .findings
-        .retain(|it| may_read(rights, it.kind.as_deref(), it.key.as_deref()));
+        .retain(|it| may_read(permissions, it.kind.as_deref(), it.key.as_deref()));
     for list in ["unavailable", "doubtful"] {
         if let Some(Value::Array(items)) =
             diagnosis.cluster.as_mut().and_then(|it| it.0.get_mut(list))
         {
-            items.retain(|it| may_read(rights, it["kind"].as_str(), it["key"].as_str()));
+            items.retain(|it| may_read(permissions, it["kind"].as_str(), it["key"].as_str()));
         }
     }
     Ok(Json(diagnosis))
 }
 
 /// Whether the object that a finding is about may be read. It may be one that viewers do not see, such as a user.
-fn may_read(rights: &Rights, kind: Option<&str>, key: Option<&str>) -> bool {
+fn may_read(permissions: &Permissions, kind: Option<&str>, key: Option<&str>) -> bool {
     let object = kind.and_then(|it| it.parse::<ObjectKind>().ok()).zip(key);
-    object.is_none_or(|(kind, key)| rights.may(Verb::Read, &AccessTarget::named(kind, key)))
+    object.is_none_or(|(kind, key)| permissions.may(Verb::Read, &AccessTarget::named(kind, key)))
 }
 
 /// Findings and logs are free text that can name anything in the site.
-fn require_site(rights: &Rights) -> Result<(), Denied> {
+fn require_site(permissions: &Permissions) -> Result<(), Denied> {
     let cluster = AccessTarget::all(Scope::Cluster);
-    rights.require(Verb::Read, &cluster)?;
+    permissions.require(Verb::Read, &cluster)?;
     let why = "the answer can name anything in the site, so you need the permission `read` on all of it; ask an \
                administrator for the role `viewer`";
-    match visible::site(rights) {
+    match visible::site(permissions) {
         true => Ok(()),
         false => Err(Denied::because(Verb::Read, &cluster, why)),
     }
@@ -79,7 +79,7 @@ async fn facts(
     KeyInPath(key): KeyInPath,
     Params(asked): Params<Probe>,
 ) -> Result<Encoded<NodeFacts>, Problem> {
-    require_site(&access.rights)?;
+    require_site(&access.permissions)?;
     let probe = asked.probe;
     let forwarders = probe && !asked.quick;
     // A newer node may tell more than this one knows of.
@@ -94,7 +94,7 @@ async fn metrics(
     KeyInPath(key): KeyInPath,
 ) -> Result<Response, Problem> {
     access
-        .rights
+        .permissions
         .require(Verb::Read, &AccessTarget::all(Scope::Metrics))?;
     let text = ask(&app, &key, Question::Metrics).await?;
     Ok(exposition(text.as_str().unwrap_or_default().to_owned()))
@@ -106,9 +106,9 @@ async fn log(
     access: Access,
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<NodeLog>, Problem> {
-    require_site(&access.rights)?;
+    require_site(&access.permissions)?;
     access
-        .rights
+        .permissions
         .require(Verb::Read, &AccessTarget::all(Scope::Audit))?;
     let act = orders::on_node(&app, &access, "read", app.cluster.find(&key).or_problem()?);
     audit::record(

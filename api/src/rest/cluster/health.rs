@@ -77,7 +77,7 @@ fn why_not_ready(app: &App) -> Option<String> {
 /// Metrics of this node.
 pub async fn metrics(State(app): State<SharedApp>, access: Access) -> Result<Response, Problem> {
     access
-        .rights
+        .permissions
         .require(Verb::Read, &AccessTarget::all(Scope::Metrics))?;
     Ok(exposition(app.node.metrics()))
 }

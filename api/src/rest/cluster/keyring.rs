@@ -42,7 +42,7 @@ async fn rotate(
 ) -> Result<Json<Rotation>, Problem> {
     without_wishes(body).await?;
     let author = orders::authorize(&app, &caller.access)?;
-    let obstacles = Obstacles::find(&app.cluster, caller.rights()).await;
+    let obstacles = Obstacles::find(&app.cluster, caller.permissions()).await;
     let refusals = obstacles.sentences(Cause::stops_new_key);
     if !force.force && !refusals.is_empty() {
         let detail = format!(

@@ -38,9 +38,14 @@ async fn get_one(
     access: Access,
     KeyInPath(key): KeyInPath,
 ) -> Result<Encoded<NodeAnswer>, Problem> {
-    match lookup::item(&access.rights, &app, Resource::Nodes, &key) {
+    match lookup::item(&access.permissions, &app, Resource::Nodes, &key) {
         Some(Item::Node(node)) => Ok(Encoded::new(Json(&node.1))),
-        _ => Err(lookup::missing(&access.rights, &app, Resource::Nodes, &key)),
+        _ => Err(lookup::missing(
+            &access.permissions,
+            &app,
+            Resource::Nodes,
+            &key,
+        )),
     }
 }
 
@@ -131,7 +136,7 @@ pub(super) async fn impact(app: &App, access: &Access, node: NodeId) -> NodeImpa
         .read(|state| Some(state.member(node)?.name.clone()));
     let name = name.unwrap_or_else(|| node.to_string());
     let mut last = app.cluster.last_copies(node).await;
-    if !visible::all(&access.rights, ObjectKind::Artifact) {
+    if !visible::all(&access.permissions, ObjectKind::Artifact) {
         for file in &mut last.files {
             file.name = "<hidden>".to_owned();
         }

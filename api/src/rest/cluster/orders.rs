@@ -13,8 +13,8 @@ use crate::{App, audit};
 pub fn authorize(app: &App, sender: &Sender) -> Result<Author, Problem> {
     let now = app.cluster.now();
     app.cluster.read(|state| {
-        let rights = sender.rights_now(state, now)?;
-        rights.require(Verb::Admin, &AccessTarget::all(Scope::Cluster))?;
+        let permissions = sender.permissions_now(state, now)?;
+        permissions.require(Verb::Admin, &AccessTarget::all(Scope::Cluster))?;
         Ok(Author {
             actor: sender.actor.clone(),
             origin: Some(Box::new(sender.origin.clone())),

@@ -7,7 +7,7 @@ use muster_content::media::is_older_agent;
 use muster_content::{Catalog, Catalogs};
 use muster_raft::Upgrade;
 use muster_site::visible;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::model::{Agents, Arch, Artifact, Content, Medium, ObjectKind};
 use muster_storage::state::DISCOVERY;
 use muster_types::cluster::UpgradeStep;
@@ -22,7 +22,7 @@ const AGENT_FILE: &str = "muster-agent";
 /// No more of an artifact is searched for the version of an agent.
 const AGENT_BYTES_MAX: u64 = 64 << 20;
 
-/// The facts that each system has when this version builds it.
+/// The facts that each OS has when this version builds it.
 const BUILT_FACTS: [(&str, &[&str]); 3] = [
     (DISCOVERY, &["ipv6"]),
     ("rescue", &["ipv6", "network"]),
@@ -30,7 +30,11 @@ const BUILT_FACTS: [(&str, &[&str]); 3] = [
 ];
 
 /// The steps in the order in which to take them. A step is left out if the caller may not read its objects.
-pub async fn remaining(app: &App, rights: &Rights, upgrade: &Upgrade) -> Vec<UpgradeStep> {
+pub async fn remaining(
+    app: &App,
+    permissions: &Permissions,
+    upgrade: &Upgrade,
+) -> Vec<UpgradeStep> {
     let mut steps = Vec::from_iter(of_nodes(upgrade));
     // Only the new version knows its content packs and its agent.
     if upgrade.to.split(['+', '-']).next() != VERSION.split(['+', '-']).next() {
@@ -40,21 +44,21 @@ pub async fn remaining(app: &App, rights: &Rights, upgrade: &Upgrade) -> Vec<Upg
         let reason = format!("the cluster still uses schema {}", upgrade.schema);
         steps.push(step("muster cluster finalize", reason));
     }
-    if visible::all(rights, ObjectKind::Content) {
+    if visible::all(permissions, ObjectKind::Content) {
         steps.extend(of_content(app));
     }
-    if visible::all(rights, ObjectKind::Medium) {
+    if visible::all(permissions, ObjectKind::Medium) {
         steps.extend(of_media(app).await);
     }
-    if visible::all(rights, ObjectKind::Artifact) {
+    if visible::all(permissions, ObjectKind::Artifact) {
         steps.extend(of_agents(app).await);
     }
     steps
 }
 
 /// Warns a site whose pack `common` is too old for the installs of this version.
-pub fn outdated_common(app: &App, rights: &Rights) -> Option<String> {
-    if !visible::all(rights, ObjectKind::Content) {
+pub fn outdated_common(app: &App, permissions: &Permissions) -> Option<String> {
+    if !visible::all(permissions, ObjectKind::Content) {
         return None;
     }
     let version = app
@@ -104,9 +108,9 @@ async fn of_media(app: &App) -> Vec<UpgradeStep> {
         .read(|state| Vec::from_iter(state.all::<Medium>().cloned()));
     let mut steps = Vec::new();
     for medium in media {
-        let Some((system, facts)) = BUILT_FACTS
+        let Some((os, facts)) = BUILT_FACTS
             .into_iter()
-            .find(|(system, _)| medium.system.as_deref() == Some(system))
+            .find(|(os, _)| medium.os.as_deref() == Some(os))
         else {
             continue;
         };
@@ -119,7 +123,7 @@ async fn of_media(app: &App) -> Vec<UpgradeStep> {
             let name = &medium.name;
             let reason =
                 format!("an older version has built `{name}`; add the flags that you gave then");
-            let command = format!("muster media add {system}{}", arch_flag(medium.arch));
+            let command = format!("muster media add {os}{}", arch_flag(medium.arch));
             steps.push(step(command, reason));
         }
     }

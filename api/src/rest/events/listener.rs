@@ -1,16 +1,16 @@
-//! Keeps asking for the rights of a request that lasts: a stream or a wait.
+//! Keeps asking for the permissions of a request that lasts: a stream or a wait.
 
 use std::time::Duration;
 
 use muster_site::visible;
-use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_types::Problem;
 
 use crate::App;
 use crate::access::Access;
 
-/// How often rights are asked for while nothing happens. A request must end within a second after they do.
-const RIGHTS_CHECK: Duration = Duration::from_millis(250);
+/// How often permissions are asked for while nothing happens. A request must end within a second after they do.
+const PERMISSIONS_CHECK: Duration = Duration::from_millis(250);
 
 /// Somebody who waits for changes.
 #[derive(Clone)]
@@ -29,27 +29,27 @@ impl Listener {
         }
     }
 
-    /// The present rights, or why the request must end. Ask after reading a change, and before showing it.
-    pub fn rights(&self, app: &App) -> Result<Rights, Problem> {
+    /// The present permissions, or why the request must end. Ask after reading a change, and before showing it.
+    pub fn permissions(&self, app: &App) -> Result<Permissions, Problem> {
         let now = app.cluster.now();
-        let rights = app
+        let permissions = app
             .cluster
-            .read(|state| self.access.rights_now(state, now))?;
+            .read(|state| self.access.permissions_now(state, now))?;
         let readable = self
             .scopes
             .iter()
-            .find(|scope| rights.sees(&AccessTarget::any(**scope)));
+            .find(|scope| permissions.sees(&AccessTarget::any(**scope)));
         if let (None, Some(first)) = (readable, self.scopes.first()) {
-            rights.require(Verb::Read, &AccessTarget::any(*first))?;
+            permissions.require(Verb::Read, &AccessTarget::any(*first))?;
         }
-        Ok(rights)
+        Ok(permissions)
     }
 
-    /// Resolves when the credentials or the rights have ended.
+    /// Resolves when the credentials or the permissions have ended.
     pub async fn revoked(&self, app: &App) -> Problem {
         loop {
-            tokio::time::sleep(RIGHTS_CHECK).await;
-            if let Err(problem) = self.rights(app) {
+            tokio::time::sleep(PERMISSIONS_CHECK).await;
+            if let Err(problem) = self.permissions(app) {
                 return problem;
             }
         }

@@ -9,7 +9,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_site::query::{Condition, ItemReader};
 use muster_storage::Revision;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_types::objects::{self as api, Awaited, WAIT_SECS_MAX, WaitQuery};
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
@@ -79,8 +79,8 @@ async fn wait(
     let checks = async {
         loop {
             let revision = app.cluster.read(muster_storage::State::revision);
-            let rights = listener.rights(&app)?;
-            match goal.check(&rights, &app, resource, &key).await? {
+            let permissions = listener.permissions(&app)?;
+            match goal.check(&permissions, &app, resource, &key).await? {
                 Ok(object) => {
                     return Ok(Json(Awaited {
                         object,
@@ -112,28 +112,28 @@ impl Goal {
     /// The item if the goal is reached, else the present values of the fields in question.
     async fn check(
         &self,
-        rights: &Rights,
+        permissions: &Permissions,
         app: &App,
         resource: Resource,
         key: &str,
     ) -> Result<Result<Value, Value>, Problem> {
         let always = Condition::default();
-        let (item, condition) = match (self, lookup::item(rights, app, resource, key)) {
+        let (item, condition) = match (self, lookup::item(permissions, app, resource, key)) {
             (Self::Deleted, None) => return Ok(Ok(Value::Null)),
             (Self::Deleted, Some(_)) => return Ok(Err(json!({"exists": true}))),
             (Self::Exists, None) => return Ok(Err(json!({"exists": false}))),
             (Self::Exists, Some(item)) => (item, &always),
             (Self::Meets(condition), Some(item)) => (item, condition),
-            (Self::Meets(_), None) => return Err(lookup::missing(rights, app, resource, key)),
+            (Self::Meets(_), None) => return Err(lookup::missing(permissions, app, resource, key)),
         };
         app.cluster.read(|state| {
             let target = item.target(state);
             condition
                 .fields()
                 .iter()
-                .try_for_each(|field| field.require(rights, &target))
+                .try_for_each(|field| field.require(permissions, &target))
         })?;
-        let mut reader = ItemReader::new(rights, &app.cluster, resource, condition.fields());
+        let mut reader = ItemReader::new(permissions, &app.cluster, resource, condition.fields());
         reader.hear_agents(&app.cluster, Some(&item)).await;
         let is_met = reader.matches(&app.cluster, &item, condition);
         Ok(app.cluster.read(|state| match is_met {

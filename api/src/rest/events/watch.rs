@@ -11,7 +11,7 @@ use axum::response::{IntoResponse as _, Response};
 use futures::StreamExt as _;
 use muster_site::query::{Condition, Item, ItemReader, Order, Scan};
 use muster_site::{query, visible};
-use muster_storage::access::{AccessTarget, Rights, Scope};
+use muster_storage::access::{AccessTarget, Permissions, Scope};
 use muster_storage::event::{ChangeAction, Subject};
 use muster_storage::model::{Machine, Object, StoredRecord};
 use muster_storage::{Revision, StateChange};
@@ -72,21 +72,21 @@ async fn get(
         asked.r#where.as_deref(),
         asked.label.as_deref(),
     )?;
-    let selector = selector(&access.rights, &app, condition, &asked)?;
+    let selector = selector(&access.permissions, &app, condition, &asked)?;
     let kinds: BTreeSet<&str> = match &asked.kinds {
         Some(names) => names.split(',').map(event_kind).collect::<Result<_, _>>()?,
         None if selector.is_empty() => event_kinds().collect(),
         None => OF_MACHINES.into(),
     };
     let listener = Listener::new(access, kinds.iter().copied());
-    let rights = listener.rights(&app)?;
+    let permissions = listener.permissions(&app)?;
     events::check_quorum(&app).await?;
     let resumed = events::resumed(&headers)?.or(asked.after);
     let (after, permit) = events::start(&app, resumed)?;
     let (client, events) = mpsc::channel(QUEUE_MAX);
     let mut watch = Watch {
-        reader: ItemReader::new(&rights, &app.cluster, Resource::MACHINES, []),
-        rights,
+        reader: ItemReader::new(&permissions, &app.cluster, Resource::MACHINES, []),
+        permissions,
         listener: listener.clone(),
         app: Arc::clone(&app),
         client: client.clone(),
@@ -112,12 +112,12 @@ async fn get(
 }
 
 fn selector(
-    rights: &Rights,
+    permissions: &Permissions,
     app: &App,
     selector: Condition,
     asked: &WatchQuery,
 ) -> Result<Condition, Problem> {
-    query::require(rights, Resource::MACHINES, selector.fields())?;
+    query::require(permissions, Resource::MACHINES, selector.fields())?;
     let mut fields = selector.fields().into_iter();
     if let Some(field) =
         fields.find(|it| it.needs_state(Resource::MACHINES) || it.path == "created_at")
@@ -133,7 +133,7 @@ fn selector(
     };
     // The UUID follows a rename, and the name follows a machine that is deleted and created again.
     let condition = app.cluster.read(|state| {
-        let machine = lookup::machine(rights, state, key)?;
+        let machine = lookup::machine(permissions, state, key)?;
         Ok::<_, Problem>(format!(
             "name={} or uuid={}",
             quoted(&machine.name),
@@ -147,8 +147,8 @@ fn selector(
 struct Watch {
     app: SharedApp,
     listener: Listener,
-    /// The rights by which `reader` reads.
-    rights: Rights,
+    /// The permissions by which `reader` reads.
+    permissions: Permissions,
     client: mpsc::Sender<Event>,
     kinds: BTreeSet<&'static str>,
     selector: Condition,
@@ -160,7 +160,7 @@ struct Watch {
 }
 
 impl Watch {
-    /// Sends events until the client is gone, has lost its rights, or has fallen too far behind.
+    /// Sends events until the client is gone, has lost its permissions, or has fallen too far behind.
     async fn run(&mut self, after: Revision, list: bool) -> Option<()> {
         self.select(after).await?;
         let mut first = Event::default().id(after.to_string());
@@ -169,7 +169,7 @@ impl Watch {
             let parts = ["install", "lock", "claim"].map(|kind| (Resource::MACHINES, kind));
             for (resource, kind) in whole.chain(parts) {
                 if self.kinds.contains(kind)
-                    && self.rights.sees(&AccessTarget::any(resource.scope()))
+                    && self.permissions.sees(&AccessTarget::any(resource.scope()))
                 {
                     self.list(resource, kind).await?;
                 }
@@ -195,10 +195,11 @@ impl Watch {
                         .ok();
                 }
             };
-            let rights = self.listener.rights(&self.app).ok()?;
-            if rights != self.rights {
-                self.reader = ItemReader::new(&rights, &self.app.cluster, Resource::MACHINES, []);
-                self.rights = rights;
+            let permissions = self.listener.permissions(&self.app).ok()?;
+            if permissions != self.permissions {
+                self.reader =
+                    ItemReader::new(&permissions, &self.app.cluster, Resource::MACHINES, []);
+                self.permissions = permissions;
                 self.selected.clear();
                 self.select(before).await?;
             }
@@ -224,14 +225,14 @@ impl Watch {
     fn is_narrowed(&self) -> bool {
         !self.selector.is_empty()
             || self.kinds.contains("machine")
-                && !self.rights.sees(&AccessTarget::all(Scope::MACHINES))
+                && !self.permissions.sees(&AccessTarget::all(Scope::MACHINES))
     }
 
     async fn select(&mut self, after: Revision) -> Option<()> {
         if self.is_narrowed() {
             let cluster = &self.app.cluster;
             let mut scan = Scan::new(
-                &self.rights,
+                &self.permissions,
                 cluster,
                 Resource::MACHINES,
                 self.selector.clone(),
@@ -265,9 +266,9 @@ impl Watch {
     /// These events have no id. So a client that loses the stream here gets the whole list again.
     async fn list(&self, resource: Resource, kind: &str) -> Option<()> {
         let cluster = &self.app.cluster;
-        let reader = ItemReader::new(&self.rights, cluster, resource, []);
+        let reader = ItemReader::new(&self.permissions, cluster, resource, []);
         let mut scan = Scan::new(
-            &self.rights,
+            &self.permissions,
             cluster,
             resource,
             Condition::default(),
@@ -277,11 +278,11 @@ impl Watch {
         while let Some(items) = scan.next().await.ok()? {
             for (_, item) in items {
                 if self.wants(kind, machine_of_item(&item)) {
-                    // With other rights, the client has to begin again.
+                    // With other permissions, the client has to begin again.
                     self.listener
-                        .rights(&self.app)
+                        .permissions(&self.app)
                         .ok()
-                        .filter(|it| *it == self.rights)?;
+                        .filter(|it| *it == self.permissions)?;
                     let mut whole = cluster.read(|state| reader.show(state, &item));
                     if let Item::Object(record) = &item {
                         visible::hide_secrets(Some(&record.object), &mut whole);
@@ -334,7 +335,7 @@ impl Watch {
     fn visible(&self, change: &StateChange) -> Option<api::Event> {
         self.app
             .cluster
-            .read(|state| visible::change(&self.rights, state, change))
+            .read(|state| visible::change(&self.permissions, state, change))
     }
 
     fn show_machine(&mut self, change: &StateChange, machine: &Machine) -> Option<api::Event> {

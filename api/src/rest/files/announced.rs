@@ -2,7 +2,7 @@
 //! than the token is valid.
 //!
 //! For each upload the cluster stores a second token, which is valid only for that file. It is derived from the
-//! first one, so the client does not need to receive it. It has the same rights, and is revoked with the first.
+//! first one, so the client does not need to receive it. It has the same permissions, and is revoked with the first.
 
 use axum::extract::{FromRequestParts as _, State};
 use axum::http::request::Parts;

@@ -84,7 +84,7 @@ async fn upload(
     .await?;
     let told = objects::Told::default();
     objects::show(
-        caller.rights(),
+        caller.permissions(),
         &app,
         ObjectKind::Artifact,
         &path,
@@ -105,7 +105,7 @@ pub fn check_upload(app: &App, caller: &Caller, path: &str, size: u64) -> Result
     };
     permit::objects(
         app,
-        caller.rights(),
+        caller.permissions(),
         [&Object::Artifact(other)],
         PutMode::Apply,
     )?;

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use axum::Json;
 use axum::extract::State;
 use muster_content::ContentRefusal;
-use muster_content::media::rules::Systems;
+use muster_content::media::rules::Oses;
 use muster_content::media::source::{Image, MediumSource};
 use muster_content::media::{artifact_path, recognise};
 use muster_raft::ArtifactWriter;
@@ -36,17 +36,18 @@ async fn post(
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<UploadedIso>,
 ) -> Result<Json<Recognised>, Problem> {
-    let UploadedIso { artifact, system } = body.read()?;
-    let rights = caller.rights();
-    rights.require(Verb::Read, &AccessTarget::all(ObjectKind::Content))?;
+    let UploadedIso { artifact, os } = body.read()?;
+    let permissions = caller.permissions();
+    permissions.require(Verb::Read, &AccessTarget::all(ObjectKind::Content))?;
     let (sha256, installed) = app.cluster.read(|state| {
-        let may = rights.may(
+        let may = permissions.may(
             Verb::Read,
             &AccessTarget::named(ObjectKind::Artifact, &artifact),
         );
         let found = state.artifact(&artifact).filter(|_| may);
-        let found = found
-            .ok_or_else(|| lookup::not_found(rights, state, ObjectKind::Artifact, &artifact))?;
+        let found = found.ok_or_else(|| {
+            lookup::not_found(permissions, state, ObjectKind::Artifact, &artifact)
+        })?;
         Ok::<_, Problem>((found.sha256, state.all::<Content>().cloned().collect()))
     })?;
     let _kept = app.cluster.keep_blob(sha256);
@@ -56,8 +57,7 @@ async fn post(
         return Err(Problem::new(Code::Unavailable, detail));
     }
     let file = app.cluster.blobs().path(&sha256);
-    let described =
-        tokio::task::spawn_blocking(move || describe(file, artifact, system, installed));
+    let described = tokio::task::spawn_blocking(move || describe(file, artifact, os, installed));
     let (mut medium, source) = described
         .await
         .map_err(|_| thread_failed())?
@@ -75,15 +75,15 @@ async fn post(
 fn describe(
     file: PathBuf,
     artifact: String,
-    system: Option<String>,
+    os: Option<String>,
     installed: Vec<Content>,
 ) -> Result<(Medium, MediumSource), ContentRefusal> {
     let mut source = MediumSource::new(Some(Image::open(file, artifact.clone())?), BTreeMap::new());
-    let systems = Systems::with_built_in(installed)?;
-    let mut medium = match system {
-        Some(system) => recognise::as_system(&mut source, &systems.rules(&system)?)?,
+    let oses = Oses::with_built_in(installed)?;
+    let mut medium = match os {
+        Some(os) => recognise::as_os(&mut source, &oses.rules(&os)?)?,
         None => {
-            let rules = systems.all_rules(|mistake| source.warnings.push(mistake.to_string()));
+            let rules = oses.all_rules(|mistake| source.warnings.push(mistake.to_string()));
             recognise::among(&mut source, &rules)?.unwrap_or_else(|| recognise::unknown(&source))
         }
     };

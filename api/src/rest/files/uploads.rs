@@ -204,7 +204,7 @@ async fn append(
     }
     let offset = number(&headers, UPLOAD_OFFSET)?;
     let upload = take(&app, &caller, &id, &headers).await?;
-    caller.rights().require(
+    caller.permissions().require(
         Verb::Write,
         &AccessTarget::named(ObjectKind::Artifact, &upload.note().path).any_field(),
     )?;

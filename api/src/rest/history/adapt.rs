@@ -111,7 +111,7 @@ fn keep_name(machine: &mut Machine, present: &Machine) -> Option<String> {
     (earlier != *name).then(|| format!("the machine keeps its name; to undo its rename, run `muster machines rename {name} {earlier}`"))
 }
 
-/// A controller cannot be without its password, so it stays as it is now. Returns a warning if it was another one.
+/// A BMC cannot be without its password, so it stays as it is now. Returns a warning if it was another one.
 fn keep_bmc(object: &mut Object, present: Option<&Object>) -> Option<String> {
     let now = present.and_then(Object::bmc).cloned().map(Box::new);
     let has_driver = |bmc: &Bmc| bmc.driver.is_some();

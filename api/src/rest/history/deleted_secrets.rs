@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_site::prepare::{open_secret, open_value};
 use muster_storage::Command;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::LifecycleCommand;
 use muster_storage::model::{BIOS_PARAM, DeletedMachine, HIDDEN, Machine, Object, bios_passwords};
 use muster_types::lifecycle::{self as api, DeletedSecrets, SecretPurge};
@@ -30,7 +30,7 @@ async fn list(
     access: Access,
 ) -> Result<Json<Page<DeletedSecrets>>, Problem> {
     Ok(Json(app.cluster.read(|state| {
-        page(state, &readable(&access.rights, state))
+        page(state, &readable(&access.permissions, state))
     })))
 }
 
@@ -43,7 +43,9 @@ async fn purge(
     Problem::if_too_many("machines", named.len(), Command::MANY_MAX)?;
     let keys =
         |deleted: &DeletedMachine| [deleted.name.clone(), deleted.lifecycle.machine.to_string()];
-    let mut meant = app.cluster.read(|state| readable(caller.rights(), state));
+    let mut meant = app
+        .cluster
+        .read(|state| readable(caller.permissions(), state));
     meant.retain(|deleted| keys(deleted).iter().any(|key| named.contains(key)));
     let found = BTreeSet::from_iter(meant.iter().flat_map(keys));
     if let Some(missing) = named.difference(&found).next()
@@ -66,14 +68,14 @@ async fn purge(
 }
 
 /// The deleted machines with secrets that may be read, the last deletion first.
-fn readable(rights: &Rights, state: &muster_storage::State) -> Vec<DeletedMachine> {
+fn readable(permissions: &Permissions, state: &muster_storage::State) -> Vec<DeletedMachine> {
     let with_secrets = state
         .deleted_machines()
         .filter(|deleted| deleted.secrets().next().is_some());
     let mut found = Vec::from_iter(
         with_secrets
             .filter(|deleted| {
-                rights.may_by_rule(Verb::Read, &AccessTarget::machine(&deleted.machine()))
+                permissions.may_by_rule(Verb::Read, &AccessTarget::machine(&deleted.machine()))
             })
             .cloned(),
     );
@@ -98,15 +100,23 @@ fn page(state: &muster_storage::State, machines: &[DeletedMachine]) -> Page<Dele
 }
 
 /// The deletions of the same hardware whose secrets are kept, the last first.
-pub(super) fn of_hardware(app: &App, rights: &Rights, machine: &Machine) -> Vec<DeletedMachine> {
-    let mut found = app.cluster.read(|state| readable(rights, state));
+pub(super) fn of_hardware(
+    app: &App,
+    permissions: &Permissions,
+    machine: &Machine,
+) -> Vec<DeletedMachine> {
+    let mut found = app.cluster.read(|state| readable(permissions, state));
     found.retain(|deleted| deleted.is_hardware_of(machine));
     found
 }
 
 /// A machine that has only the kept secrets of this one, decrypted. Of several deletions, the last one with a secret counts.
-pub(super) fn opened(app: &App, rights: &Rights, machine: &Machine) -> Result<Machine, Problem> {
-    let deletions = of_hardware(app, rights, machine);
+pub(super) fn opened(
+    app: &App,
+    permissions: &Permissions,
+    machine: &Machine,
+) -> Result<Machine, Problem> {
+    let deletions = of_hardware(app, permissions, machine);
     if deletions.is_empty() {
         let why = format!(
             "no secrets are kept for the UUID or the MACs of machine `{}`; see `muster machines deleted`, and if its NICs were replaced, add a former MAC to it",
@@ -116,7 +126,7 @@ pub(super) fn opened(app: &App, rights: &Rights, machine: &Machine) -> Result<Ma
     }
     let mut secrets = Machine::default();
     for deleted in deletions.into_iter().rev() {
-        rights.require(Verb::Secrets, &AccessTarget::machine(&deleted.machine()))?;
+        permissions.require(Verb::Secrets, &AccessTarget::machine(&deleted.machine()))?;
         let object = Object::Machine(deleted.machine());
         // Otherwise the value would be stored unencrypted.
         for name in deleted.sealed.keys().filter(|name| {

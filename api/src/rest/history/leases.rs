@@ -26,14 +26,15 @@ pub async fn at(
     KeyInPath(key): KeyInPath,
     Params(When { time }): Params<When>,
 ) -> Result<Json<PastAddress>, Problem> {
-    let (cluster, rights) = (&app.cluster, &access.rights);
+    let (cluster, permissions) = (&app.cluster, &access.permissions);
     let address: Ipv4Addr = key
         .parse()
         .map_err(|_| Problem::new(Code::Malformed, format!("`{key}` is not an IPv4 address")))?;
     let now = cluster.now().max(cluster.read(State::time));
     let time = past(time.as_deref(), now).map_err(|why| Problem::of_parameter("time", &why))?;
     let (tenure, lost) = tenure_at(cluster, address, time).await?;
-    let tenure = tenure.and_then(|it| cluster.read(|state| visible::tenure(rights, state, it)));
+    let tenure =
+        tenure.and_then(|it| cluster.read(|state| visible::tenure(permissions, state, it)));
     let since = cluster.read(recorded_since);
     let too_early =
         (time < since).then(|| format!("the history of leases goes back only to {since}"));
@@ -47,7 +48,7 @@ pub async fn at(
         address: address.to_string(),
         at: time.into(),
         recorded_since: since.into(),
-        partial: !rights.sees(&AccessTarget::all(Scope::Leases)),
+        partial: !permissions.sees(&AccessTarget::all(Scope::Leases)),
         lease: tenure.as_ref().map(journal::shown_tenure),
     }))
 }

@@ -1,4 +1,4 @@
-//! Revert and undelete. Both end in an ordinary write, with its rights, checks and dry run.
+//! Revert and undelete. Both end in an ordinary write, with its permissions, checks and dry run.
 
 use std::collections::BTreeSet;
 
@@ -41,8 +41,8 @@ pub async fn revert(
     body: Document<Revert>,
 ) -> Result<Encoded<Item>, Problem> {
     let Revert { to, secret } = body.read()?;
-    let (cluster, rights) = (&app.cluster, &caller.access.rights);
-    let (newest, mut versions) = Versions::of(&app, rights, kind, &key).await?;
+    let (cluster, permissions) = (&app.cluster, &caller.access.permissions);
+    let (newest, mut versions) = Versions::of(&app, permissions, kind, &key).await?;
     let key = newest.object.key();
     let stored = || {
         let why = format!("{kind} `{key}` is deleted; first run `muster undelete {kind} {key}`");
@@ -60,7 +60,7 @@ pub async fn revert(
             Some(it)
                 if it.revision == Revision(to)
                     && it.action() != DELETED
-                    && it.is_visible(cluster, rights) =>
+                    && it.is_visible(cluster, permissions) =>
             {
                 break it;
             }
@@ -104,7 +104,7 @@ pub async fn undelete(
         secret,
         with_secrets,
     } = body.read()?;
-    let (newest, versions) = Versions::of(&app, &caller.access.rights, kind, &key).await?;
+    let (newest, versions) = Versions::of(&app, &caller.access.permissions, kind, &key).await?;
     let key = newest.object.key();
     if let Some(lost) = versions.lost().first().filter(|_| !force.force) {
         let why = format!(
@@ -114,7 +114,11 @@ pub async fn undelete(
     }
     let kept = match &newest.object {
         _ if !with_secrets => None,
-        Object::Machine(machine) => Some(deleted_secrets::opened(&app, caller.rights(), machine)?),
+        Object::Machine(machine) => Some(deleted_secrets::opened(
+            &app,
+            caller.permissions(),
+            machine,
+        )?),
         _ => {
             return Err(Problem::invalid(
                 "with_secrets",
@@ -193,10 +197,10 @@ impl Restore<'_> {
                 let target = AccessTarget::object(state, object);
                 caller
                     .access
-                    .rights
+                    .permissions
                     .require(Verb::Write, &target.any_field())?;
                 // Otherwise the answer would tell whether hidden fields have changed.
-                caller.access.rights.require(Verb::Read, &target)?;
+                caller.access.permissions.require(Verb::Read, &target)?;
             }
             adapt(
                 state,
@@ -208,7 +212,7 @@ impl Restore<'_> {
             )
         })?;
         if let (Object::Machine(machine), None, None) = (&earlier.object, present, kept)
-            && !deleted_secrets::of_hardware(app, caller.rights(), machine).is_empty()
+            && !deleted_secrets::of_hardware(app, caller.permissions(), machine).is_empty()
         {
             warnings.push(format!("its secrets are still kept; to bring them back, run `muster undelete machine {} --with-secrets`", machine.name));
         }

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use muster_journal::{IndexTerm, JournalReader};
 use muster_raft::Cluster;
-use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::event::Subject;
 use muster_storage::journal::{Act, Body, JournalEntry, Stream};
 use muster_storage::model::{Object, ObjectKind};
@@ -85,8 +85,8 @@ impl Version {
         format!("{}-{}", self.revision, self.entry)
     }
 
-    pub fn is_visible(&self, cluster: &Cluster, rights: &Rights) -> bool {
-        cluster.read(|state| rights.sees(&AccessTarget::object(state, &self.object)))
+    pub fn is_visible(&self, cluster: &Cluster, permissions: &Permissions) -> bool {
+        cluster.read(|state| permissions.sees(&AccessTarget::object(state, &self.object)))
     }
 }
 
@@ -110,12 +110,12 @@ impl<'a> Versions<'a> {
     /// be read, the object never existed.
     pub async fn of(
         app: &'a App,
-        rights: &Rights,
+        permissions: &Permissions,
         kind: ObjectKind,
         asked: &str,
     ) -> Result<(Version, Self), Problem> {
         let cluster = &app.cluster;
-        let key = key_of(app, rights, kind, asked).await?;
+        let key = key_of(app, permissions, kind, asked).await?;
         let (stored, (entry, _)) = cluster.read(|state| {
             (
                 state.object(kind, &key).cloned(),
@@ -151,10 +151,11 @@ impl<'a> Versions<'a> {
                 && versions.lost().is_empty()
         };
         let newest = newest.filter(|version| !is_renamed(version));
-        match newest.filter(|it| it.is_visible(cluster, rights)) {
+        match newest.filter(|it| it.is_visible(cluster, permissions)) {
             Some(newest) => Ok((newest, versions)),
             None => {
-                let missing = cluster.read(|state| lookup::not_found(rights, state, kind, asked));
+                let missing =
+                    cluster.read(|state| lookup::not_found(permissions, state, kind, asked));
                 Err(missing.inside("no history was found"))
             }
         }
@@ -221,20 +222,20 @@ impl<'a> Versions<'a> {
 /// The key that a request means. A MAC or UUID that no machine has means the machine that was last deleted with it.
 async fn key_of(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     kind: ObjectKind,
     asked: &str,
 ) -> Result<String, Problem> {
     let present = app
         .cluster
-        .read(|state| Some(lookup::find(rights, state, kind, asked)?.object.key()));
+        .read(|state| Some(lookup::find(permissions, state, kind, asked)?.object.key()));
     let (mac, uuid) = (asked.parse::<Mac>().ok(), asked.parse::<Uuid>().ok());
     if present.is_some() || kind != ObjectKind::Machine || (mac, uuid) == (None, None) {
         return Ok(present.unwrap_or_else(|| asked.to_owned()));
     }
     let is_meant = |version: &Version| match &version.object {
         Object::Machine(it)
-            if version.action() == DELETED && rights.sees(&AccessTarget::machine(it)) =>
+            if version.action() == DELETED && permissions.sees(&AccessTarget::machine(it)) =>
         {
             it.name == asked
                 || uuid == Some(it.uuid)

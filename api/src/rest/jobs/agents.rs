@@ -34,8 +34,8 @@ async fn show(
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<Agent>, Problem> {
     let machine = app.cluster.read(|state| {
-        let machine = lookup::machine(&access.rights, state, &key)?;
-        access.rights.require(
+        let machine = lookup::machine(&access.permissions, state, &key)?;
+        access.permissions.require(
             Verb::Read,
             &AccessTarget::machine(machine).field(muster_storage::access::JOBS),
         )?;
@@ -57,9 +57,9 @@ async fn invite(
     let token = format!("{INVITATION}{}", hex::encode(rand::random::<[u8; 24]>()));
     let (_, nodes) = nodes_for(&app.cluster, None);
     let (machine, command) = app.cluster.read(|state| {
-        let machine = lookup::machine(caller.rights(), state, &key)?;
+        let machine = lookup::machine(caller.permissions(), state, &key)?;
         caller
-            .rights()
+            .permissions()
             .require(Verb::Run, &AccessTarget::machine(machine))?;
         let arch = state.arch_of(Some(machine));
         let nodes: Vec<_> = nodes.iter().map(|node| node.seen_by(state, machine)).collect();
@@ -94,7 +94,7 @@ async fn dismiss(
 ) -> Result<StatusCode, Problem> {
     let machine = app
         .cluster
-        .read(|state| lookup::machine(caller.rights(), state, &key).map(|it| it.uuid))?;
+        .read(|state| lookup::machine(caller.permissions(), state, &key).map(|it| it.uuid))?;
     write(&app, caller, None, JobCommand::Dismiss { machine }.into()).await?;
     Ok(DONE)
 }

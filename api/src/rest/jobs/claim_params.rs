@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use muster_render::template::params_named_by;
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::listing::some_of;
 use muster_storage::model::{Machine, Workflow};
 use muster_storage::state::JobPlan;
@@ -14,7 +14,7 @@ use serde_json::json;
 const NAMED_MAX: usize = 5;
 
 /// A warning for each param that the job reads, and that the claim of another user has set.
-pub fn warnings(rights: &Rights, state: &State, plan: &JobPlan) -> Vec<String> {
+pub fn warnings(permissions: &Permissions, state: &State, plan: &JobPlan) -> Vec<String> {
     let machines = plan
         .runs
         .iter()
@@ -32,7 +32,7 @@ pub fn warnings(rights: &Rights, state: &State, plan: &JobPlan) -> Vec<String> {
     for machine in claimed {
         for (name, _) in state.params_of_claim(Some(machine)) {
             let may_know = || {
-                rights.may(
+                permissions.may(
                     Verb::Read,
                     &AccessTarget::machine(machine).field(format!("params.{name}")),
                 )

@@ -59,8 +59,8 @@ fn asked(
     key: &str,
     query: &JobFileQuery,
 ) -> Result<(ReturnedFile, Act), Problem> {
-    let job = find(&access.rights, state, key)?.0.id;
-    let run = run_in(&access.rights, state, job, &query.machine)?;
+    let job = find(&access.permissions, state, key)?.0.id;
+    let run = run_in(&access.permissions, state, job, &query.machine)?;
     let attempt = query.attempt.map(Revision);
     let newest_first = run.results.iter().rev();
     let mut meant = newest_first.filter(|it| attempt.is_none() || it.start == attempt);
@@ -75,7 +75,7 @@ fn asked(
         );
         Problem::new(Code::NotFound, detail)
     })?;
-    view::check_fetch(&access.rights, state, run, result)?;
+    view::check_fetch(&access.permissions, state, run, result)?;
     let machine = state.machine_with_uuid(run.machine);
     let act = Act {
         detail: format!("file {} of job {job}", file.name),

@@ -40,12 +40,12 @@ async fn show(
     Params(query): Params<JobLogQuery>,
 ) -> Result<Json<JobLog>, Problem> {
     let (start, is_running, log) = app.cluster.read(|state| {
-        let (job, _) = find(&access.rights, state, &key)?;
+        let (job, _) = find(&access.permissions, state, &key)?;
         let run = match (
             &query.machine,
             Vec::from_iter(state.runs(job.id).take(2)).as_slice(),
         ) {
-            (Some(machine), _) => run_in(&access.rights, state, job.id, machine)?,
+            (Some(machine), _) => run_in(&access.permissions, state, job.id, machine)?,
             (None, [only]) => only,
             (None, _) => {
                 return Err(Problem::new(

@@ -128,7 +128,7 @@ async fn find_unavailable(
 /// What the order would become now, if the caller may give it.
 fn permitted_plan(app: &App, caller: &Caller, order: &JobOrder) -> Result<JobPlan, Problem> {
     let command = Command::from(JobCommand::Order(order.clone()));
-    permit::command(app, caller.rights(), &command)?;
+    permit::command(app, caller.permissions(), &command)?;
     app.cluster.read(|state| {
         state
             .check_needs(&command)
@@ -140,8 +140,8 @@ fn permitted_plan(app: &App, caller: &Caller, order: &JobOrder) -> Result<JobPla
             return Err(unknown(caller, state, &order.name));
         }
         let mut plan = state.plan(order, &caller.access.actor, state.time());
-        tokens::narrow(caller.rights(), state, &mut plan.job);
-        tokens::check(caller.rights(), state, &plan.job)?;
+        tokens::narrow(caller.permissions(), state, &mut plan.job);
+        tokens::check(caller.permissions(), state, &plan.job)?;
         Ok(plan)
     })
 }
@@ -168,7 +168,7 @@ async fn submit(
         }
         warnings = app
             .cluster
-            .read(|state| trial::warnings(caller.rights(), state, &plan, doubts));
+            .read(|state| trial::warnings(caller.permissions(), state, &plan, doubts));
         if caller.dry_run.is_some() {
             overwritten = app.cluster.read(|state| overwritten_by(state, &plan));
         }
@@ -231,7 +231,7 @@ fn unknown(caller: &Caller, state: &muster_storage::State, name: &str) -> Proble
         .flat_map(|kind| state.objects_after(kind, None));
     let seen = all.filter(|it| {
         caller
-            .rights()
+            .permissions()
             .sees(&muster_storage::access::AccessTarget::object(
                 state, &it.object,
             ))
@@ -283,7 +283,7 @@ fn read(app: &App, caller: &Caller, keyring: &Keyring, new: NewJob) -> Result<Jo
     let (machines, declared, secure) = app.cluster.read(|state| {
         let found = machines
             .iter()
-            .map(|key| lookup::machine(caller.rights(), state, key).map(|it| it.uuid));
+            .map(|key| lookup::machine(caller.permissions(), state, key).map(|it| it.uuid));
         params
             .keys()
             .try_for_each(|name| muster_site::prepare::check_param_is_current(state, name))?;

@@ -1,11 +1,11 @@
-//! A job runs on the rights of its user, and not on those of a token. So a token with narrower roles must not start a
+//! A job runs on the permissions of its user, and not on those of a token. So a token with narrower roles must not start a
 //! script that is shown what the token may not read.
 
 use std::collections::BTreeSet;
 
 use muster_render::template::{kinds_shown_to, reads_reservations};
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{Job, ObjectKind};
 use muster_types::{Code, Problem};
 
@@ -13,8 +13,8 @@ use muster_types::{Code, Problem};
 const OF_RESERVATIONS: [ObjectKind; 2] = [ObjectKind::Reservation, ObjectKind::Machine];
 
 /// Keeps reservations from the scripts of a new job, if the token may not read them all. They serve only checks.
-pub fn narrow(rights: &Rights, state: &State, job: &mut Job) {
-    job.hides_reservations = reveals_reservations(rights, state, job);
+pub fn narrow(permissions: &Permissions, state: &State, job: &mut Job) {
+    job.hides_reservations = reveals_reservations(permissions, state, job);
 }
 
 /// The checks that the job cannot make because of that.
@@ -27,18 +27,18 @@ pub fn warnings(state: &State, job: &Job) -> Vec<String> {
 }
 
 /// Refuses a token that would read more through this job than it may itself.
-pub fn check(rights: &Rights, state: &State, job: &Job) -> Result<(), Problem> {
-    if !rights.is_narrowed() {
+pub fn check(permissions: &Permissions, state: &State, job: &Job) -> Result<(), Problem> {
+    if !permissions.is_narrowed() {
         return Ok(());
     }
     let tasks = job.tasks.values();
     let kinds: BTreeSet<_> = tasks.flat_map(|task| kinds_shown_to(state, task)).collect();
     let (variables, kind) = match kinds
         .into_iter()
-        .find(|kind| hides_some(rights, state, *kind))
+        .find(|kind| hides_some(permissions, state, *kind))
     {
         Some(kind) => ("`groups` or `pools`", kind),
-        None if job.hides_reservations || !reveals_reservations(rights, state, job) => {
+        None if job.hides_reservations || !reveals_reservations(permissions, state, job) => {
             return Ok(());
         }
         None => ("`reservations`", ObjectKind::Reservation),
@@ -49,22 +49,23 @@ pub fn check(rights: &Rights, state: &State, job: &Job) -> Result<(), Problem> {
     Err(Problem::new(Code::Forbidden, why))
 }
 
-fn reveals_reservations(rights: &Rights, state: &State, job: &Job) -> bool {
-    rights.is_narrowed()
+fn reveals_reservations(permissions: &Permissions, state: &State, job: &Job) -> bool {
+    permissions.is_narrowed()
         && job
             .tasks
             .values()
             .any(|task| reads_reservations(state, task))
         && OF_RESERVATIONS
             .into_iter()
-            .any(|kind| hides_some(rights, state, kind))
+            .any(|kind| hides_some(permissions, state, kind))
 }
 
 /// Whether the user of a token may read an object of this kind that the token may not.
-fn hides_some(rights: &Rights, state: &State, kind: ObjectKind) -> bool {
-    let of_user = Rights::of_user(state, rights.user());
+fn hides_some(permissions: &Permissions, state: &State, kind: ObjectKind) -> bool {
+    let of_user = Permissions::of_user(state, permissions.user());
     state.objects_after(kind, None).any(|record| {
         let target = AccessTarget::object(state, &record.object);
-        !rights.may(Verb::Read, &target) && of_user.as_ref().is_none_or(|user| user.sees(&target))
+        !permissions.may(Verb::Read, &target)
+            && of_user.as_ref().is_none_or(|user| user.sees(&target))
     })
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use muster_raft::Keyring;
 use muster_render::template::{self, Previewed, RenderContext, StepScript, nodes_for};
 use muster_storage::State;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::model::{self, Job, Machine, Run, StepWork, Task};
 use muster_storage::state::JobPlan;
 use muster_types::Problem;
@@ -151,7 +151,7 @@ async fn render(
                 task: wanted.task,
                 is_preview: true,
             };
-            script.preview(caller.rights(), runs.iter(), state, &context, keyring)
+            script.preview(caller.permissions(), runs.iter(), state, &context, keyring)
         })
     }));
     Ok(template::on_pool(|| template::preview_all(previews)).await?)
@@ -233,7 +233,7 @@ pub async fn try_bootenvs(
             let params = BTreeMap::new();
             let tried = trial::try_bootenv(
                 app,
-                caller.rights(),
+                caller.permissions(),
                 trial::TriedMachine::Stored(run.machine),
                 bootenv,
                 &params,
@@ -285,13 +285,18 @@ fn bootenvs_of<'a>(
 }
 
 /// What may be a mistake in an order, and may be meant.
-pub fn warnings(rights: &Rights, state: &State, plan: &JobPlan, doubts: Doubts) -> Vec<String> {
+pub fn warnings(
+    permissions: &Permissions,
+    state: &State,
+    plan: &JobPlan,
+    doubts: Doubts,
+) -> Vec<String> {
     let mut all = steps_left_out(plan);
     all.extend(unused_params(state, plan));
     all.extend(installs_with_claim(state, plan));
     all.extend(ignored_disk_params(state, &plan.job));
     all.extend(waits_for_passphrase(state, plan));
-    all.extend(super::claim_params::warnings(rights, state, plan));
+    all.extend(super::claim_params::warnings(permissions, state, plan));
     all.extend(super::tokens::warnings(state, &plan.job));
     all.extend(muster_site::prepare::step_warnings(state, plan));
     all.extend(

@@ -8,7 +8,7 @@ use axum::http::{Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
 use muster_storage::Actor;
-use muster_storage::access::{ADMIN, Rights};
+use muster_storage::access::{ADMIN, Permissions};
 use muster_storage::journal::{Act, ActEnding, Origin, Proof};
 use muster_storage::model::Sha256;
 use muster_types::routes::{DRY_RUN, ROOT};
@@ -82,7 +82,7 @@ async fn identify(app: &App, parts: &mut Parts) -> Result<(Sender, Knowledge), P
             }
         },
     )?;
-    // This comes first, so that credentials and rights are as new as the data.
+    // This comes first, so that credentials and permissions are as new as the data.
     let knowledge = Knowledge::get(app, parts, matches!(claim, Claim::Root { .. })).await?;
     let sender = match claim {
         Claim::Root { uid } => as_root(app, parts, uid, origin).await,
@@ -109,7 +109,7 @@ async fn as_root(app: &App, parts: &Parts, uid: u32, origin: Origin) -> Sender {
             ..origin
         },
         credential: Credential::Socket,
-        rights: Rights::of_root(),
+        permissions: Permissions::of_root(),
     }
 }
 
@@ -153,9 +153,9 @@ async fn by_password(
             let is_user = app.cluster.read(|state| state.user(name).is_some());
             note_failure(app, is_user.then_some(name), &origin, problem);
         })?;
-    let rights = app.cluster.read(|state| {
+    let permissions = app.cluster.read(|state| {
         state.user(name).filter(|it| it.password_hash == hash)?;
-        Rights::of_user(state, name)
+        Permissions::of_user(state, name)
     });
     let sender = Sender {
         actor: Actor(name.to_owned()),
@@ -164,7 +164,7 @@ async fn by_password(
             ..origin
         },
         credential: Credential::Password(hash),
-        rights: rights.ok_or(muster_storage::Rejection::Revoked)?,
+        permissions: permissions.ok_or(muster_storage::Rejection::Revoked)?,
     };
     record_sign_on(app, &sender, knowledge).await;
     Ok(sender)

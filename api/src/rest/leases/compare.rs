@@ -25,7 +25,7 @@ pub(super) async fn with_old_server(
         Settings.into(),
     ] {
         access
-            .rights
+            .permissions
             .require(Verb::Read, &AccessTarget::all(scope))?;
     }
     let Exchanges { exchanges } = body.read()?;

@@ -20,7 +20,7 @@ pub(super) async fn take_over(
 ) -> Result<Json<LeaseImport>, Problem> {
     // Even a dry run tells which addresses are taken.
     caller
-        .rights()
+        .permissions()
         .require(Verb::Write, &AccessTarget::all(Scope::Leases))?;
     let OldLeases { leases } = body.read()?;
     Problem::if_too_many("leases", leases.len(), OldLease::AT_ONCE_MAX)?;

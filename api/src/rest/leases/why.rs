@@ -8,7 +8,7 @@ use axum::extract::State;
 use muster_site::node::About;
 use muster_site::{dhcp_notes, view, visible};
 use muster_storage::StateChange;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::{DhcpClient, Traits};
 use muster_storage::event::Subject;
 use muster_storage::model::{
@@ -37,18 +37,20 @@ pub(super) async fn get(
     access: Access,
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<LeaseStory>, Problem> {
-    let rights = &access.rights;
+    let permissions = &access.permissions;
     let about = match (key.parse::<IpAddr>(), key.parse::<Mac>()) {
         (Ok(IpAddr::V4(address)), _) => About::Address(address),
         (Ok(IpAddr::V6(_)), _) => {
             return Err(app
                 .cluster
-                .read(|state| lookup::no_lease(rights, state, &key)));
+                .read(|state| lookup::no_lease(permissions, state, &key)));
         }
         (_, Ok(mac)) => About::Mac(mac),
         _ => {
-            let card = app.cluster.read(|state| lookup::card(rights, state, &key));
-            About::Mac(card.map_err(|problem| {
+            let nic = app
+                .cluster
+                .read(|state| lookup::nic(permissions, state, &key));
+            About::Mac(nic.map_err(|problem| {
                 if problem.code == Code::Forbidden {
                     return problem;
                 }
@@ -70,17 +72,17 @@ pub(super) async fn get(
         About::Mac(mac) => leases_of(&app, mac),
     };
     let (mut answer, clients) = app.cluster.read(|state| {
-        leases.retain(|it| visible::leases_of(rights, state, it.object.mac));
+        leases.retain(|it| visible::leases_of(permissions, state, it.object.mac));
         (
-            story(rights, state, about, &leases),
-            clients(rights, state, about, &leases),
+            story(permissions, state, about, &leases),
+            clients(permissions, state, about, &leases),
         )
     });
     answer.dhcp = app.node.explain(about, clients).await;
     let mac = |refusal: &OpenFields| refusal["mac"].as_str()?.parse().ok();
     let refusals = &mut answer.dhcp.refusals;
     app.cluster
-        .read(|state| refusals.retain(|it| visible::leases_of(rights, state, mac(it))));
+        .read(|state| refusals.retain(|it| visible::leases_of(permissions, state, mac(it))));
     let heard = std::mem::take(&mut answer.dhcp.notes);
     answer.dhcp.notes = app.cluster.read(|state| {
         let reserved = leases
@@ -90,7 +92,7 @@ pub(super) async fn get(
             About::Address(address) => Some(address),
             About::Mac(_) => None,
         };
-        dhcp_notes::shown(rights, state, heard, asked.into_iter().chain(reserved))
+        dhcp_notes::shown(permissions, state, heard, asked.into_iter().chain(reserved))
     });
     Ok(Json(answer))
 }
@@ -117,16 +119,21 @@ fn leases_of(app: &App, mac: Mac) -> Vec<Arc<StoredRecord<Lease>>> {
     }
 }
 
-fn static_of(rights: &Rights, state: &muster_storage::State, about: About) -> Option<String> {
+fn static_of(
+    permissions: &Permissions,
+    state: &muster_storage::State,
+    about: About,
+) -> Option<String> {
     let About::Address(address) = about else {
         return None;
     };
     let machine = state.machines_assigned(address.into()).next()?;
-    visible::field(rights, &AccessTarget::machine(machine), "address").then(|| machine.name.clone())
+    visible::field(permissions, &AccessTarget::machine(machine), "address")
+        .then(|| machine.name.clone())
 }
 
 fn external_address(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &muster_storage::State,
     about: About,
 ) -> Option<String> {
@@ -137,7 +144,7 @@ fn external_address(
     let lease = state
         .external_leases(state.machine_with_mac(mac)?)
         .find(|lease| lease.mac == mac)?;
-    visible::leases_of(rights, state, Some(mac)).then(|| lease.address.to_string())
+    visible::leases_of(permissions, state, Some(mac)).then(|| lease.address.to_string())
 }
 
 fn is_of(lease: &Lease, mac: Mac) -> bool {
@@ -146,7 +153,7 @@ fn is_of(lease: &Lease, mac: Mac) -> bool {
 
 /// What the state knows: leases, reservations, and the changes that are still kept.
 fn story(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &muster_storage::State,
     about: About,
     leases: &[Arc<StoredRecord<Lease>>],
@@ -163,7 +170,7 @@ fn story(
     };
     let mut history: Vec<_> = kept()
         .filter_map(|change| match &change.subject {
-            Subject::Lease(lease) if concerns(lease) => step(rights, state, change, lease),
+            Subject::Lease(lease) if concerns(lease) => step(permissions, state, change, lease),
             _ => None,
         })
         .collect();
@@ -175,7 +182,7 @@ fn story(
             (Object::Reservation(it), About::Mac(mac)) => {
                 let machine = state
                     .machine_with_mac(mac)
-                    .filter(|it| visible::field(rights, &AccessTarget::machine(it), "macs"))
+                    .filter(|it| visible::field(permissions, &AccessTarget::machine(it), "macs"))
                     .map(|it| it.uuid);
                 it.mac == Some(mac) || (machine.is_some() && it.machine == machine)
             }
@@ -183,19 +190,26 @@ fn story(
         })
         .map(|record| &record.object)
         // That it is listed here says whose it is.
-        .filter(|it| rights.may(Verb::Read, &AccessTarget::object(state, it)))
-        .filter_map(|it| visible::object(rights, state, it, view::public_fields(state, it).into()));
+        .filter(|it| permissions.may(Verb::Read, &AccessTarget::object(state, it)))
+        .filter_map(|it| {
+            visible::object(
+                permissions,
+                state,
+                it,
+                view::public_fields(state, it).into(),
+            )
+        });
     LeaseStory {
-        external_address: external_address(rights, state, about),
-        static_of: static_of(rights, state, about),
+        external_address: external_address(permissions, state, about),
+        static_of: static_of(permissions, state, about),
         leases: leases
             .iter()
-            .filter_map(|it| visible::lease(rights, state, it))
+            .filter_map(|it| visible::lease(permissions, state, it))
             .collect(),
         reservations: reserved.map(OpenFields).collect(),
         dhcp6: match about {
-            About::Mac(mac) if visible::leases_of(rights, state, Some(mac)) => {
-                view::dhcp6_answers(rights, state, mac)
+            About::Mac(mac) if visible::leases_of(permissions, state, Some(mac)) => {
+                view::dhcp6_answers(permissions, state, mac)
             }
             About::Mac(_) | About::Address(_) => Vec::new(),
         },
@@ -207,14 +221,14 @@ fn story(
 
 /// A change of a lease: its fields at that time, and what happened.
 fn step(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &muster_storage::State,
     change: &StateChange,
     lease: &Lease,
 ) -> Option<LeaseChange> {
     let record = view::as_changed(lease, change.revision, change.at);
     Some(LeaseChange {
-        binding: visible::lease(rights, state, &record)?.binding,
+        binding: visible::lease(permissions, state, &record)?.binding,
         what: change.action.of_lease(lease).to_owned(),
         at: change.at.into(),
         actor: change.actor.0.clone(),
@@ -224,7 +238,7 @@ fn step(
 
 /// The clients in question, as their leases describe them. Without leases, an unknown client on each subnet.
 fn clients(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &muster_storage::State,
     about: About,
     leases: &[Arc<StoredRecord<Lease>>],
@@ -237,11 +251,11 @@ fn clients(
     let mut clients: Vec<DhcpClient> = known.collect();
     clients.dedup();
     if let (About::Mac(mac), true) = (about, clients.is_empty())
-        && visible::leases_of(rights, state, Some(mac))
+        && visible::leases_of(permissions, state, Some(mac))
     {
         let subnets = state
             .all::<Subnet>()
-            .filter(|it| rights.sees(&AccessTarget::named(ObjectKind::Subnet, &it.name)));
+            .filter(|it| permissions.sees(&AccessTarget::named(ObjectKind::Subnet, &it.name)));
         let served = subnets.filter(|subnet| subnet.mode != SubnetMode::Off);
         clients.extend(served.take(CLIENTS_MAX).map(|subnet| DhcpClient {
             mac: Some(mac),

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_bmc_service::readings::hardware::REQUEST_WAIT;
 use muster_input::secrets::names::is_password_setting;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{BIOS_PARAM, BiosSettings, BmcChange, BmcProblem, HIDDEN, Machine};
 use muster_types::cluster::Nothing;
@@ -28,11 +28,15 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 /// The settings that a machine should have, for a user who may apply them.
-pub fn wanted_bios(app: &App, rights: &Rights, machine: &Machine) -> Result<BiosSettings, Problem> {
-    rights.require(Verb::Firmware, &AccessTarget::machine(machine))?;
+pub fn wanted_bios(
+    app: &App,
+    permissions: &Permissions,
+    machine: &Machine,
+) -> Result<BiosSettings, Problem> {
+    permissions.require(Verb::Firmware, &AccessTarget::machine(machine))?;
     app.cluster.read(|state| {
         let wanted = state.wanted_bios(machine);
-        wanted.map_err(|wrong| rejected::problem(rights, state, wrong))
+        wanted.map_err(|wrong| rejected::problem(permissions, state, wrong))
     })
 }
 
@@ -41,9 +45,9 @@ async fn show(
     access: Access,
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<Bios>, Problem> {
-    let machine = machine(&app, &access.rights, &key)?;
+    let machine = machine(&app, &access.permissions, &key)?;
     access
-        .rights
+        .permissions
         .require(Verb::Firmware, &AccessTarget::machine(&machine))?;
     // A wrong param must neither hide the present values, nor look as if nothing differed.
     let wanted = app.cluster.read(|state| state.wanted_bios(&machine));
@@ -87,8 +91,8 @@ async fn apply(
     body: Document<Nothing>,
 ) -> Result<Encoded<Power>, Problem> {
     body.read()?;
-    let machine = machine(&app, caller.rights(), &key)?;
-    let change = BmcChange::Bios(wanted_bios(&app, caller.rights(), &machine)?);
+    let machine = machine(&app, caller.permissions(), &key)?;
+    let change = BmcChange::Bios(wanted_bios(&app, caller.permissions(), &machine)?);
     let command = PowerCommand::Change {
         machine: machine.uuid,
         change,

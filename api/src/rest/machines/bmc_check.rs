@@ -28,10 +28,10 @@ async fn check(
     access: Access,
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<BmcCheck>, Problem> {
-    let machine = super::power::machine(&app, &access.rights, &key)?;
+    let machine = super::power::machine(&app, &access.permissions, &key)?;
     // The recording has BIOS settings.
     access
-        .rights
+        .permissions
         .require(Verb::Firmware, &AccessTarget::machine(&machine))?;
     app.check_may_call_bmcs()?;
     let report = report(&app, &machine)

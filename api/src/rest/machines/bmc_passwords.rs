@@ -3,7 +3,7 @@
 use axum::extract::State;
 use muster_site::backups::warning_before_rotation;
 use muster_site::prepare::open_secret;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{BmcChange, KeptPassword, Machine};
 use muster_types::cluster::Nothing;
@@ -34,7 +34,7 @@ async fn rotate(
     body: Document<Nothing>,
 ) -> Result<Encoded<Power>, Problem> {
     body.read()?;
-    let machine = machine(&app, caller.rights(), &key)?;
+    let machine = machine(&app, caller.permissions(), &key)?;
     let command = PowerCommand::Change {
         machine: machine.uuid,
         change: BmcChange::NewPassword,
@@ -54,7 +54,7 @@ async fn show(
     auth::informed_for(&app, &access).await?;
     let (machine, kept) = app
         .cluster
-        .read(|state| find(&access.rights, state, &key))?;
+        .read(|state| find(&access.permissions, state, &key))?;
     let mut passwords = Vec::new();
     for (kept, state) in kept {
         passwords.push(BmcPassword {
@@ -76,13 +76,13 @@ type FoundPasswords = (Machine, Vec<(KeptPassword, PasswordState)>);
 
 /// The passwords of a machine, and those from before its deletions.
 fn find(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &muster_storage::State,
     key: &str,
 ) -> Result<FoundPasswords, Problem> {
     let may_read =
-        |machine: &Machine| rights.may(Verb::ReadPassword, &AccessTarget::machine(machine));
-    let present = lookup::machine(rights, state, key);
+        |machine: &Machine| permissions.may(Verb::ReadPassword, &AccessTarget::machine(machine));
+    let present = lookup::machine(permissions, state, key);
     let mut deletions = Vec::from_iter(state.deleted_machines().filter(|deleted| match &present {
         Ok(machine) => deleted.name == machine.name || deleted.is_hardware_of(machine),
         Err(_) => deleted.name == key,
@@ -91,7 +91,7 @@ fn find(
     deletions.sort_by_key(|deleted| std::cmp::Reverse(deleted.revision));
     let (machine, mut found) = match (present, deletions.first()) {
         (Ok(machine), _) => {
-            rights.require(Verb::ReadPassword, &AccessTarget::machine(machine))?;
+            permissions.require(Verb::ReadPassword, &AccessTarget::machine(machine))?;
             (machine.clone(), of_present(state, machine))
         }
         (Err(_), Some(deleted)) => (deleted.machine(), Vec::new()),

@@ -17,7 +17,7 @@ use muster_render::template::{self, NodeView, RenderContext, RenderJob};
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::param_schemas::Declared;
 use muster_site::{prepare, visible};
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{
     Bootenv, HIDDEN, Machine, Object, ObjectKind, Template, bios_passwords,
 };
@@ -43,22 +43,22 @@ pub fn bind(handlers: &mut Handlers) {
 
 /// A machine for which the user may render, as if it booted this bootenv.
 fn booting(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &muster_storage::State,
     key: &str,
     bootenv: Option<String>,
 ) -> Result<Machine, Problem> {
-    let mut machine = lookup::machine(rights, state, key)?.clone();
-    rights.require(Verb::Render, &AccessTarget::machine(&machine))?;
+    let mut machine = lookup::machine(permissions, state, key)?.clone();
+    permissions.require(Verb::Render, &AccessTarget::machine(&machine))?;
     if let Some(name) = bootenv {
         let bootenv = state
             .bootenv(&name)
-            .filter(|_| rights.sees(&AccessTarget::named(ObjectKind::Bootenv, &name)))
-            .ok_or_else(|| lookup::not_found(rights, state, ObjectKind::Bootenv, &name))?;
-        if let Some(system) = &bootenv.system {
+            .filter(|_| permissions.sees(&AccessTarget::named(ObjectKind::Bootenv, &name)))
+            .ok_or_else(|| lookup::not_found(permissions, state, ObjectKind::Bootenv, &name))?;
+        if let Some(os) = &bootenv.os {
             state
-                .medium_for(system, Some(&machine))
-                .map_err(|why| match visible::booted(rights) {
+                .medium_for(os, Some(&machine))
+                .map_err(|why| match visible::booted(permissions) {
                     true => why,
                     false => format!("bootenv `{name}` has no installer image for this machine"),
                 })
@@ -76,7 +76,7 @@ fn nodes_of(
 ) -> (NodeView, Vec<NodeView>) {
     let address = app.cluster.read(|state| {
         let machine = machine(state)?;
-        let leased = state.leases_on_cards(machine).map(|lease| lease.address);
+        let leased = state.leases_on_nics(machine).map(|lease| lease.address);
         let external = state.external_leases(machine).map(|lease| lease.address);
         let ipv6 = || template::boot_address6(state, machine).map(IpAddr::V6);
         leased.chain(external).next().map(IpAddr::V4).or_else(ipv6)
@@ -92,23 +92,23 @@ async fn render(
     Params(RenderQuery { template, bootenv }): Params<RenderQuery>,
 ) -> Result<Response, Problem> {
     auth::informed_for(&app, &access).await?;
-    let rights = &access.rights;
+    let permissions = &access.permissions;
     let machine = &app
         .cluster
-        .read(|state| booting(rights, state, &key, bootenv))?;
+        .read(|state| booting(permissions, state, &key, bootenv))?;
     let (node, nodes) = nodes_of(&app, |state| state.machine_with_uuid(machine.uuid));
     let job = |state: &muster_storage::State| {
         let target = AccessTarget::named(ObjectKind::Template, &template);
-        rights.require(Verb::Read, &AccessTarget::any(ObjectKind::Template))?;
-        if state.template(&template).is_none() || !rights.sees(&target) {
+        permissions.require(Verb::Read, &AccessTarget::any(ObjectKind::Template))?;
+        if state.template(&template).is_none() || !permissions.sees(&target) {
             return Err(lookup::not_found(
-                rights,
+                permissions,
                 state,
                 ObjectKind::Template,
                 &template,
             ));
         }
-        rights.require(Verb::Read, &target.field("contents"))?;
+        permissions.require(Verb::Read, &target.field("contents"))?;
         let context = RenderContext {
             machine: Some(machine),
             node,
@@ -131,12 +131,12 @@ async fn render_draft(
 ) -> Result<Response, Problem> {
     let DraftContents { contents } = body.read()?;
     auth::informed_for(&app, &access).await?;
-    let rights = &access.rights;
+    let permissions = &access.permissions;
     let machine = &app
         .cluster
-        .read(|state| booting(rights, state, &key, bootenv))?;
+        .read(|state| booting(permissions, state, &key, bootenv))?;
     // The draft is compiled with all templates, and its errors can quote them.
-    rights.require(Verb::Read, &AccessTarget::all(ObjectKind::Template))?;
+    permissions.require(Verb::Read, &AccessTarget::all(ObjectKind::Template))?;
     let (node, nodes) = nodes_of(&app, |state| state.machine_with_uuid(machine.uuid));
     let name = template.clone();
     let draft = [Object::Template(Template {
@@ -162,10 +162,10 @@ async fn rendered(
     name: &str,
     job: impl FnOnce(&muster_storage::State) -> Result<RenderJob, Problem>,
 ) -> Result<Response, Problem> {
-    let rights = &access.rights;
+    let permissions = &access.permissions;
     let (names, mut job) = app.cluster.read(|state| {
-        let mut job = job(state)?.for_reader(rights, state, machine);
-        Ok::<_, Problem>((job.hide_secrets(rights, state, machine), job))
+        let mut job = job(state)?.for_reader(permissions, state, machine);
+        Ok::<_, Problem>((job.hide_secrets(permissions, state, machine), job))
     })?;
     if let Some(act) = secrets::reading(access, machine, "rendered with params", &names) {
         job = job.with_secrets(app.cluster.keyring().or_problem()?);
@@ -174,7 +174,7 @@ async fn rendered(
     let text = template::on_pool(|| job.run())
         .await?
         .map_err(|mut problem| {
-            if !visible::booted(rights) {
+            if !visible::booted(permissions) {
                 problem.message +=
                     "; params, templates and media that you may not read are left out";
                 return Problem::from(problem);
@@ -211,11 +211,11 @@ fn lacks_medium(
     let others = state
         .all::<Bootenv>()
         .filter(|it| own.is_none() && it.templates().any(|name| name == template));
-    let systems = own
+    let oses = own
         .into_iter()
         .chain(others)
-        .filter_map(|it| it.system.as_ref());
-    let reasons = systems.map(|system| state.medium_for(system, Some(machine)).err());
+        .filter_map(|it| it.os.as_ref());
+    let reasons = oses.map(|os| state.medium_for(os, Some(machine)).err());
     // One medium is enough.
     reasons.collect::<Option<Vec<_>>>()?.into_iter().next()
 }
@@ -228,8 +228,8 @@ async fn params(
 ) -> Result<Json<Page<EffectiveParam>>, Problem> {
     let schemas = app.cluster.read(Declared::of).schemas();
     app.cluster.read(|state| {
-        let machine = lookup::machine(&access.rights, state, &key)?;
-        let items = template::readable_params(&access.rights, state, machine)
+        let machine = lookup::machine(&access.permissions, state, &key)?;
+        let items = template::readable_params(&access.permissions, state, machine)
             .into_iter()
             .filter(|(name, _)| bios_passwords::setting_of(name).is_none())
             .map(|(name, found)| {
@@ -240,7 +240,7 @@ async fn params(
                     Kept::Sealed(_) => (HIDDEN.into(), None),
                 };
                 let problem = problem.map(|(place, message)| {
-                    match access.rights.may(
+                    match access.permissions.may(
                         Verb::Read,
                         &AccessTarget::named(ObjectKind::Param, name).field("schema"),
                     ) {

@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use muster_site::visible;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{Listed as _, Machine, ObjectKind};
 use muster_storage::{State as Remembered, Timestamp};
 use muster_types::limits::PAGE_DEFAULT;
@@ -39,13 +39,13 @@ async fn list(
         let records = state.objects_after(ObjectKind::Machine, asked.after.as_deref());
         let may = |machine: &&Machine| {
             let target = AccessTarget::machine(machine).field("timeline");
-            access.rights.may(Verb::Read, &target)
+            access.permissions.may(Verb::Read, &target)
         };
         let machines = records.filter_map(|it| Machine::of(&it.object));
         let booted = machines.filter(|it| state.timeline(it.uuid).is_some());
         let mut boots = booted
             .filter(may)
-            .filter_map(|machine| boot(&access.rights, state, machine, since));
+            .filter_map(|machine| boot(&access.permissions, state, machine, since));
         let mut page = Page::whole(boots.by_ref().take(limit).collect(), state.revision());
         page.next = boots
             .next()
@@ -55,7 +55,12 @@ async fn list(
     }))
 }
 
-fn boot(rights: &Rights, state: &Remembered, machine: &Machine, since: Timestamp) -> Option<Boot> {
+fn boot(
+    permissions: &Permissions,
+    state: &Remembered,
+    machine: &Machine,
+    since: Timestamp,
+) -> Option<Boot> {
     let timeline = state.timeline(machine.uuid)?;
     let install = state.install(machine.uuid);
     let install = install.filter(|it| it.ended.as_ref().is_none_or(|end| end.at >= since));
@@ -72,7 +77,7 @@ fn boot(rights: &Rights, state: &Remembered, machine: &Machine, since: Timestamp
         uuid: machine.uuid.to_string(),
         steps: facts
             .into_iter()
-            .map(|fact| visible::step(rights, state, machine.uuid, fact))
+            .map(|fact| visible::step(permissions, state, machine.uuid, fact))
             .collect(),
     })
 }

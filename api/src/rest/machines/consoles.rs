@@ -93,7 +93,7 @@ async fn host_key(
     let (machine, _) = permitted(&app, &access, &key, Verb::Power).await?;
     // The holder of a claim has `power` too, and must not probe the ports of the BMC.
     access
-        .rights
+        .permissions
         .require(Verb::Write, &AccessTarget::machine(&machine))?;
     let vendor = query.vendor.as_deref().map(Vendor::named).transpose();
     let vendor = vendor.map_err(|why| Problem::invalid("vendor", why))?;
@@ -131,9 +131,9 @@ async fn permitted(
     auth::informed_for(app, access).await?;
     let now = app.cluster.now();
     app.cluster.read(|state| {
-        let rights = access.rights_now(state, now)?;
-        let machine = lookup::machine(&rights, state, key)?;
-        rights.require(verb, &AccessTarget::machine(machine))?;
+        let permissions = access.permissions_now(state, now)?;
+        let machine = lookup::machine(&permissions, state, key)?;
+        permissions.require(verb, &AccessTarget::machine(machine))?;
         if machine.driver().is_some() {
             return Err(Problem::new(Code::Conflict, Bmc::ONLY_POWER));
         }

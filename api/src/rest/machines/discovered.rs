@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use muster_site::view;
 use muster_storage::Command;
-use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::command::{DiscoveryCommand, PutMode};
 use muster_storage::model::{self, DiscoveryReport, Mac, Machine, Object, ObjectKind};
 use muster_types::cluster::Nothing;
@@ -33,18 +33,18 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_HARDWARE, hardware);
 }
 
-/// A discovered machine could be any machine, so it takes the right to read all.
-pub(super) fn require_reader(rights: &Rights) -> Result<(), Problem> {
-    Ok(rights.require(Verb::Read, &AccessTarget::all(Scope::MACHINES))?)
+/// A discovered machine could be any machine, so it takes the permission to read all.
+pub(super) fn require_reader(permissions: &Permissions) -> Result<(), Problem> {
+    Ok(permissions.require(Verb::Read, &AccessTarget::all(Scope::MACHINES))?)
 }
 
 /// The discovered machine with this MAC, serial, address or suggested name.
 fn find<'a>(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &'a muster_storage::State,
     key: &str,
 ) -> Result<&'a model::Discovered, Problem> {
-    require_reader(rights)?;
+    require_reader(permissions)?;
     if let Some(found) = key.parse().ok().and_then(|mac| state.discovered(mac)) {
         return Ok(found);
     }
@@ -88,7 +88,7 @@ async fn list(
     access: Access,
     Params(Paging { limit, after }): Params<Paging>,
 ) -> Result<Json<Page<Discovered>>, Problem> {
-    require_reader(&access.rights)?;
+    require_reader(&access.permissions)?;
     let (limit, now) = (
         limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX),
         app.cluster.now(),
@@ -120,7 +120,7 @@ async fn show(
     app.cluster.read(|state| {
         Ok(Json(view::discovered(
             state,
-            find(&access.rights, state, &key)?,
+            find(&access.permissions, state, &key)?,
             now,
         )))
     })
@@ -132,14 +132,16 @@ async fn accept(
     KeyInPath(key): KeyInPath,
     body: Document<Acceptance>,
 ) -> Result<Json<Accepted>, Problem> {
-    let (acceptance, rights) = (body.read()?, caller.rights());
-    let (machine, commands) = app.cluster.read(|state| match find(rights, state, &key) {
-        // The cluster answers with the first outcome, whatever is proposed.
-        Err(_) if caller.repeats_in(state) => {
-            Ok((state.machine(&key).cloned().unwrap_or_default(), Vec::new()))
-        }
-        found => plan(rights, state, &found?.sighting, acceptance),
-    })?;
+    let (acceptance, permissions) = (body.read()?, caller.permissions());
+    let (machine, commands) = app
+        .cluster
+        .read(|state| match find(permissions, state, &key) {
+            // The cluster answers with the first outcome, whatever is proposed.
+            Err(_) if caller.repeats_in(state) => {
+                Ok((state.machine(&key).cloned().unwrap_or_default(), Vec::new()))
+            }
+            found => plan(permissions, state, &found?.sighting, acceptance),
+        })?;
     let hurts = caller
         .hurts(&app, &[Object::Machine(machine.clone())], &[])
         .await;
@@ -153,7 +155,7 @@ async fn accept(
 
 /// Any host can claim a serial, so only a person says that it is a known machine.
 fn plan(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &muster_storage::State,
     sighting: &DiscoveryReport,
     acceptance: Acceptance,
@@ -167,7 +169,7 @@ fn plan(
             ));
         }
         (None, Some(key)) => {
-            let known = lookup::machine(rights, state, &key)?;
+            let known = lookup::machine(permissions, state, &key)?;
             let machine = Machine {
                 macs: state.free_macs(sighting, Some(&known.name)),
                 ..known.clone()
@@ -227,7 +229,7 @@ async fn change(
     if !caller.repeats(app) {
         let mac = app
             .cluster
-            .read(|state| find(caller.rights(), state, key).map(|it| it.sighting.mac))?;
+            .read(|state| find(caller.permissions(), state, key).map(|it| it.sighting.mac))?;
         write(app, caller, None, command(mac).into()).await?;
     }
     Ok(DONE)
@@ -257,8 +259,8 @@ async fn hardware(
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<Inventory>, Problem> {
     app.cluster.read(|state| {
-        let machine = lookup::machine(&access.rights, state, &key)?;
-        access.rights.require(Verb::Read, &AccessTarget::machine(machine).field(fields::HARDWARE))?;
+        let machine = lookup::machine(&access.permissions, state, &key)?;
+        access.permissions.require(Verb::Read, &AccessTarget::machine(machine).field(fields::HARDWARE))?;
         let missing = || {
             let why = format!("machine `{0}` has not reported its hardware; run `muster machines boot {0} --bootenv discovery`, and restart it", machine.name);
             Problem::new(Code::NotFound, why)

@@ -6,7 +6,7 @@ use muster_bmc::hardware::LogEntry;
 use muster_bmc_service::readings;
 use muster_bmc_service::readings::hardware::{REQUEST_WAIT, obstacle, store_health};
 use muster_site::view;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::{Bmc, BmcProblem, Machine};
 use muster_types::health::{
@@ -39,16 +39,16 @@ enum BmcUse {
 
 fn machine_with_bmc(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     key: &str,
     wanted: BmcUse,
 ) -> Result<Machine, Problem> {
     app.cluster.read(|state| {
-        let machine = lookup::machine(rights, state, key)?;
+        let machine = lookup::machine(permissions, state, key)?;
         let target = AccessTarget::machine(machine);
         match wanted {
-            BmcUse::ReadField(field) => rights.require(Verb::Read, &target.field(field))?,
-            BmcUse::Locate => rights.require(Verb::Power, &target)?,
+            BmcUse::ReadField(field) => permissions.require(Verb::Read, &target.field(field))?,
+            BmcUse::Locate => permissions.require(Verb::Power, &target)?,
         }
         match machine.bmc {
             Some(_) if machine.driver().is_some() => {
@@ -68,7 +68,7 @@ async fn health(
 ) -> Result<Json<MachineHealth>, Problem> {
     let machine = machine_with_bmc(
         &app,
-        &access.rights,
+        &access.permissions,
         &key,
         BmcUse::ReadField(fields::HEALTH),
     )?;
@@ -104,7 +104,7 @@ async fn events(
 ) -> Result<Json<BmcEventLog>, Problem> {
     let machine = machine_with_bmc(
         &app,
-        &access.rights,
+        &access.permissions,
         &key,
         BmcUse::ReadField(fields::HEALTH),
     )?;
@@ -137,7 +137,7 @@ async fn firmware(
 ) -> Result<Json<MachineFirmware>, Problem> {
     let machine = machine_with_bmc(
         &app,
-        &access.rights,
+        &access.permissions,
         &key,
         BmcUse::ReadField(fields::FIRMWARE),
     )?;
@@ -166,7 +166,7 @@ async fn locate(
     body: Document<LocatorChange>,
 ) -> Result<Json<Locator>, Problem> {
     let LocatorChange { lit } = body.read()?;
-    let machine = machine_with_bmc(&app, caller.rights(), &key, BmcUse::Locate)?;
+    let machine = machine_with_bmc(&app, caller.permissions(), &key, BmcUse::Locate)?;
     let conflict = |problem: BmcProblem| Problem::new(Code::Conflict, problem.detail);
     if let Some(obstacle) = app.cluster.read(|state| obstacle(state, &machine)) {
         return Err(conflict(obstacle));

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_render::template::only_readable;
 use muster_site::query::{Condition, Field, Item, ItemReader, Order, Scan};
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::model::{Machine, Object};
 use muster_storage::state::resolve;
 use muster_types::Problem;
@@ -56,13 +56,13 @@ fn with_claim(host: InventoryHost, claim: &Value) -> InventoryHost {
 /// Adds the params that the reader may see, with and without those of a claim.
 fn with_params(
     host: InventoryHost,
-    rights: &Rights,
+    permissions: &Permissions,
     state: &muster_storage::State,
     machine: &Machine,
 ) -> InventoryHost {
     let of_site = resolve(Some(machine), |name| state.profile(name), state.declared());
     let [params, site_params] = [state.params(Some(machine)), of_site].map(|all| {
-        let readable = only_readable(rights, machine, all).into_iter();
+        let readable = only_readable(permissions, machine, all).into_iter();
         let public = readable.filter(|(name, _)| !state.is_secure(name));
         Map::from_iter(
             public
@@ -71,7 +71,7 @@ fn with_params(
     });
     let is_tenant = state
         .claim_of(machine.uuid)
-        .is_some_and(|claim| claim.user.0 == rights.user());
+        .is_some_and(|claim| claim.user.0 == permissions.user());
     let foreign = params
         .iter()
         .filter(|(name, value)| !is_tenant && site_params.get(*name) != Some(*value));
@@ -88,11 +88,11 @@ async fn list(
     access: Access,
     Params(asked): Params<HostsQuery>,
 ) -> Result<Json<Page<InventoryHost>>, Problem> {
-    let (cluster, rights, machines) = (&app.cluster, &access.rights, Resource::MACHINES);
+    let (cluster, permissions, machines) = (&app.cluster, &access.permissions, Resource::MACHINES);
     let condition = Condition::selector(machines, asked.r#where.as_deref(), None)?;
     let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let fields = Vec::from_iter(FIELDS.into_iter().flat_map(|it| Field::new(machines, it)));
-    let reader = ItemReader::new(rights, cluster, machines, &fields);
+    let reader = ItemReader::new(permissions, cluster, machines, &fields);
     let host = |state: &muster_storage::State, item: &Item| {
         let (Item::Object(record), Value::Object(mut shown)) =
             (item, reader.pick(state, item, &fields))
@@ -105,13 +105,13 @@ async fn list(
         shown.retain(|_, value| !value.is_null());
         let claim = shown.remove(CLAIM).unwrap_or_default();
         let host = with_claim(serde_json::from_value(shown.into()).ok()?, &claim);
-        Some(with_params(host, rights, state, machine))
+        Some(with_params(host, permissions, state, machine))
     };
 
     let mut page =
         Page::<InventoryHost>::whole(Vec::new(), cluster.read(muster_storage::State::revision));
     let mut scan = Scan::new(
-        rights,
+        permissions,
         cluster,
         machines,
         condition,

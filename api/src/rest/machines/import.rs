@@ -14,7 +14,7 @@ use muster_input::Draft;
 use muster_sheet::{Sheet, SheetFault};
 use muster_site::prepare;
 use muster_storage::Command;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::PutMode;
 use muster_storage::listing::shortened;
 use muster_storage::model::{Object, ObjectKind};
@@ -70,7 +70,7 @@ async fn import(
     Forced(force): Forced,
     body: Document<Import>,
 ) -> Result<Json<Imported>, Problem> {
-    let (request, rights) = (body.read()?, caller.rights());
+    let (request, permissions) = (body.read()?, caller.permissions());
     // A sheet can take as much memory as a large apply.
     let _room = app.large_apply.acquire().await;
     let ImportPlan {
@@ -78,18 +78,18 @@ async fn import(
         steps,
         objects,
         ..
-    } = plan_that_fits(&app, rights, &request, force).await?;
-    let report = trial::before_write(&app, rights, &objects, &[], force).await?;
+    } = plan_that_fits(&app, permissions, &request, force).await?;
+    let report = trial::before_write(&app, permissions, &objects, &[], force).await?;
     let hurts = caller.hurts(&app, &objects, &[]).await;
     write_steps(&app, &caller, &steps).await?;
     let lost_disks = kept_disks::present_warnings(&app, &caller, unchanged_machines(&steps)).await;
     caller.use_warnings.add(lost_disks);
     let items = steps.into_iter().map(|step| step.item).collect();
     let warnings = match &caller.dry_run {
-        Some(dry_run) => dry_run.result(rights, &objects).0,
+        Some(dry_run) => dry_run.result(permissions, &objects).0,
         None => app
             .cluster
-            .read(|state| prepare::warnings_for(rights, state, &objects)),
+            .read(|state| prepare::warnings_for(permissions, state, &objects)),
     };
     sheet.notes.truncate(TOLD_MAX);
     sheet.notes.extend(prepare::told_of_hurts(&hurts));
@@ -154,29 +154,31 @@ struct ImportPlan {
 /// Leaves out guessed columns if the site refuses the sheet with them, or the caller may not write what they say.
 async fn plan_that_fits(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     request: &Import,
     force: Force,
 ) -> Result<ImportPlan, Problem> {
     let sheet = read(request, request.columns.clone()).await?;
     let (omissions, mut unanswered) = (sheet.guesses.omissions(), Unanswered::new());
-    let (faults, problem) = match plan(app, rights, request, sheet, force, &mut unanswered).await {
-        Ok(plan) if plan.faults.is_empty() => return Ok(plan),
-        Ok(plan) => {
-            let cause = plan.sheet.left_out.map(SheetFault::of_file);
-            (
-                plan.faults.clone(),
-                refusal(cause.into_iter().chain(plan.faults).collect()),
-            )
-        }
-        Err(problem) if problem.code == Code::Forbidden => {
-            (vec![SheetFault::of_file(&problem.detail)], problem)
-        }
-        Err(problem) => return Err(problem),
-    };
+    let (faults, problem) =
+        match plan(app, permissions, request, sheet, force, &mut unanswered).await {
+            Ok(plan) if plan.faults.is_empty() => return Ok(plan),
+            Ok(plan) => {
+                let cause = plan.sheet.left_out.map(SheetFault::of_file);
+                (
+                    plan.faults.clone(),
+                    refusal(cause.into_iter().chain(plan.faults).collect()),
+                )
+            }
+            Err(problem) if problem.code == Code::Forbidden => {
+                (vec![SheetFault::of_file(&problem.detail)], problem)
+            }
+            Err(problem) => return Err(problem),
+        };
     for omission in omissions {
         if let Ok(sheet) = read(request, omission.added_to(&request.columns)).await
-            && let Ok(mut plan) = plan(app, rights, request, sheet, force, &mut unanswered).await
+            && let Ok(mut plan) =
+                plan(app, permissions, request, sheet, force, &mut unanswered).await
             && plan.faults.is_empty()
         {
             plan.sheet.notes.insert(0, omission.note(&faults));
@@ -188,20 +190,20 @@ async fn plan_that_fits(
 
 async fn plan(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     request: &Import,
     mut sheet: Sheet,
     force: Force,
     unanswered: &mut Unanswered,
 ) -> Result<ImportPlan, Problem> {
-    let (wanted, mut faults) = wanted::of(app, rights, request, &mut sheet, unanswered).await;
+    let (wanted, mut faults) = wanted::of(app, permissions, request, &mut sheet, unanswered).await;
     let mut steps: Vec<ImportWrites> = Vec::new();
     for one in wanted {
         let row = one.row;
         let before = steps.last_mut().filter(|it| it.is_new_machine_of(&one));
         let done = match before {
-            Some(machine) => reserve_with(app, rights, machine, one),
-            None => step(app, rights, one, force).await,
+            Some(machine) => reserve_with(app, permissions, machine, one),
+            None => step(app, permissions, one, force).await,
         };
         let has_failed = faults.last().is_some_and(|it| it.row == Some(row));
         match done {
@@ -216,7 +218,7 @@ async fn plan(
         }
         tokio::task::coop::consume_budget().await;
     }
-    let objects = rehearse(app, rights, &steps, &mut faults);
+    let objects = rehearse(app, permissions, &steps, &mut faults);
     Ok(ImportPlan {
         sheet,
         steps,
@@ -247,7 +249,7 @@ fn refusal(mut faults: Vec<SheetFault>) -> Problem {
 
 async fn step(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     wanted: WantedObject,
     force: Force,
 ) -> Result<ImportWrites, Problem> {
@@ -260,7 +262,7 @@ async fn step(
     } = wanted;
     let known = app
         .cluster
-        .read(|state| lookup::stored(rights, state, kind, &key).cloned());
+        .read(|state| lookup::stored(permissions, state, kind, &key).cloned());
     let mut item = ImportedRow {
         row,
         kind: kind.to_string(),
@@ -273,7 +275,7 @@ async fn step(
         (Wish::Skip, _) => RowResult::Skipped,
         (Wish::Delete, _) => {
             let delete = Command::Delete { kind, key };
-            permit::command(app, rights, &delete)?;
+            permit::command(app, permissions, &delete)?;
             commands.push(delete);
             RowResult::Deleted
         }
@@ -282,13 +284,13 @@ async fn step(
             json_patch::merge(&mut all, &fields);
             let draft = admitted(
                 app,
-                rights,
+                permissions,
                 &key,
                 draft(kind, all)?.with_key(&key)?,
                 PutMode::Create,
             )
             .await?;
-            let object = settle(app, rights, draft, PutMode::Create, force)?.object;
+            let object = settle(app, permissions, draft, PutMode::Create, force)?.object;
             commands.push(Command::Put {
                 object,
                 mode: PutMode::Create,
@@ -297,7 +299,7 @@ async fn step(
         }
         (Wish::Have { fields, .. }, Some(known)) => {
             let object = Patch::Merge(draft(kind, fields)?)
-                .applied_to(app, rights, kind, &key, force)
+                .applied_to(app, permissions, kind, &key, force)
                 .await?
                 .object;
             item.fields = known.object.changed_fields(&object);
@@ -325,11 +327,11 @@ async fn step(
     Ok(ImportWrites { item, commands })
 }
 
-/// Adds a reservation to the step that creates its machine. Its rights follow from the labels of that machine, so both
+/// Adds a reservation to the step that creates its machine. Its permissions follow from the labels of that machine, so both
 /// are checked and written together.
 fn reserve_with(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     machine: &mut ImportWrites,
     wanted: WantedObject,
 ) -> Result<ImportWrites, Problem> {
@@ -340,7 +342,7 @@ fn reserve_with(
             mode: PutMode::Create,
         });
     }
-    permit::command(app, rights, &Command::Many(commands.clone()))?;
+    permit::command(app, permissions, &Command::Many(commands.clone()))?;
     machine.commands = commands;
     let item = ImportedRow {
         row: wanted.row,
@@ -363,7 +365,7 @@ fn draft(kind: ObjectKind, fields: Value) -> Result<Draft, Problem> {
 /// Finds all that the cluster would refuse. Returns the objects that are written.
 fn rehearse(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     steps: &[ImportWrites],
     faults: &mut Vec<SheetFault>,
 ) -> Vec<Object> {
@@ -385,7 +387,10 @@ fn rehearse(
                 Command::Put { object, .. } => {
                     let refused = copy.write(object.clone()).into_iter();
                     faults.extend(refused.map(|it| {
-                        SheetFault::at(item.row, rejected::problem(rights, copy.state(), it).detail)
+                        SheetFault::at(
+                            item.row,
+                            rejected::problem(permissions, copy.state(), it).detail,
+                        )
                     }));
                     objects.push(object.clone());
                 }

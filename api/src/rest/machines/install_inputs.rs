@@ -4,7 +4,7 @@
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare;
 use muster_storage::Command;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Machine, MachineClaim, Object, ObjectKind};
 use muster_types::query::Force;
@@ -26,14 +26,15 @@ impl InstallInputs {
     /// Checks them as those of a claim. None if there are none.
     pub fn read(
         app: &App,
-        rights: &Rights,
+        permissions: &Permissions,
         ssh_keys: &[String],
         user_data: Option<&str>,
     ) -> Result<Option<Self>, Problem> {
         if ssh_keys.is_empty() && user_data.is_none() {
             return Ok(None);
         }
-        let (params, warnings) = os_inputs::read(app, rights, &Values::new(), ssh_keys, user_data)?;
+        let (params, warnings) =
+            os_inputs::read(app, permissions, &Values::new(), ssh_keys, user_data)?;
         Ok(Some(Self { params, warnings }))
     }
 
@@ -41,11 +42,11 @@ impl InstallInputs {
     pub fn given_to(
         &self,
         app: &App,
-        rights: &Rights,
+        permissions: &Permissions,
         machine: &Machine,
         bootenv: &str,
     ) -> Result<Machine, Problem> {
-        rights.require(Verb::Write, &AccessTarget::machine(machine).field("params"))?;
+        permissions.require(Verb::Write, &AccessTarget::machine(machine).field("params"))?;
         // They would outlast the claim, and the next holder would get them.
         if app
             .cluster
@@ -75,18 +76,18 @@ impl InstallInputs {
     pub fn put(
         &self,
         app: &App,
-        rights: &Rights,
+        permissions: &Permissions,
         machine: &Machine,
         mode: PutMode,
     ) -> Result<Command, Problem> {
         let mut objects = [Object::Machine(machine.clone())];
-        settle_together(app, rights, &mut objects, Force { force: false })?;
+        settle_together(app, permissions, &mut objects, Force { force: false })?;
         let [mut object] = objects;
         if self.params.contains_key(MachineClaim::USER_DATA) {
             prepare::seal_user_data(&app.cluster.keyring().or_problem()?, &mut object, None)?;
         }
         let command = Command::Put { object, mode };
-        permit::command(app, rights, &command)?;
+        permit::command(app, permissions, &command)?;
         Ok(command)
     }
 }

@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use muster_site::prepare::{self, Warning};
 use muster_site::{dhcp_notes, view, visible};
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::{PowerCommand, PutMode};
 use muster_storage::model::{self, Machine, Object, ObjectKind, TimelineStep};
 use muster_storage::{Command, Effect};
@@ -42,22 +42,22 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 /// The UUID of a machine of which a part is read. `key` may be its name, UUID, MAC or address.
-fn uuid(rights: &Rights, app: &App, key: &str, part: &str) -> Result<Uuid, Problem> {
+fn uuid(permissions: &Permissions, app: &App, key: &str, part: &str) -> Result<Uuid, Problem> {
     app.cluster.read(|state| {
-        let machine = lookup::machine(rights, state, key)?;
-        rights.require(Verb::Read, &AccessTarget::machine(machine).field(part))?;
+        let machine = lookup::machine(permissions, state, key)?;
+        permissions.require(Verb::Read, &AccessTarget::machine(machine).field(part))?;
         Ok(machine.uuid)
     })
 }
 
 /// The UUID of a machine that is written, with the object that conditions refer to.
 pub(super) fn object(
-    rights: &Rights,
+    permissions: &Permissions,
     app: &App,
     key: &str,
 ) -> Result<(Uuid, (ObjectKind, String)), Problem> {
     app.cluster.read(|state| {
-        let machine = lookup::machine(rights, state, key)?;
+        let machine = lookup::machine(permissions, state, key)?;
         Ok((machine.uuid, (ObjectKind::Machine, machine.name.clone())))
     })
 }
@@ -70,13 +70,14 @@ async fn order(
     mut conditions: Conditions,
     body: Document<InstallOrder>,
 ) -> Result<Encoded<Install>, Problem> {
-    let (mut order, rights) = (body.read()?, caller.rights());
-    let is_new = new_machine::is_needed(&app, rights, &key, &order.macs)? && !conditions.exists;
+    let (mut order, permissions) = (body.read()?, caller.permissions());
+    let is_new =
+        new_machine::is_needed(&app, permissions, &key, &order.macs)? && !conditions.exists;
     let machine = match is_new {
-        true => new_machine::prepare(&app, rights, &key, &order.macs).await?,
+        true => new_machine::prepare(&app, permissions, &key, &order.macs).await?,
         false => app
             .cluster
-            .read(|state| lookup::machine(rights, state, &key).cloned())?,
+            .read(|state| lookup::machine(permissions, state, &key).cloned())?,
     };
     // The creation itself fails if the machine exists.
     conditions.absent &= !is_new;
@@ -85,17 +86,22 @@ async fn order(
             .cluster
             .read(|state| state.boots_by_virtual_media(machine.uuid));
     let created = is_new.then(|| Object::Machine(machine.clone()));
-    let inputs = InstallInputs::read(&app, rights, &order.ssh_keys, order.user_data.as_deref())?;
+    let inputs = InstallInputs::read(
+        &app,
+        permissions,
+        &order.ssh_keys,
+        order.user_data.as_deref(),
+    )?;
     let (machine, writes) = machine_writes(
         &app,
-        rights,
+        permissions,
         machine,
         is_new,
         inputs.as_ref(),
         &order.bootenv,
     )?;
-    let command = checked_command(&app, rights, machine.uuid, writes, &order).await?;
-    let report = trial::before_install(&app, rights, &machine, &order.bootenv, force).await?;
+    let command = checked_command(&app, permissions, machine.uuid, writes, &order).await?;
+    let report = trial::before_install(&app, permissions, &machine, &order.bootenv, force).await?;
     caller.tried(report.as_ref());
     if let Some((dry_run, inputs)) = caller.dry_run.as_ref().zip(inputs.as_ref()) {
         dry_run.warn(inputs.warnings.clone());
@@ -117,7 +123,7 @@ async fn order(
     })?;
     warnings.extend(
         app.cluster
-            .read(|state| prepare::warnings_for(rights, state, &created)),
+            .read(|state| prepare::warnings_for(permissions, state, &created)),
     );
     if !order.virtual_media {
         warnings.extend(dhcp_warnings(
@@ -142,7 +148,7 @@ async fn order(
 /// The machine as it will be installed, and the commands that create it or give it its inputs.
 fn machine_writes(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     machine: Machine,
     is_new: bool,
     inputs: Option<&InstallInputs>,
@@ -160,16 +166,16 @@ fn machine_writes(
             Vec::from_iter(is_new.then_some(Command::Put { object, mode })),
         ));
     };
-    let given = inputs.given_to(app, rights, &machine, bootenv)?;
+    let given = inputs.given_to(app, permissions, &machine, bootenv)?;
     let mut writes = Vec::from_iter((!is_new).then(|| install_inputs::unchanged(app, &machine)));
-    writes.push(inputs.put(app, rights, &given, mode)?);
+    writes.push(inputs.put(app, permissions, &given, mode)?);
     Ok((given, writes))
 }
 
 /// The one write of an install: the `writes` of its machine, the install, and its network boot if the order has one.
 async fn checked_command(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     machine: Uuid,
     writes: Vec<Command>,
     order: &InstallOrder,
@@ -180,13 +186,13 @@ async fn checked_command(
         attempts: order.attempts,
     };
     let netboot = PowerCommand::netboot(machine, order.virtual_media, None);
-    super::redfish::check(app, rights, &netboot)?;
+    super::redfish::check(app, permissions, &netboot)?;
     let netboot = (order.power || order.virtual_media).then(|| Command::from(netboot));
     let command = match (writes.is_empty(), netboot) {
         (true, None) => install,
         (_, netboot) => Command::Many(writes.into_iter().chain([install]).chain(netboot).collect()),
     };
-    permit::command(app, rights, &command)?;
+    permit::command(app, permissions, &command)?;
     if order.virtual_media {
         super::boot_iso::check(app, machine).await?;
     }
@@ -210,7 +216,7 @@ fn dhcp_warnings(
     is_new: bool,
 ) -> Vec<Warning> {
     let find = |state: &muster_storage::State| {
-        dhcp_notes::of_install(state, caller.rights(), machine, bootenv)
+        dhcp_notes::of_install(state, caller.permissions(), machine, bootenv)
     };
     // The copy of a dry run has the new machine, but not the leases of a known one.
     let warnings = match is_new {
@@ -228,7 +234,7 @@ async fn show(
     access: Access,
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<Install>, Problem> {
-    let uuid = uuid(&access.rights, &app, &key, fields::INSTALL)?;
+    let uuid = uuid(&access.permissions, &app, &key, fields::INSTALL)?;
     let found = app
         .cluster
         .read(|state| Some(view::install(state, state.install(uuid)?)));
@@ -247,7 +253,7 @@ async fn cancel(
     KeyInPath(key): KeyInPath,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
-    let (machine, object) = object(caller.rights(), &app, &key)?;
+    let (machine, object) = object(caller.permissions(), &app, &key)?;
     let command = Command::CancelInstall { machine };
     conditions.write(&app, caller, object, command).await?;
     Ok(DONE)
@@ -261,7 +267,7 @@ async fn lock(
     body: Document<NewLock>,
 ) -> Result<Json<CurrentLock>, Problem> {
     let NewLock { reason } = body.read()?;
-    let (machine, object) = object(caller.rights(), &app, &key)?;
+    let (machine, object) = object(caller.permissions(), &app, &key)?;
     let command = Command::LockMachine { machine, reason };
     conditions.write(&app, caller, object, command).await?;
     let lock = app
@@ -277,7 +283,7 @@ async fn unlock(
     KeyInPath(key): KeyInPath,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
-    let (machine, object) = object(caller.rights(), &app, &key)?;
+    let (machine, object) = object(caller.permissions(), &app, &key)?;
     let command = Command::UnlockMachine { machine };
     conditions.write(&app, caller, object, command).await?;
     Ok(DONE)
@@ -292,7 +298,7 @@ async fn label(
     body: Document<LabelChanges>,
 ) -> Result<StatusCode, Problem> {
     let changes: LabelChanges = body.read()?;
-    let (machine, object) = object(caller.rights(), &app, &key)?;
+    let (machine, object) = object(caller.permissions(), &app, &key)?;
     conditions
         .write(&app, caller, object, labelling(machine, &changes))
         .await?;
@@ -316,7 +322,7 @@ async fn report(
     access: Access,
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<LastReport>, Problem> {
-    let uuid = uuid(&access.rights, &app, &key, "report")?;
+    let uuid = uuid(&access.permissions, &app, &key, "report")?;
     let report = app.cluster.read(|state| state.report(uuid).cloned());
     let report = report.ok_or_else(|| {
         Problem::new(
@@ -336,7 +342,7 @@ async fn timeline(
     access: Access,
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<Page<BootStep>>, Problem> {
-    let uuid = uuid(&access.rights, &app, &key, "timeline")?;
+    let uuid = uuid(&access.permissions, &app, &key, "timeline")?;
     Ok(Json(app.cluster.read(|state| {
         let mut facts = state
             .timeline(uuid)
@@ -344,12 +350,12 @@ async fn timeline(
         facts.sort_by_key(|fact| fact.at);
         let mut items: Vec<_> = facts
             .iter()
-            .map(|fact| visible::step(&access.rights, state, uuid, fact))
+            .map(|fact| visible::step(&access.permissions, state, uuid, fact))
             .collect();
         if let Some((fact, shown)) = facts.last().zip(items.last_mut())
             && let Some(why) = why_nothing_follows(state, uuid, &fact.step)
         {
-            shown.why = if visible::booted(&access.rights) {
+            shown.why = if visible::booted(&access.permissions) {
                 why
             } else {
                 visible::HIDDEN_REASON.to_owned()

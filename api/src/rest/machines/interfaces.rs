@@ -23,19 +23,19 @@ async fn interfaces(
     access: Access,
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<MachineInterfaces>, Problem> {
-    let rights = &access.rights;
+    let permissions = &access.permissions;
     app.cluster.read(|state| {
-        let machine = lookup::machine(rights, state, &key)?;
+        let machine = lookup::machine(permissions, state, &key)?;
         let reads_fields = ["address", "macs", fields::HARDWARE]
             .into_iter()
-            .all(|field| visible::field(rights, &AccessTarget::machine(machine), field));
+            .all(|field| visible::field(permissions, &AccessTarget::machine(machine), field));
         let network = [state.install_param("network")];
-        if !reads_fields || !template::reads_params(rights, state, machine, &network) {
+        if !reads_fields || !template::reads_params(permissions, state, machine, &network) {
             return Err(Problem::new(
                 Code::Forbidden,
                 "you may not read this machine's address, MACs, hardware or param `network`; ask for `read` on it and on its profiles",
             ));
         }
-        Ok(Json(visible::interfaces(rights, state, machine)))
+        Ok(Json(visible::interfaces(permissions, state, machine)))
     })
 }

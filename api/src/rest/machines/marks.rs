@@ -27,7 +27,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 async fn count(State(app): State<SharedApp>, access: Access) -> Result<Json<MarkCounts>, Problem> {
     access
-        .rights
+        .permissions
         .require(Verb::Admin, &AccessTarget::all(Scope::Cluster))?;
     Ok(Json(app.cluster.read(|state| MarkCounts {
         total: state.former_marks().count() as u64,

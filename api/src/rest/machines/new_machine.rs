@@ -1,7 +1,7 @@
 //! The machine that an install with `macs` creates. It is checked as any other new machine.
 
 use muster_input::Draft;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Mac, Machine, Object, ObjectKind};
 use muster_types::query::Force;
@@ -16,7 +16,7 @@ use crate::rest::write::settle::{admitted, settle};
 /// The machine to create. It has its UUID already, so that the same write can install it.
 pub async fn prepare(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     name: &str,
     macs: &[Mac],
 ) -> Result<Machine, Problem> {
@@ -24,8 +24,16 @@ pub async fn prepare(
         Some(ObjectKind::Machine),
         json!({"name": name, "macs": macs}),
     )?;
-    let draft = admitted(app, rights, name, draft, PutMode::Create).await?;
-    match settle(app, rights, draft, PutMode::Create, Force { force: false })?.object {
+    let draft = admitted(app, permissions, name, draft, PutMode::Create).await?;
+    match settle(
+        app,
+        permissions,
+        draft,
+        PutMode::Create,
+        Force { force: false },
+    )?
+    .object
+    {
         Object::Machine(machine) => Ok(Machine {
             uuid: Uuid::new_v4(),
             ..machine
@@ -38,15 +46,20 @@ pub async fn prepare(
 }
 
 /// Whether the request names a new machine. An existing one with other MACs is refused: it is not the one to erase.
-pub fn is_needed(app: &App, rights: &Rights, key: &str, macs: &[Mac]) -> Result<bool, Problem> {
+pub fn is_needed(
+    app: &App,
+    permissions: &Permissions,
+    key: &str,
+    macs: &[Mac],
+) -> Result<bool, Problem> {
     if macs.is_empty() {
         return Ok(false);
     }
     app.cluster.read(|state| {
-        let Ok(machine) = lookup::machine(rights, state, key) else {
+        let Ok(machine) = lookup::machine(permissions, state, key) else {
             return Ok(true);
         };
-        rights.require(Verb::Read, &AccessTarget::machine(machine).field("macs"))?;
+        permissions.require(Verb::Read, &AccessTarget::machine(machine).field("macs"))?;
         let Some(other) = macs.iter().find(|mac| !machine.macs.contains(mac)) else {
             return Ok(false);
         };

@@ -1,4 +1,4 @@
-//! The controllers of machines, their state, and orders to switch them.
+//! The BMCs of machines, their state, and orders to switch them.
 
 use axum::Json;
 use axum::extract::State;
@@ -7,7 +7,7 @@ use muster_bmc_service::{login, readings};
 use muster_input::Draft;
 use muster_site::view;
 use muster_storage::Command;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::{PowerCommand, PutMode};
 use muster_storage::model::{Bmc, BmcChange, FirmwareUpdate, Machine, ObjectKind, PowerAction};
 use muster_storage::state::PAUSED;
@@ -38,9 +38,9 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::RESUME_CLUSTER, resume);
 }
 
-pub(super) fn machine(app: &App, rights: &Rights, key: &str) -> Result<Machine, Problem> {
+pub(super) fn machine(app: &App, permissions: &Permissions, key: &str) -> Result<Machine, Problem> {
     app.cluster
-        .read(|state| lookup::machine(rights, state, key).cloned())
+        .read(|state| lookup::machine(permissions, state, key).cloned())
 }
 
 fn stored(app: &App, machine: Uuid) -> Power {
@@ -54,21 +54,21 @@ async fn show(
     KeyInPath(key): KeyInPath,
     Params(PowerQuery { fresh }): Params<PowerQuery>,
 ) -> Result<Json<Power>, Problem> {
-    let machine = machine(&app, &access.rights, &key)?;
-    access.rights.require(
+    let machine = machine(&app, &access.permissions, &key)?;
+    access.permissions.require(
         Verb::Read,
         &AccessTarget::machine(&machine).field(fields::POWER),
     )?;
     if machine.bmc.is_none() {
         return Err(Problem::new(Code::NotFound, machine.lacks_bmc()));
     }
-    // Controllers lock a user out after some wrong passwords, so a reader must not be able to cause them.
+    // BMCs lock a user out after some wrong passwords, so a reader must not be able to cause them.
     let power = app.cluster.read(|state| state.power_or_blank(machine.uuid));
     let is_refused = power.has_login_problem();
     match fresh
         && (!is_refused
             || access
-                .rights
+                .permissions
                 .may(Verb::Power, &AccessTarget::machine(&machine)))
     {
         true => {
@@ -79,7 +79,7 @@ async fn show(
     }
 }
 
-/// The power of a machine, as its controller says it now.
+/// The power of a machine, as its BMC says it now.
 async fn read_now(app: &App, machine: &Machine) -> Power {
     if app.cluster.read(muster_storage::State::is_paused) {
         return Power {
@@ -105,7 +105,7 @@ async fn order(
     body: Document<NewPowerOrder>,
 ) -> Result<Encoded<Power>, Problem> {
     let NewPowerOrder { action } = body.read()?;
-    let machine = machine(&app, caller.rights(), &key)?;
+    let machine = machine(&app, caller.permissions(), &key)?;
     let command = PowerCommand::Order {
         machine: machine.uuid,
         action,
@@ -122,7 +122,7 @@ pub(super) async fn place(
     machine: Machine,
     command: PowerCommand,
 ) -> Result<Encoded<Power>, Problem> {
-    super::redfish::check(app, caller.rights(), &command)?;
+    super::redfish::check(app, caller.permissions(), &command)?;
     let location = location(&["machines", &machine.name, "power"]);
     let object = (ObjectKind::Machine, machine.name);
     conditions
@@ -139,7 +139,7 @@ async fn update_firmware(
     body: Document<FirmwareUpdate>,
 ) -> Result<Encoded<Power>, Problem> {
     let change = BmcChange::Firmware(body.read()?);
-    let machine = machine(&app, caller.rights(), &key)?;
+    let machine = machine(&app, caller.permissions(), &key)?;
     let command = PowerCommand::Change {
         machine: machine.uuid,
         change,
@@ -154,9 +154,9 @@ async fn confirm_flash_ended(
     KeyInPath(key): KeyInPath,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
-    let (machine, object) = object(caller.rights(), &app, &key)?;
+    let (machine, object) = object(caller.permissions(), &app, &key)?;
     let command = Command::from(PowerCommand::ConfirmFlashEnded { machine });
-    permit::command(&app, caller.rights(), &command)?;
+    permit::command(&app, caller.permissions(), &command)?;
     let power = app.cluster.read(|state| state.power_or_blank(machine));
     if power.open_order().map(|order| order.action) == Some(PowerAction::Firmware) {
         let (_, name) = object;
@@ -175,7 +175,7 @@ async fn cancel(
     KeyInPath(key): KeyInPath,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
-    let (machine, object) = object(caller.rights(), &app, &key)?;
+    let (machine, object) = object(caller.permissions(), &app, &key)?;
     let command = PowerCommand::Cancel { machine };
     conditions
         .write(&app, caller, object, command.into())
@@ -183,7 +183,7 @@ async fn cancel(
     Ok(DONE)
 }
 
-/// Stores the controller even if it does not answer: it may not be cabled yet.
+/// Stores the BMC even if it does not answer: it may not be cabled yet.
 async fn set_bmc(
     State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
@@ -199,13 +199,13 @@ async fn set_bmc(
         certificate,
         accept_certificate,
     } = body.read()?;
-    let rights = caller.rights();
+    let permissions = caller.permissions();
     let address = muster_sheet::with_protocol(address.trim());
-    let known = machine(&app, rights, &key)?;
+    let known = machine(&app, permissions, &key)?;
     let forget = Command::from(PowerCommand::Forget {
         machine: known.uuid,
     });
-    permit::command(&app, rights, &forget)?;
+    permit::command(&app, permissions, &forget)?;
     let kept = known
         .bmc
         .as_ref()
@@ -223,7 +223,7 @@ async fn set_bmc(
     if let Some(wrong) = bmc.against().into_iter().next() {
         return Err(app
             .cluster
-            .read(|state| rejected::problem(rights, state, wrong)));
+            .read(|state| rejected::problem(permissions, state, wrong)));
     }
     let offered = async {
         if app.cluster.read(muster_storage::State::is_paused) {
@@ -249,7 +249,7 @@ async fn set_bmc(
         muster_input::parse(changes)?,
     )?);
     let settled = patch
-        .applied_to(&app, rights, ObjectKind::Machine, &known.name, force)
+        .applied_to(&app, permissions, ObjectKind::Machine, &known.name, force)
         .await?;
     let expect = settled.read.map(|revision| Command::Expect {
         kind: ObjectKind::Machine,
@@ -270,11 +270,11 @@ async fn set_bmc(
     let power = match caller.dry_run {
         Some(_) => Power::default(),
         None if app.cluster.is_witness() => stored(&app, known.uuid),
-        None => read_now(&app, &machine(&app, rights, &known.name)?).await,
+        None => read_now(&app, &machine(&app, permissions, &known.name)?).await,
     };
     let shared = app
         .cluster
-        .read(|state| state.foreign_controller(state.machine_with_uuid(known.uuid)?));
+        .read(|state| state.foreign_bmc(state.machine_with_uuid(known.uuid)?));
     let power = Power {
         problem: shared
             .filter(|_| caller.dry_run.is_none())
@@ -299,7 +299,7 @@ async fn resume(
 ) -> Result<StatusCode, Problem> {
     body.read()?;
     let command = Command::from(PowerCommand::Resume);
-    permit::command(&app, caller.rights(), &command)?;
+    permit::command(&app, caller.permissions(), &command)?;
     if app.cluster.read(muster_storage::State::is_paused) {
         write(&app, caller, None, command).await?;
     }

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_bmc::raid::{self, RaidController, VolumeAction, VolumeKind, VolumeStep};
 use muster_bmc_service::readings::hardware::REQUEST_WAIT;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{BmcChange, BmcProblem, Machine};
 use muster_types::power::{
@@ -29,14 +29,14 @@ pub fn bind(handlers: &mut Handlers) {
 /// The change that gives a machine its volumes, for a user who may request it.
 pub fn raid_change(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     machine: &Machine,
     may_erase: bool,
 ) -> Result<BmcChange, Problem> {
-    rights.require(Verb::Raid, &AccessTarget::machine(machine))?;
+    permissions.require(Verb::Raid, &AccessTarget::machine(machine))?;
     app.cluster.read(|state| {
         let change = state.raid_change(machine, may_erase).map(BmcChange::Raid);
-        change.map_err(|wrong| rejected::problem(rights, state, wrong))
+        change.map_err(|wrong| rejected::problem(permissions, state, wrong))
     })
 }
 
@@ -45,9 +45,9 @@ async fn show(
     access: Access,
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<Raid>, Problem> {
-    let machine = machine(&app, &access.rights, &key)?;
+    let machine = machine(&app, &access.permissions, &key)?;
     access
-        .rights
+        .permissions
         .require(Verb::Raid, &AccessTarget::machine(&machine))?;
     let conflict = |problem: BmcProblem| Problem::new(Code::Conflict, problem.detail);
     app.check_may_call_bmcs()?;
@@ -55,7 +55,7 @@ async fn show(
         .bmc_reader
         .open(&app.cluster, &machine, REQUEST_WAIT)
         .await;
-    let controllers = session
+    let raid_controllers = session
         .map_err(conflict)?
         .storage()
         .await
@@ -65,25 +65,32 @@ async fn show(
         let is_declared = state.wanted_volumes(&machine) != Ok(None);
         is_declared.then(|| state.raid_change(&machine, false))
     });
-    let planned =
-        change.map(|change| raid::plan(&controllers, &change.map_err(|wrong| wrong.to_string())?));
+    let planned = change.map(|change| {
+        raid::plan(
+            &raid_controllers,
+            &change.map_err(|wrong| wrong.to_string())?,
+        )
+    });
     let is_declared = planned.is_some();
     let (steps, problem) = match planned {
         Some(Ok(steps)) => (steps, None),
-        other => (raid::present(&controllers), other.and_then(Result::err)),
+        other => (
+            raid::present(&raid_controllers),
+            other.and_then(Result::err),
+        ),
     };
     Ok(Json(Raid {
         machine: machine.name,
         is_declared,
         problem,
         volumes: steps.into_iter().map(volume).collect(),
-        drives: controllers.iter().flat_map(drives).collect(),
+        drives: raid_controllers.iter().flat_map(drives).collect(),
     }))
 }
 
 fn volume(step: VolumeStep) -> RaidVolume {
     RaidVolume {
-        controller: step.controller,
+        raid_controller: step.raid_controller,
         name: step.name,
         level: step.kind.to_string(),
         drives: step.drives.into_iter().map(|drive| drive.id).collect(),
@@ -97,15 +104,15 @@ fn volume(step: VolumeStep) -> RaidVolume {
     }
 }
 
-fn drives(controller: &RaidController) -> impl Iterator<Item = RaidDrive> {
-    controller.drives.iter().map(|drive| {
-        let mut volumes = controller
+fn drives(raid_controller: &RaidController) -> impl Iterator<Item = RaidDrive> {
+    raid_controller.drives.iter().map(|drive| {
+        let mut volumes = raid_controller
             .volumes
             .iter()
             .filter(|volume| volume.kind != VolumeKind::PassThrough);
         RaidDrive {
-            controller: controller.id.clone(),
-            controller_model: controller.name.clone(),
+            raid_controller: raid_controller.id.clone(),
+            raid_controller_model: raid_controller.name.clone(),
             id: drive.id.clone(),
             serial: drive.serial.clone(),
             size_gb: drive.bytes / 1_000_000_000,
@@ -125,10 +132,10 @@ async fn apply(
     body: Document<RaidRequest>,
 ) -> Result<Encoded<Power>, Problem> {
     let RaidRequest { erase } = body.read()?;
-    let machine = machine(&app, caller.rights(), &key)?;
+    let machine = machine(&app, caller.permissions(), &key)?;
     let command = PowerCommand::Change {
         machine: machine.uuid,
-        change: raid_change(&app, caller.rights(), &machine, erase)?,
+        change: raid_change(&app, caller.permissions(), &machine, erase)?,
         batch: None,
     };
     place(&app, caller, conditions, machine, command).await

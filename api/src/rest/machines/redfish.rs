@@ -1,7 +1,7 @@
 //! Refuses a power action that needs Redfish if the BMC is used by IPMI, before anything is written.
 
 use muster_bmc::{NEEDS_REDFISH, protocol_in_use};
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::PowerCommand;
 use muster_storage::model::BmcProtocol;
 use muster_types::{Code, Problem};
@@ -9,7 +9,7 @@ use muster_types::{Code, Problem};
 use crate::App;
 use crate::rest::write::permit;
 
-pub fn check(app: &App, rights: &Rights, command: &PowerCommand) -> Result<(), Problem> {
+pub fn check(app: &App, permissions: &Permissions, command: &PowerCommand) -> Result<(), Problem> {
     let PowerCommand::Change { machine, .. } = command else {
         return Ok(());
     };
@@ -21,6 +21,6 @@ pub fn check(app: &App, rights: &Rights, command: &PowerCommand) -> Result<(), P
         return Ok(());
     }
     // Only a user who may request the action learns about the BMC.
-    permit::command(app, rights, &command.clone().into())?;
+    permit::command(app, permissions, &command.clone().into())?;
     Err(Problem::new(Code::Conflict, NEEDS_REDFISH))
 }

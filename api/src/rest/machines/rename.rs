@@ -5,7 +5,7 @@ use axum::extract::State;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::machine_references::{self, MachineReference};
 use muster_site::prepare;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::MachineRename;
 use muster_storage::model::{Machine, Object, ObjectKind, SetName};
 use muster_storage::{Command, Revision};
@@ -86,15 +86,15 @@ async fn try_rename(
         if_match,
         ..
     } = request;
-    let rights = caller.rights();
+    let permissions = caller.permissions();
     let (machine, read, mut warnings) = caller.read_written(app, |state| {
-        let machine = lookup::machine(rights, state, key)?;
+        let machine = lookup::machine(permissions, state, key)?;
         let record = state.object(ObjectKind::Machine, &machine.name);
         let read = record.map(|record| record.revision).unwrap_or_default();
         Ok::<_, Problem>((
             machine.clone(),
             read,
-            stale_references(rights, state, machine, request),
+            stale_references(permissions, state, machine, request),
         ))
     })?;
     let uuid = machine.uuid;
@@ -121,7 +121,7 @@ async fn try_rename(
         })];
         let of_object = app
             .cluster
-            .read(|state| prepare::warnings_for(rights, state, &renamed));
+            .read(|state| prepare::warnings_for(permissions, state, &renamed));
         warnings.extend(prepare::told(&of_object));
     }
     Ok(RenamedMachine {
@@ -133,7 +133,7 @@ async fn try_rename(
 
 /// A warning for each place that has the old name, as far as the user may read it.
 fn stale_references(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &muster_storage::State,
     machine: &Machine,
     request: RenameRequest<'_>,
@@ -148,7 +148,7 @@ fn stale_references(
         MachineReference::SiteFile(set, None) => Some(format!("a site file of set `{set}`")),
         MachineReference::NamedBy(kind, key) => {
             let target = AccessTarget::object(state, &state.object(kind, &key)?.object);
-            rights
+            permissions
                 .may(Verb::Read, &target)
                 .then(|| format!("{kind} `{key}`"))
         }

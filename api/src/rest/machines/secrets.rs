@@ -6,7 +6,7 @@ use muster_raft::{Keyring, Purpose};
 use muster_render::template::{may_open, readable_params};
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::visible::OF_PROFILE;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::{HIDDEN, Machine, ObjectKind};
 use muster_storage::state::{Kept, Owner, ParamValue};
@@ -39,11 +39,13 @@ async fn of_machine(
     KeyInPath(key): KeyInPath,
     Params(SecretQuery { param }): Params<SecretQuery>,
 ) -> Result<Encoded<Page<Secret>>, Problem> {
-    let rights = &access.rights;
+    let permissions = &access.permissions;
     recorded(&app, &access, |state, keyring| {
-        let machine = lookup::machine(rights, state, &key)?;
-        let wanted = wanted(rights, state, machine, param.as_deref())?;
-        let (items, names) = opened(keyring, &wanted, |from| may_open(rights, machine, from))?;
+        let machine = lookup::machine(permissions, state, &key)?;
+        let wanted = wanted(permissions, state, machine, param.as_deref())?;
+        let (items, names) = opened(keyring, &wanted, |from| {
+            may_open(permissions, machine, from)
+        })?;
         Ok((items, reading(&access, machine, "params", &names)))
     })
     .await
@@ -56,7 +58,7 @@ async fn of_profile(
     Params(SecretQuery { param }): Params<SecretQuery>,
 ) -> Result<Encoded<Page<Secret>>, Problem> {
     recorded(&app, &access, |state, keyring| {
-        let wanted = wanted_of_profile(&access.rights, state, &key, param.as_deref())?;
+        let wanted = wanted_of_profile(&access.permissions, state, &key, param.as_deref())?;
         let (items, names) = opened(keyring, &wanted, |_| true)?;
         let act = act_of(&access, &format!("{OF_PROFILE}{key}"), "params", &names);
         Ok((items, act))
@@ -84,13 +86,13 @@ async fn recorded(
 
 /// The secret params that were asked for.
 fn wanted<'a>(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &'a muster_storage::State,
     machine: &'a Machine,
     param: Option<&str>,
 ) -> Result<Vec<(&'a str, ParamValue<'a>)>, Problem> {
-    rights.require(Verb::Secrets, &AccessTarget::machine(machine))?;
-    let mut all = readable_params(rights, state, machine);
+    permissions.require(Verb::Secrets, &AccessTarget::machine(machine))?;
+    let mut all = readable_params(permissions, state, machine);
     all.retain(|_, found| found.value.plain().is_none());
     let Some(param) = param else {
         return Ok(all.into_iter().collect());
@@ -102,8 +104,8 @@ fn wanted<'a>(
         );
         return Err(Problem::new(Code::NotFound, detail));
     };
-    if !may_open(rights, machine, found.from) {
-        rights.require(
+    if !may_open(permissions, machine, found.from) {
+        permissions.require(
             Verb::Secrets,
             &AccessTarget::named(found.from.kind, found.from.key),
         )?;
@@ -113,14 +115,14 @@ fn wanted<'a>(
 
 /// The same for a profile.
 fn wanted_of_profile<'a>(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &'a muster_storage::State,
     key: &'a str,
     param: Option<&str>,
 ) -> Result<Vec<(&'a str, ParamValue<'a>)>, Problem> {
     let kind = ObjectKind::Profile;
-    lookup::there(rights, state, kind, key)?;
-    rights.require(Verb::Secrets, &AccessTarget::named(kind, key))?;
+    lookup::there(permissions, state, kind, key)?;
+    permissions.require(Verb::Secrets, &AccessTarget::named(kind, key))?;
     let from = Owner { kind, key };
     let mut wanted = Vec::new();
     for (name, sealed) in state.profile(key).into_iter().flat_map(|it| &it.sealed) {

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_site::query::Condition;
 use muster_site::{view, visible};
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::Machine;
 use muster_types::Problem;
 use muster_types::fields::{MAINTENANCE, STATUS};
@@ -32,7 +32,7 @@ async fn skipped(
         let in_maintenance = state
             .all::<Machine>()
             .filter(|machine| skips && state.maintenance(machine.uuid).is_some());
-        let told = in_maintenance.filter(|machine| may_know(&access.rights, machine));
+        let told = in_maintenance.filter(|machine| may_know(&access.permissions, machine));
         Page::whole(
             told.map(|machine| view::spared(state, machine.uuid, IN_MAINTENANCE))
                 .collect(),
@@ -42,9 +42,9 @@ async fn skipped(
 }
 
 /// Whoever may boot a machine or run jobs on it must skip it, even without the permission to read its status.
-fn may_know(rights: &Rights, machine: &Machine) -> bool {
+fn may_know(permissions: &Permissions, machine: &Machine) -> bool {
     let target = AccessTarget::machine(machine);
-    let may_act =
-        rights.may(Verb::Write, &target.field("bootenv")) || rights.may(Verb::Run, &target);
-    rights.sees(&target) && (may_act || visible::field(rights, &target, STATUS))
+    let may_act = permissions.may(Verb::Write, &target.field("bootenv"))
+        || permissions.may(Verb::Run, &target);
+    permissions.sees(&target) && (may_act || visible::field(permissions, &target, STATUS))
 }

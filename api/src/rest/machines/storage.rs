@@ -26,17 +26,17 @@ async fn storage(
     access: Access,
     KeyInPath(key): KeyInPath,
 ) -> Result<Json<MachineStorage>, Problem> {
-    let (rights, keyring) = (&access.rights, app.cluster.keyring().or_problem()?);
+    let (permissions, keyring) = (&access.permissions, app.cluster.keyring().or_problem()?);
     app.cluster.read(|state| {
-        let machine = lookup::machine(rights, state, &key)?;
-        rights.require(Verb::Read, &AccessTarget::machine(machine).field(fields::HARDWARE))?;
+        let machine = lookup::machine(permissions, state, &key)?;
+        permissions.require(Verb::Read, &AccessTarget::machine(machine).field(fields::HARDWARE))?;
         // The install may have params that the machine lacks now, and these need the permission too.
         let install = view::planned_install(state, machine);
         let (machine, params) = match &install {
             Some(install) => (&*install.machine, install.params()),
             None => (machine, state.params(Some(machine))),
         };
-        if !template::reads_storage_plan(rights, state, machine) {
+        if !template::reads_storage_plan(permissions, state, machine) {
             return Err(Problem::new(
                 Code::Forbidden,
                 "you may not read all params that choose this machine's disks; ask for `read` on them and on its profiles",

@@ -19,7 +19,7 @@ async fn list(
     State(app): State<SharedApp>,
     access: Access,
 ) -> Result<Json<Page<UnknownMachine>>, Problem> {
-    super::discovered::require_reader(&access.rights)?;
+    super::discovered::require_reader(&access.permissions)?;
     let sightings = unknown_machines::gather(&app.cluster).await;
     // The search for typos takes many lookups, so writes go on between the items.
     let items = sightings

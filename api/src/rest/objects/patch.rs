@@ -6,7 +6,7 @@ use json_patch::{PatchErrorKind, PatchOperation};
 use muster_input::Draft;
 use muster_input::read::{Content, DEPTH_MAX};
 use muster_site::{prepare, visible};
-use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::command::PutMode;
 use muster_storage::model::ObjectKind;
 use muster_types::headers::JSON_PATCH;
@@ -49,8 +49,8 @@ pub async fn patch(
     headers: HeaderMap,
     Document { node: body, .. }: Document<PatchBody>,
 ) -> Result<Encoded<Item>, Problem> {
-    let rights = caller.rights();
-    let key = name(rights, &app, kind, &key);
+    let permissions = caller.permissions();
+    let key = name(permissions, &app, kind, &key);
     let patch = match body.content {
         // The cluster answers with the first outcome, whatever is proposed.
         _ if caller.repeats(&app) => Patch::Operations(Vec::new()),
@@ -65,10 +65,12 @@ pub async fn patch(
         }
         _ => Patch::Merge(Draft::changes(Some(kind), body)?),
     };
-    let prepare = || patch.applied_to(&app, rights, kind, &key, force);
+    let prepare = || patch.applied_to(&app, permissions, kind, &key, force);
     let (meant, mode) = (conditions.revision, PutMode::Replace);
     let (written, report) = put_over(&app, &caller, meant, mode, force, prepare).await?;
-    written.show(rights, &app, StatusCode::OK, report).await
+    written
+        .show(permissions, &app, StatusCode::OK, report)
+        .await
 }
 
 impl Patch {
@@ -76,18 +78,19 @@ impl Patch {
     pub async fn applied_to(
         &self,
         app: &App,
-        rights: &Rights,
+        permissions: &Permissions,
         kind: ObjectKind,
         key: &str,
         force: Force,
     ) -> Result<Settled, Problem> {
         let (mut fields, revision) = app.cluster.read(|state| {
-            let record = there(rights, state, kind, key)?;
-            let mut fields = Value::Object(unreadable::left_out(rights, state, &record.object));
+            let record = there(permissions, state, kind, key)?;
+            let mut fields =
+                Value::Object(unreadable::left_out(permissions, state, &record.object));
             if matches!(self, Self::Operations(_)) {
                 let target = AccessTarget::object(state, &record.object);
                 add_empty(kind, &mut fields, |name| {
-                    visible::field(rights, &target, name)
+                    visible::field(permissions, &target, name)
                 });
             }
             Ok::<_, Problem>((fields, record.revision))
@@ -95,7 +98,7 @@ impl Patch {
         let mode = PutMode::Replace;
         let draft = match self {
             Self::Merge(changes) => {
-                let changes = admitted(app, rights, key, changes.clone(), mode).await?;
+                let changes = admitted(app, permissions, key, changes.clone(), mode).await?;
                 json_patch::merge(&mut fields, &changes.fields.into());
                 let mut draft = Draft::of_fields(kind, muster_input::parse(fields)?)?;
                 draft.read_at = changes.read_at;
@@ -105,15 +108,15 @@ impl Patch {
                 fields["revision"] = revision.0.into();
                 operate(&mut fields, operations)?;
                 let mut draft =
-                    admitted(app, rights, key, Draft::new(Some(kind), fields)?, mode).await?;
+                    admitted(app, permissions, key, Draft::new(Some(kind), fields)?, mode).await?;
                 draft.read_at = draft.read_at.filter(|read_at| *read_at != revision);
                 draft
             }
         };
-        let mut settled = settle(app, rights, draft.with_key(key)?, mode, force)?;
+        let mut settled = settle(app, permissions, draft.with_key(key)?, mode, force)?;
         settled.object = app
             .cluster
-            .read(|state| state.merged(&settled.object, rights.user()));
+            .read(|state| state.merged(&settled.object, permissions.user()));
         check_file(app, &settled.object)?;
         settled.read = Some(revision);
         Ok(settled)

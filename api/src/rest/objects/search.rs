@@ -3,7 +3,7 @@
 use axum::extract::State;
 use axum::http::header;
 use muster_site::query::{Condition, Field, Item, ItemReader, Order, Rank, Scan};
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_types::Problem;
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::objects::{self as api, ListQuery, SearchQuery};
@@ -71,14 +71,21 @@ async fn page(
     let revision = app.cluster.read(muster_storage::State::revision);
     let condition =
         Condition::selector(resource, asked.r#where.as_deref(), asked.label.as_deref())?;
-    let (found, count) =
-        first(&access.rights, &app, resource, condition, &asked, limit + 1).await?;
+    let (found, count) = first(
+        &access.permissions,
+        &app,
+        resource,
+        condition,
+        &asked,
+        limit + 1,
+    )
+    .await?;
     if found.is_empty() && asked.after.is_none() {
-        check_meant(&access.rights, &app, resource, &asked).await?;
+        check_meant(&access.permissions, &app, resource, &asked).await?;
     }
 
     let mut reader = ItemReader::new(
-        &access.rights,
+        &access.permissions,
         &app.cluster,
         resource,
         fields.iter().flatten(),
@@ -116,7 +123,7 @@ async fn page(
 
 /// Refuses a condition that matches nothing only because its pattern is written as for another tool.
 async fn check_meant(
-    rights: &Rights,
+    permissions: &Permissions,
     app: &App,
     resource: Resource,
     asked: &SearchQuery,
@@ -126,7 +133,7 @@ async fn check_meant(
         return Ok(());
     };
     let mut scan = Scan::new(
-        rights,
+        permissions,
         &app.cluster,
         resource,
         meant,
@@ -156,7 +163,7 @@ fn fields(resource: Resource, names: &str) -> Result<Vec<Field>, String> {
 
 /// The first matches after the cursor. If a count was asked for, also how many there are after the cursor.
 async fn first(
-    rights: &Rights,
+    permissions: &Permissions,
     app: &App,
     resource: Resource,
     condition: Condition,
@@ -180,7 +187,7 @@ async fn first(
         }
         key => (key.clone(), None),
     };
-    let mut scan = Scan::new(rights, &app.cluster, resource, condition, order, after);
+    let mut scan = Scan::new(permissions, &app.cluster, resource, condition, order, after);
     let (mut found, mut count) = (Vec::new(), 0);
     // Nothing behind this rank can be on the page.
     let mut worst = None;

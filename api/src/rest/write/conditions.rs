@@ -16,7 +16,7 @@ use axum::response::{IntoResponse as _, Response};
 use muster_site::prepare::Digests;
 use muster_site::view::Checks;
 use muster_site::{view, visible};
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Machine, Object, ObjectKind};
 use muster_storage::{Command, Effect, ProposalOutcome, Revision, State};
@@ -94,7 +94,7 @@ impl Now {
     async fn of(parts: &mut Parts, app: &App) -> Option<Self> {
         let keys = RawPathParams::from_request_parts(parts, &()).await.ok()?;
         let key = keys.iter().next()?.1;
-        let rights = &parts.extensions.get::<Access>()?.rights;
+        let permissions = &parts.extensions.get::<Access>()?.permissions;
         let record = |revision| Self {
             revision,
             said: None,
@@ -104,9 +104,9 @@ impl Now {
             Resource::Objects(kind) => {
                 let checks = Checks::of(&app.cluster, kind);
                 app.cluster.read(|state| {
-                    let found = find(rights, state, kind, key)?;
+                    let found = find(permissions, state, kind, key)?;
                     let said = view::object(state, &checks, found);
-                    let said = digest(&visible::object(rights, state, &found.object, said)?);
+                    let said = digest(&visible::object(permissions, state, &found.object, said)?);
                     Some(Self {
                         revision: found.revision,
                         said: Some(said),
@@ -117,7 +117,7 @@ impl Now {
             Resource::Leases | Resource::Nodes => match key.parse::<Ipv4Addr>() {
                 Ok(address) => app.cluster.read(|state| {
                     let lease = state.lease(address)?;
-                    rights
+                    permissions
                         .sees(&AccessTarget::lease(state, &lease.object))
                         .then(|| record(lease.revision))
                 }),
@@ -343,7 +343,7 @@ fn tags(headers: &HeaderMap, name: header::HeaderName) -> Result<Option<Vec<Stri
 /// contents, can always be written.
 pub fn unchanged_since(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     digests: &Digests,
     read_at: Option<Revision>,
     object: &Object,
@@ -353,7 +353,7 @@ pub fn unchanged_since(
     let Some((read_at, record)) = read_at.and_then(|read_at| Some((read_at, record()?))) else {
         return Ok(None);
     };
-    if record.revision == read_at || is_same(app, rights, digests, &record.object, object) {
+    if record.revision == read_at || is_same(app, permissions, digests, &record.object, object) {
         return Ok(Some(record.revision));
     }
     let detail = format!(
@@ -369,15 +369,15 @@ pub fn unchanged_since(
 /// Whether an object that was sent is like the stored one. Secrets are compared only for who may read them.
 pub fn is_same(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     digests: &Digests,
     stored: &Object,
     sent: &Object,
 ) -> bool {
     let (sent, reads_secrets) = app.cluster.read(|state| {
         (
-            state.completed(sent, rights.user()),
-            rights.may(Verb::Secrets, &AccessTarget::object(state, stored)),
+            state.completed(sent, permissions.user()),
+            permissions.may(Verb::Secrets, &AccessTarget::object(state, stored)),
         )
     });
     *stored == sent || reads_secrets && digests.are_same(stored, &sent)

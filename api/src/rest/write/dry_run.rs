@@ -12,7 +12,7 @@ use muster_input::merge::changed_fields;
 use muster_input::{PASSWORD, PASSWORD_HASH};
 use muster_site::prepare::{Digests, Warning};
 use muster_site::{prepare, view, visible};
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::event::{ChangeAction, Subject};
 use muster_storage::model::{Install, Object, Token};
 use muster_storage::state::DryRunState;
@@ -72,14 +72,14 @@ pub async fn report(
         let written = changes().filter_map(|change| stored(copy.state(), &change.subject));
         let mut written = Vec::from_iter(written);
         written.dedup();
-        prepare::warnings_for(&access.rights, copy.state(), written)
+        prepare::warnings_for(&access.permissions, copy.state(), written)
     });
     let of_objects = prepare::told(&warnings.collect::<Vec<_>>());
     let hurts = [use_warnings.take(), progress.hurts.clone()].concat();
     let mut warnings = hurts.clone();
     warnings.extend(of_objects);
     warnings.extend_from_slice(&progress.warnings);
-    let mut items = progress.differences(&app, &access.rights, changes());
+    let mut items = progress.differences(&app, &access.permissions, changes());
     items.extend(progress.unrecorded.clone());
     let installed = changes().filter_map(|change| match &change.subject {
         Subject::Install(install) if change.action == ChangeAction::Created => {
@@ -167,13 +167,13 @@ impl DryRun {
     pub fn differences(
         &self,
         app: &App,
-        rights: &Rights,
+        permissions: &Permissions,
         outcome: &ProposalOutcome,
     ) -> Vec<Difference> {
         let progress = self.0.lock();
         progress.differences(
             app,
-            rights,
+            permissions,
             progress
                 .changes
                 .get(&outcome.revision)
@@ -183,7 +183,11 @@ impl DryRun {
     }
 
     /// The warnings that these objects would have after the writes, and the objects as they would be shown.
-    pub fn result(&self, rights: &Rights, objects: &[Object]) -> (Vec<Warning>, Vec<Value>) {
+    pub fn result(
+        &self,
+        permissions: &Permissions,
+        objects: &[Object],
+    ) -> (Vec<Warning>, Vec<Value>) {
         let progress = self.0.lock();
         let Some(state) = progress.copy.as_ref().map(DryRunState::state) else {
             return Default::default();
@@ -192,10 +196,10 @@ impl DryRun {
             let mut fields = view::public_fields(state, object);
             // The cluster chooses it only when it writes the machine.
             fields.retain(|name, value| name != "uuid" || *value != json!(uuid::Uuid::nil()));
-            visible::object(rights, state, object, fields.into()).unwrap_or_default()
+            visible::object(permissions, state, object, fields.into()).unwrap_or_default()
         });
         (
-            prepare::warnings_for(rights, state, objects),
+            prepare::warnings_for(permissions, state, objects),
             shown.collect(),
         )
     }
@@ -213,14 +217,14 @@ impl DryRunProgress {
     fn differences<'a>(
         &self,
         app: &App,
-        rights: &Rights,
+        permissions: &Permissions,
         changes: impl Iterator<Item = &'a Arc<StateChange>>,
     ) -> Vec<Difference> {
         let digests = Digests::new(&app.cluster);
         let of = |change: &Arc<StateChange>| {
             let copy = self.copy.as_ref()?.state();
             app.cluster
-                .read(|state| difference(rights, state, copy, &digests, change))
+                .read(|state| difference(permissions, state, copy, &digests, change))
         };
         // One write can change the power of a machine several times.
         let mut listed = BTreeSet::new();
@@ -267,7 +271,7 @@ fn unrecorded(command: &Command) -> Option<Difference> {
 
 /// The subject of a change in the real state and in the copy.
 fn difference(
-    rights: &Rights,
+    permissions: &Permissions,
     real: &State,
     copy: &State,
     digests: &Digests,
@@ -275,8 +279,8 @@ fn difference(
 ) -> Option<Difference> {
     let subject = &change.subject;
     let renamed = before_rename(real, change);
-    let before = shown(rights, real, renamed.as_ref().unwrap_or(subject));
-    let after = shown(rights, copy, subject);
+    let before = shown(permissions, real, renamed.as_ref().unwrap_or(subject));
+    let after = shown(permissions, copy, subject);
     let fields = match (
         stored(real, subject).zip(stored(copy, subject)),
         &before,
@@ -348,7 +352,7 @@ fn stored<'a>(state: &'a State, subject: &Subject) -> Option<&'a Object> {
     }
 }
 
-fn shown(rights: &Rights, state: &State, subject: &Subject) -> Option<Value> {
+fn shown(permissions: &Permissions, state: &State, subject: &Subject) -> Option<Value> {
     let shown = match subject {
         Subject::Lease(it) => to_json(&view::lease(state, state.lease(it.address)?)),
         Subject::Install(it) => to_json(&view::install(state, state.install(it.machine)?)),
@@ -361,15 +365,15 @@ fn shown(rights: &Rights, state: &State, subject: &Subject) -> Option<Value> {
             json!({"id": it.job, "name": it.name, "phase": status.phase, "why": status.why})
         }
         Subject::Discovered(mac) => json!({"mac": mac, "ignored": state.discovered(*mac)?.ignored}),
-        _ => return readable(rights, state, stored(state, subject)?),
+        _ => return readable(permissions, state, stored(state, subject)?),
     };
-    visible::subject(rights, state, subject, shown)
+    visible::subject(permissions, state, subject, shown)
 }
 
 /// One version of an object, as a dry run shows it.
-pub fn readable(rights: &Rights, state: &State, object: &Object) -> Option<Value> {
+pub fn readable(permissions: &Permissions, state: &State, object: &Object) -> Option<Value> {
     visible::object(
-        rights,
+        permissions,
         state,
         object,
         view::public_fields(state, object).into(),

@@ -9,7 +9,7 @@ use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
 use muster_site::visible;
-use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::command::{ClaimCommand, PowerCommand};
 use muster_storage::model::{BmcChange, ObjectKind, PoolPhase, Pooled, PowerAction};
 use muster_storage::state::Risk;
@@ -54,7 +54,12 @@ pub struct Assessment {
 }
 
 impl Assessment {
-    pub fn of(caller: &Caller, rights: &Rights, state: &State, command: &Command) -> Self {
+    pub fn of(
+        caller: &Caller,
+        permissions: &Permissions,
+        state: &State,
+        command: &Command,
+    ) -> Self {
         let mut risks = state.risks(command, &caller.access.actor);
         // An install with power includes a `netboot`, which needs no second warning.
         let warned = BTreeSet::from_iter(risks.iter().map(|risk| risk.machine));
@@ -67,7 +72,7 @@ impl Assessment {
             doubtful_releases,
             unerasable_offers,
         ]
-        .map(|find| find(rights, state, command))
+        .map(|find| find(permissions, state, command))
         .concat();
         if risks.is_empty() {
             return Self {
@@ -86,7 +91,7 @@ impl Assessment {
         let protected = Vec::from_iter(risks.iter().filter(|risk| is_on && risk.is_protected));
         let (overridden, refused): (Vec<&Risk>, Vec<&Risk>) =
             protected.iter().copied().partition(is_named);
-        let describe = |risk: &Risk| describe(rights, state, risk);
+        let describe = |risk: &Risk| describe(permissions, state, risk);
         Self {
             warnings: risks.iter().map(describe).chain(others).collect(),
             overridden: overridden.iter().map(|risk| risk.machine).collect(),
@@ -96,11 +101,11 @@ impl Assessment {
     }
 }
 
-fn taken_macs(rights: &Rights, state: &State, command: &Command) -> Vec<String> {
+fn taken_macs(permissions: &Permissions, state: &State, command: &Command) -> Vec<String> {
     let mut takeovers = state.mac_takeovers(command);
     takeovers.retain(|takeover| {
         visible::field(
-            rights,
+            permissions,
             &AccessTarget::machine(takeover.former),
             fields::DISK,
         )
@@ -108,7 +113,7 @@ fn taken_macs(rights: &Rights, state: &State, command: &Command) -> Vec<String> 
     takeovers.iter().map(ToString::to_string).collect()
 }
 
-fn unerasable_offers(rights: &Rights, state: &State, command: &Command) -> Vec<String> {
+fn unerasable_offers(permissions: &Permissions, state: &State, command: &Command) -> Vec<String> {
     let Command::Claim(command) = command else {
         return Vec::new();
     };
@@ -117,7 +122,7 @@ fn unerasable_offers(rights: &Rights, state: &State, command: &Command) -> Vec<S
     };
     let warning = |uuid: &Uuid| {
         let machine = state.machine_with_uuid(*uuid).filter(|machine| {
-            visible::field(rights, &AccessTarget::machine(machine), fields::DISKS)
+            visible::field(permissions, &AccessTarget::machine(machine), fields::DISKS)
         })?;
         let why = state.spared_by_pool(state.get(pool)?, machine, &state.lifecycle(*uuid))?;
         Some(format!("claims may be refused, because {why}"))
@@ -126,7 +131,11 @@ fn unerasable_offers(rights: &Rights, state: &State, command: &Command) -> Vec<S
 }
 
 /// The machines that a command releases, as far as the user may see them.
-fn released_by<'a>(rights: &Rights, state: &'a State, command: &Command) -> Vec<&'a Pooled> {
+fn released_by<'a>(
+    permissions: &Permissions,
+    state: &'a State,
+    command: &Command,
+) -> Vec<&'a Pooled> {
     let Command::Claim(command) = command else {
         return Vec::new();
     };
@@ -139,21 +148,21 @@ fn released_by<'a>(rights: &Rights, state: &'a State, command: &Command) -> Vec<
         return Vec::new();
     };
     let mut meant = state.meant_by_release(machines, holder.as_deref(), *claim);
-    meant.retain(|pooled| visible::pooled(rights, state, pooled));
+    meant.retain(|pooled| visible::pooled(permissions, state, pooled));
     meant
 }
 
 /// A warning for each of the site's own installers that a release has to trust.
-fn doubtful_releases(rights: &Rights, state: &State, command: &Command) -> Vec<String> {
-    let released = released_by(rights, state, command).into_iter();
+fn doubtful_releases(permissions: &Permissions, state: &State, command: &Command) -> Vec<String> {
+    let released = released_by(permissions, state, command).into_iter();
     let machines = released.filter_map(|pooled| state.machine_with_uuid(pooled.machine));
     let doubts = machines.filter_map(|machine| state.why_release_is_doubtful(machine));
     BTreeSet::from_iter(doubts).into_iter().collect()
 }
 
 /// A machine that was installed from virtual media may have no network on which it could boot the rescue OS.
-fn releases_by_pxe(rights: &Rights, state: &State, command: &Command) -> Vec<String> {
-    let mut meant = released_by(rights, state, command);
+fn releases_by_pxe(permissions: &Permissions, state: &State, command: &Command) -> Vec<String> {
+    let mut meant = released_by(permissions, state, command);
     meant.retain(|pooled| {
         matches!(pooled.phase, PoolPhase::Held | PoolPhase::Failed)
             && state
@@ -211,18 +220,18 @@ fn power_cuts(caller: &Caller, state: &State, command: &Command) -> Vec<Risk> {
 }
 
 /// A warning for each claim of the users that a command deletes.
-fn orphaned_claims(rights: &Rights, state: &State, command: &Command) -> Vec<String> {
+fn orphaned_claims(permissions: &Permissions, state: &State, command: &Command) -> Vec<String> {
     match command {
         Command::Many(parts) => parts
             .iter()
-            .flat_map(|part| orphaned_claims(rights, state, part))
+            .flat_map(|part| orphaned_claims(permissions, state, part))
             .collect(),
         Command::Delete {
             kind: ObjectKind::User,
             key,
         } => {
             let warnings = state.held_by_user(key).map(|pooled| match &pooled.holder {
-                Some(holder) if visible::pooled(rights, state, pooled) => format!(
+                Some(holder) if visible::pooled(permissions, state, pooled) => format!(
                     "user `{key}` has the claim `{holder}` on pool `{}`, whose machines stay claimed; to erase and free them, run `muster machines release --holder {holder}`",
                     pooled.pool
                 ),
@@ -234,10 +243,10 @@ fn orphaned_claims(rights: &Rights, state: &State, command: &Command) -> Vec<Str
     }
 }
 
-fn describe(rights: &Rights, state: &State, risk: &Risk) -> String {
+fn describe(permissions: &Permissions, state: &State, risk: &Risk) -> String {
     let machine = state.machine_with_uuid(risk.machine);
     match machine.is_some_and(|machine| {
-        visible::field(rights, &AccessTarget::machine(machine), fields::IN_USE)
+        visible::field(permissions, &AccessTarget::machine(machine), fields::IN_USE)
     }) {
         true => risk.to_string(),
         false => format!(

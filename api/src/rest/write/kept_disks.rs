@@ -9,7 +9,7 @@ mod scope;
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_site::visible;
-use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::model::{Machine, ObjectKind};
 use muster_storage::{Command, State, listing};
 use muster_types::fields;
@@ -68,20 +68,25 @@ impl KeptDiskCheck {
     }
 
     /// The warnings after the command was applied.
-    pub async fn warnings(&self, app: &App, caller: &Caller, rights: &Rights) -> Vec<String> {
+    pub async fn warnings(
+        &self,
+        app: &App,
+        caller: &Caller,
+        permissions: &Permissions,
+    ) -> Vec<String> {
         let mut machines = BTreeSet::from_iter(self.plans.keys().copied());
         if self.scope.may_request_installs() {
             machines.extend(caller.read_written(app, |state| self.scope.requested_machines(state)));
         }
-        let of_holder = self.rights_after_claim(app, caller);
-        let rights = of_holder.as_ref().unwrap_or(rights);
+        let of_holder = self.permissions_after_claim(app, caller);
+        let permissions = of_holder.as_ref().unwrap_or(permissions);
         let (machines, unplanned) = (Vec::from_iter(machines), KeptDiskPlans::default());
         // None stands for a machine whose disks the user may not read.
         let texts = read_machines(app, caller, &machines, |state, machine| {
             let before = self.plans.get(&machine.uuid).unwrap_or(&unplanned);
             let warning = before.new_loss(state, machine)?;
             let is_readable =
-                visible::field(rights, &AccessTarget::machine(machine), fields::DISKS);
+                visible::field(permissions, &AccessTarget::machine(machine), fields::DISKS);
             Some(is_readable.then(|| format!("machine `{}`: {warning}", machine.name)))
         });
         let texts = texts.await;
@@ -97,9 +102,9 @@ impl KeptDiskCheck {
     }
 
     /// A claim lets its holder read the machines that it has got.
-    fn rights_after_claim(&self, app: &App, caller: &Caller) -> Option<Rights> {
+    fn permissions_after_claim(&self, app: &App, caller: &Caller) -> Option<Permissions> {
         let now = self.scope.has_claim().then(|| app.cluster.now())?;
-        caller.read_written(app, |state| caller.access.rights_now(state, now).ok())
+        caller.read_written(app, |state| caller.access.permissions_now(state, now).ok())
     }
 }
 
@@ -114,7 +119,7 @@ pub async fn present_warnings(
         scope.add_object(kind, key);
     }
     let check = KeptDiskCheck::of(app, caller, scope, true).await;
-    check.warnings(app, caller, caller.rights()).await
+    check.warnings(app, caller, caller.permissions()).await
 }
 
 /// What `read` finds for these machines. Writes get their turns meanwhile.

@@ -1,7 +1,7 @@
 //! Turns the password of a user that is written into its hash.
 
 use muster_input::{Draft, PASSWORD, PASSWORD_HASH};
-use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::model::{ObjectKind, Settings};
 use muster_storage::{Command, State};
 use muster_types::Problem;
@@ -13,7 +13,7 @@ use crate::{App, auth};
 /// so that writing it again is not a change.
 pub async fn hashed(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     key: &str,
     mut draft: Draft,
 ) -> Result<Draft, Problem> {
@@ -23,7 +23,7 @@ pub async fn hashed(
     {
         if let Some(known) = app
             .cluster
-            .read(|state| comparable_hash(state, rights, key))
+            .read(|state| comparable_hash(state, permissions, key))
             && auth::is_password(password, &known).await?
         {
             draft.fields.remove(PASSWORD);
@@ -40,10 +40,10 @@ pub async fn hashed(
 }
 
 /// The answer "unchanged" tells that a guess is right. So it is only for somebody who can act as that user anyway.
-fn comparable_hash(state: &State, rights: &Rights, name: &str) -> Option<String> {
+fn comparable_hash(state: &State, permissions: &Permissions, name: &str) -> Option<String> {
     let user = state.user(name).filter(|it| it.has_password())?;
-    let administers = rights.may(Verb::Admin, &AccessTarget::named(Scope::USERS, name))
-        && rights
+    let administers = permissions.may(Verb::Admin, &AccessTarget::named(Scope::USERS, name))
+        && permissions
             .check(
                 state,
                 &Command::RevokeTokens {

@@ -2,7 +2,7 @@
 //!
 //! The cluster gives everybody the same reason, as text. In it, a name stands in backticks after the word for its kind.
 
-use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::{Rejection, State};
 use muster_types::fields::LOCKED;
 use muster_types::{Code, Problem};
@@ -10,18 +10,18 @@ use muster_types::{Code, Problem};
 use super::permit::missing;
 
 /// The answer to a write that the cluster has rejected.
-pub fn problem(rights: &Rights, state: &State, mut rejection: Rejection) -> Problem {
+pub fn problem(permissions: &Permissions, state: &State, mut rejection: Rejection) -> Problem {
     match &mut rejection {
-        Rejection::NotFound { kind, key } => return missing(rights, state, kind, key),
+        Rejection::NotFound { kind, key } => return missing(permissions, state, kind, key),
         Rejection::Conflict(text) | Rejection::InUse { by: text, .. } => {
-            *text = without_hidden(rights, state, text)
+            *text = without_hidden(permissions, state, text)
         }
         // Roles are named as they were sent.
         Rejection::Invalid { field, problem } if !field.contains("roles") => {
-            *problem = without_hidden(rights, state, problem)
+            *problem = without_hidden(permissions, state, problem)
         }
         Rejection::Locked { machine, reason }
-            if !rights.may(
+            if !permissions.may(
                 Verb::Read,
                 &target(state, Scope::MACHINES, machine).field(LOCKED),
             ) =>
@@ -34,15 +34,16 @@ pub fn problem(rights: &Rights, state: &State, mut rejection: Rejection) -> Prob
 }
 
 /// Replaces the names of hidden things, also in the commands that the text recommends.
-pub fn without_hidden(rights: &Rights, state: &State, text: &str) -> String {
+pub fn without_hidden(permissions: &Permissions, state: &State, text: &str) -> String {
     let (mut told, mut hidden, mut rest) = (String::new(), Vec::new(), text);
     while let Some((before, after)) = rest.split_once('`')
         && let Some((quoted, after)) = after.split_once('`')
     {
         let word = before.split_whitespace().next_back().unwrap_or_default();
-        let is_own_name = (word, quoted) == ("user", rights.user());
+        let is_own_name = (word, quoted) == ("user", permissions.user());
         if !is_own_name
-            && Scope::named(word).is_some_and(|scope| !rights.sees(&target(state, scope, quoted)))
+            && Scope::named(word)
+                .is_some_and(|scope| !permissions.sees(&target(state, scope, quoted)))
         {
             let start = before.trim_end().strip_suffix(word).unwrap_or_default();
             told += &format!("{start}some {word} that you may not read");

@@ -1,4 +1,4 @@
-//! Prepares objects for a write: asks for the rights, checks them as far as a node can, and encrypts their secrets.
+//! Prepares objects for a write: asks for the permissions, checks them as far as a node can, and encrypts their secrets.
 
 use muster_bmc_service::drivers;
 use muster_input::Draft;
@@ -6,7 +6,7 @@ use muster_journal::webhooks;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare::{self, Digests};
 use muster_site::{certificates, param_schemas};
-use muster_storage::access::{AccessTarget, Denied, Rights, Verb};
+use muster_storage::access::{AccessTarget, Denied, Permissions, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind};
 use muster_storage::{Command, Revision, State};
@@ -37,39 +37,45 @@ impl Settled {
 /// The first step for all that is sent: refuses what may not be written, and only then hashes a password.
 pub async fn admitted(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     key: &str,
     mut draft: Draft,
     mode: PutMode,
 ) -> Result<Draft, Problem> {
     draft.keep_spellings(|name| app.cluster.read(|state| state.param(name)?.schema.clone()));
-    permit::draft(app, rights, key, &draft, mode)?;
-    hashed(app, rights, key, draft).await
+    permit::draft(app, permissions, key, &draft, mode)?;
+    hashed(app, permissions, key, draft).await
 }
 
 /// Prepares one object. It depends on the revision from which hidden values were put back, or on the one that the
 /// client read.
 pub fn settle(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     mut draft: Draft,
     mode: PutMode,
     force: Force,
 ) -> Result<Settled, Problem> {
     let read = app.cluster.read(|state| {
-        let read = unreadable::put_back(rights, state, &mut draft);
+        let read = unreadable::put_back(permissions, state, &mut draft);
         let read = draft.keep_secrets(state).or(read);
-        draft.settle_machine(|key| machine_uuid(rights, state, key))?;
+        draft.settle_machine(|key| machine_uuid(permissions, state, key))?;
         Ok::<_, Problem>(read)
     })?;
     let read_at = draft.read_at;
     let mut object = draft.parse()?;
-    permit::objects(app, rights, [&object], mode)?;
+    permit::objects(app, permissions, [&object], mode)?;
     let unchanged = match read_at {
-        Some(_) => unchanged_since(app, rights, &Digests::new(&app.cluster), read_at, &object)?,
+        Some(_) => unchanged_since(
+            app,
+            permissions,
+            &Digests::new(&app.cluster),
+            read_at,
+            &object,
+        )?,
         None => None,
     };
-    let before = settle_together(app, rights, std::slice::from_mut(&mut object), force)?;
+    let before = settle_together(app, permissions, std::slice::from_mut(&mut object), force)?;
     Ok(Settled {
         object,
         read: read.or(unchanged),
@@ -78,28 +84,28 @@ pub fn settle(
 }
 
 /// The machine that a reservation names, unless it is hidden.
-pub fn machine_uuid(rights: &Rights, state: &State, key: &str) -> Option<Uuid> {
+pub fn machine_uuid(permissions: &Permissions, state: &State, key: &str) -> Option<Uuid> {
     state
         .machine(key)
-        .filter(|it| rights.sees(&AccessTarget::machine(it)))
+        .filter(|it| permissions.sees(&AccessTarget::machine(it)))
         .map(|it| it.uuid)
 }
 
 /// Checks objects that may be written together, and encrypts their secrets. Returns what must be written before them.
 pub fn settle_together(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     objects: &mut [Object],
     Force { force }: Force,
 ) -> Result<Vec<Command>, Problem> {
-    if let Some((_, problem)) = faults(app, rights, objects).into_iter().next() {
+    if let Some((_, problem)) = faults(app, permissions, objects).into_iter().next() {
         return Err(problem);
     }
     let (affected, sealing) = app.cluster.read(|state| {
         let all = prepare::unpacked(objects);
         (
-            param_schemas::affected(rights, state, &all),
-            prepare::sealing(state, &all, rights),
+            param_schemas::affected(permissions, state, &all),
+            prepare::sealing(state, &all, permissions),
         )
     });
     if !force && !affected.is_none() {
@@ -111,7 +117,7 @@ pub fn settle_together(
     }
     let before = sealing.seal(&app.cluster.keyring().or_problem()?, objects)?;
     // The usual refusal could name a hidden object.
-    permit::command(app, rights, &Command::Many(before.clone())).map_err(|_| {
+    permit::command(app, permissions, &Command::Many(before.clone())).map_err(|_| {
         let why = "to make a param secure you need the permission `write` on all that has a value of it; ask an administrator";
         Denied::because(Verb::Write, &AccessTarget::any(ObjectKind::Param), why)
     })?;
@@ -119,7 +125,7 @@ pub fn settle_together(
 }
 
 /// What is wrong with the contents of objects, by their positions.
-pub fn faults(app: &App, rights: &Rights, objects: &[Object]) -> Vec<(usize, Problem)> {
+pub fn faults(app: &App, permissions: &Permissions, objects: &[Object]) -> Vec<(usize, Problem)> {
     let cluster = &app.cluster;
     let mut found =
         app.read_for(objects.len(), |state| prepare::check_all(state, objects))(objects);
@@ -148,7 +154,7 @@ pub fn faults(app: &App, rights: &Rights, objects: &[Object]) -> Vec<(usize, Pro
         .map(|(index, problem)| match objects.get(index) {
             Some(object) => (
                 index,
-                cluster.read(|state| unreadable::conceal(rights, state, object, problem)),
+                cluster.read(|state| unreadable::conceal(permissions, state, object, problem)),
             ),
             None => (index, problem),
         });

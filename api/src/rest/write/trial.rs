@@ -9,7 +9,7 @@ use muster_render::kernel::Loaders;
 use muster_render::template::trial::{Overlay, TrialCase, TrialFailure, Tried, run};
 use muster_render::template::{self, NodeView};
 use muster_site::{prepare, visible};
-use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::model::{Bootenv, DiskChoice, Machine, Medium, Object, ObjectKind};
 use muster_storage::{Rejection, State};
 use muster_types::query::Force;
@@ -75,7 +75,7 @@ fn told<'a>(failures: impl IntoIterator<Item = &'a TrialFailure>) -> Vec<RenderF
 /// When templates render for a machine now and would no longer do so, unless the write is forced.
 pub async fn before_write(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     written: &[Object],
     deleted: &[(ObjectKind, String)],
     Force { force }: Force,
@@ -105,14 +105,15 @@ pub async fn before_write(
             return (Vec::new(), 0, BTreeSet::new());
         }
         let all = prepare::unpacked(written);
-        let can_probe = !rights.is_administrator() && insight::brings_code(state, &all);
-        maker.masks = can_probe && !insight::reads_secrets(rights);
+        let can_probe = !permissions.is_administrator() && insight::brings_code(state, &all);
+        maker.masks = can_probe && !insight::reads_secrets(permissions);
         let overlay = Overlay::new(state, &all, &prepare::all_deleted(state, written, deleted));
-        let (mut machines, count) = overlay.concerned(|it| rights.sees(&AccessTarget::machine(it)));
-        machines.retain(|it| !can_probe || insight::reads_values(rights, state, it));
+        let (mut machines, count) =
+            overlay.concerned(|it| permissions.sees(&AccessTarget::machine(it)));
+        machines.retain(|it| !can_probe || insight::reads_values(permissions, state, it));
         let explained = machines
             .iter()
-            .filter(|it| insight::sees_texts(rights, state, it));
+            .filter(|it| insight::sees_texts(permissions, state, it));
         let explained = explained.map(|it| it.name.clone()).collect();
         (maker.of(&overlay, machines), count, explained)
     });
@@ -120,7 +121,7 @@ pub async fn before_write(
         return Ok(None);
     }
     let mut tried = try_out(cases).await;
-    insight::conceal(rights, &explained, |_| None, &mut tried);
+    insight::conceal(permissions, &explained, |_| None, &mut tried);
     let failing: BTreeSet<&str> = tried
         .failures
         .iter()
@@ -162,7 +163,7 @@ fn is_kept(state: &State, kind: ObjectKind, key: &str) -> bool {
 /// When it could not boot the bootenv, unless the install is forced.
 pub async fn before_install(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     machine: &Machine,
     bootenv: &str,
     force: Force,
@@ -170,7 +171,7 @@ pub async fn before_install(
     let (given, params) = (TriedMachine::Given(machine), BTreeMap::new());
     let tried = before_install_with(
         app,
-        rights,
+        permissions,
         given,
         bootenv,
         &params,
@@ -181,17 +182,17 @@ pub async fn before_install(
     // Nobody should repair a bootenv only to learn that the machine must not be installed.
     tried.map_err(|problem| {
         app.cluster
-            .read(|state| lock_problem(rights, state, machine))
+            .read(|state| lock_problem(permissions, state, machine))
             .unwrap_or(problem)
     })
 }
 
-fn lock_problem(rights: &Rights, state: &State, machine: &Machine) -> Option<Problem> {
+fn lock_problem(permissions: &Permissions, state: &State, machine: &Machine) -> Option<Problem> {
     let rejection = Rejection::Locked {
         machine: machine.name.clone(),
         reason: state.lock(machine.uuid)?.reason.clone(),
     };
-    Some(rejected::problem(rights, state, rejection))
+    Some(rejected::problem(permissions, state, rejection))
 }
 
 /// The machine for which a bootenv is tried.
@@ -206,7 +207,7 @@ pub enum TriedMachine<'a> {
 /// As [`before_install`], for a machine that is about to get these params.
 pub async fn before_install_with(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     machine: TriedMachine<'_>,
     bootenv: &str,
     params: &BTreeMap<String, Value>,
@@ -222,7 +223,7 @@ pub async fn before_install_with(
         return Ok(None);
     }
     let Some((machine, problems, tried)) =
-        try_bootenv(app, rights, machine, bootenv, params, claim_params).await?
+        try_bootenv(app, permissions, machine, bootenv, params, claim_params).await?
     else {
         return Ok(None);
     };
@@ -254,7 +255,7 @@ pub enum ClaimParams {
 /// machine is tried with `params` before its own.
 pub async fn try_bootenv(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     machine: TriedMachine<'_>,
     bootenv: &str,
     params: &BTreeMap<String, Value>,
@@ -272,7 +273,7 @@ pub async fn try_bootenv(
         let mut missing = state.lacking(bootenv, Some(&machine));
         let medium = state.medium_of(&bootenv.name, Some(&machine));
         missing.extend(medium.and_then(outdated));
-        if !missing.is_empty() && !visible::site(rights) {
+        if !missing.is_empty() && !visible::site(permissions) {
             missing = vec![HIDDEN_FILE.to_owned()];
         }
         let choice = state
@@ -280,18 +281,20 @@ pub async fn try_bootenv(
             .filter(|_| bootenv.installs)
             .map(|it| state.disk_choice(&machine, &bootenv.name, &it.sighting));
         if let Some(DiskChoice::Stops(why)) = choice {
-            let sees = visible::site(rights) || insight::sees_texts(rights, state, &machine);
+            let sees =
+                visible::site(permissions) || insight::sees_texts(permissions, state, &machine);
             missing.push(if sees {
                 why
             } else {
                 "its disks do not fit the param `install-disk` or `install-storage`".to_owned()
             });
         }
-        if bootenv.kernel.is_none() && bootenv.system.is_none() {
+        if bootenv.kernel.is_none() && bootenv.os.is_none() {
             missing.push("the bootenv has no kernel".to_owned());
         }
         // Who reads the site sees the same reasons in the problems of a machine.
-        let explains = visible::site(rights) || insight::sees_texts(rights, state, &machine);
+        let explains =
+            visible::site(permissions) || insight::sees_texts(permissions, state, &machine);
         // The trial checks arguments that are a template.
         if !bootenv.kernel_args.contains('{') {
             let loaders = Loaders::of(state, bootenv, &machine, cases.node.address);
@@ -317,7 +320,7 @@ pub async fn try_bootenv(
     let mut tried = try_out(texts).await;
     tried.add_findings(&machine, findings);
     insight::conceal(
-        rights,
+        permissions,
         &BTreeSet::from_iter(explains.then(|| machine.clone())),
         |line| own_input::shown(line, params),
         &mut tried,

@@ -3,7 +3,7 @@
 use muster_input::Draft;
 use muster_site::prepare::editable;
 use muster_site::visible;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{Object, ObjectKind};
 use muster_storage::{Revision, State};
 use muster_types::{Code, Problem};
@@ -14,42 +14,46 @@ use crate::rest::lookup::stored;
 type UnreadableFields = Map<String, Value>;
 
 /// The fields of a stored object that a patch works on.
-pub fn left_out(rights: &Rights, state: &State, object: &Object) -> UnreadableFields {
+pub fn left_out(permissions: &Permissions, state: &State, object: &Object) -> UnreadableFields {
     split(
-        rights,
+        permissions,
         &AccessTarget::object(state, object),
         object.kind(),
-        editable(rights, state, object),
+        editable(permissions, state, object),
     )
     .0
 }
 
 /// Refuses a draft that names such a field.
-pub fn refuse(rights: &Rights, target: &AccessTarget<'_>, draft: &Draft) -> Result<(), Problem> {
-    let (_, hidden) = split(rights, target, draft.kind, draft.fields.clone());
+pub fn refuse(
+    permissions: &Permissions,
+    target: &AccessTarget<'_>,
+    draft: &Draft,
+) -> Result<(), Problem> {
+    let (_, hidden) = split(permissions, target, draft.kind, draft.fields.clone());
     for (name, value) in hidden {
         let inner = value
             .as_object()
             .filter(|_| has_maps(draft.kind))
             .and_then(|map| map.keys().next());
         let field = inner.map_or_else(|| name.clone(), |inner| format!("{name}.{inner}"));
-        rights.require(Verb::Write, &target.field(field))?;
+        permissions.require(Verb::Write, &target.field(field))?;
     }
     Ok(())
 }
 
 /// Adds their stored values to a draft. Returns the revision that they come from, if the writer is limited to fields.
-pub fn put_back(rights: &Rights, state: &State, draft: &mut Draft) -> Option<Revision> {
-    let record = stored(rights, state, draft.kind, draft.key()?)?;
+pub fn put_back(permissions: &Permissions, state: &State, draft: &mut Draft) -> Option<Revision> {
+    let record = stored(permissions, state, draft.kind, draft.key()?)?;
     let target = AccessTarget::object(state, &record.object);
-    if rights.may(Verb::Read, &target) {
+    if permissions.may(Verb::Read, &target) {
         return None;
     }
     for (name, value) in split(
-        rights,
+        permissions,
         &target,
         draft.kind,
-        editable(rights, state, &record.object),
+        editable(permissions, state, &record.object),
     )
     .1
     {
@@ -62,13 +66,18 @@ pub fn put_back(rights: &Rights, state: &State, draft: &mut Draft) -> Option<Rev
 }
 
 /// A problem of an object, without the reason if that is about such a field: it may quote the value.
-pub fn conceal(rights: &Rights, state: &State, object: &Object, problem: Problem) -> Problem {
+pub fn conceal(
+    permissions: &Permissions,
+    state: &State,
+    object: &Object,
+    problem: Problem,
+) -> Problem {
     let field = problem
         .field()
         .and_then(|path| path.split(['/', '[']).next());
-    match field
-        .is_none_or(|field| visible::field(rights, &AccessTarget::object(state, object), field))
-    {
+    match field.is_none_or(|field| {
+        visible::field(permissions, &AccessTarget::object(state, object), field)
+    }) {
         true => problem,
         false => Problem::new(
             Code::Invalid,
@@ -84,13 +93,13 @@ fn has_maps(kind: ObjectKind) -> bool {
 
 /// The fields that may be read, and the others.
 fn split(
-    rights: &Rights,
+    permissions: &Permissions,
     target: &AccessTarget<'_>,
     kind: ObjectKind,
     fields: UnreadableFields,
 ) -> (UnreadableFields, UnreadableFields) {
     let (mut readable, mut hidden) = (UnreadableFields::new(), UnreadableFields::new());
-    let reads = |name: &str| visible::field(rights, target, name);
+    let reads = |name: &str| visible::field(permissions, target, name);
     for (name, value) in fields {
         match value {
             value if reads(&name) => drop(readable.insert(name, value)),

@@ -57,7 +57,7 @@ async fn every_kind_of_token_is_masked() {
 #[tokio::test]
 async fn a_refused_order_is_an_order() {
     let api = site().await;
-    let ann = api.robot("ann", rule("read", "machines")).await;
+    let ann = api.service_account("ann", rule("read", "machines")).await;
     let order = json!({"run": "ask", "machines": ["m1"]});
     api.by(&ann, "POST /jobs", order).await.expect(403);
     audit::flush(&api.app).await;

@@ -106,8 +106,8 @@ impl Api {
         self
     }
 
-    /// Creates a robot with a role of the same name, and returns the header with its token.
-    pub async fn robot(&self, name: &str, rules: Value) -> String {
+    /// Creates a service account with a role of the same name, and returns the header with its token.
+    pub async fn service_account(&self, name: &str, rules: Value) -> String {
         let role = json!({"kind": "role", "name": name, "rules": rules});
         self.apply(&json!([role, {"kind": "user", "name": name, "roles": [name]}]))
             .await

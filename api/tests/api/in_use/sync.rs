@@ -79,11 +79,11 @@ async fn a_protected_machine_is_skipped_with_all_that_depends_on_its_change() {
 async fn machines_swap_their_macs_in_one_apply_unless_one_is_locked() {
     let api = synced(&[1, 2, 3]).await;
     let rule = json!({"verbs": ["read", "write"], "kinds": ["machines", "reservations"]});
-    let robot = api.robot("sync", json!([rule])).await;
+    let service_account = api.service_account("sync", json!([rule])).await;
     for (prefix, expected) in [("/dry-run", [1, 2, 3]), ("", [2, 3, 1])] {
         let answer = api
             .by(
-                &robot,
+                &service_account,
                 &format!("POST {prefix}/sets/netbox/apply"),
                 inventory(&[2, 3, 1]),
             )

@@ -112,8 +112,8 @@ async fn a_read_is_recorded_once_and_no_cursor_avoids_that() {
     let api = Api::new().await;
     let rules = json!([{"verbs": ["read"], "kinds": ["*"]}]);
     let (eve, max) = (
-        api.robot("eve", rules.clone()).await,
-        api.robot("max", rules).await,
+        api.service_account("eve", rules.clone()).await,
+        api.service_account("max", rules).await,
     );
     // To the start of an hour, because each hour is recorded.
     pass(&api, 3600 - api.cluster.now().0 / 1000 % 3600).await;
@@ -157,7 +157,7 @@ async fn a_difference_shows_no_secret_and_nothing_that_may_not_be_read() {
 
     let rack = json!({"verbs": ["read"], "kinds": ["machines"], "selector": {"rack": "r1"}, "fields": ["labels.*"]});
     let narrow = api
-        .robot(
+        .service_account(
             "narrow",
             json!([rack, {"verbs": ["read"], "kinds": ["audit"]}]),
         )
@@ -171,7 +171,7 @@ async fn a_difference_shows_no_secret_and_nothing_that_may_not_be_read() {
     for hidden in ["other", "motd", "hello", "digest"] {
         assert!(!seen.text.contains(hidden), "{hidden}: {}", seen.text);
     }
-    let outsider = api.robot("outsider", json!([rack])).await;
+    let outsider = api.service_account("outsider", json!([rack])).await;
     for request in ["GET /audit", "GET /audit/verify"] {
         api.by(&outsider, request, Value::Null).await.problem(403);
     }

@@ -200,7 +200,7 @@ async fn a_tenant_is_told_which_disk_its_own_claim_erases() {
         {"verbs": ["claim"], "kinds": ["pools"]},
         {"verbs": ["use"], "kinds": ["bootenvs"]},
     ]);
-    let tenant = api.robot("ana", rules).await;
+    let tenant = api.service_account("ana", rules).await;
     let order = claim(&json!({"install-storage": erasing()}));
     let answer = api.by(&tenant, "POST /claims", order).await;
     assert_only(&warnings_in(&answer), LOSS, "the claim");
@@ -217,7 +217,7 @@ async fn the_plan_of_a_claim_that_is_prepared_has_its_passphrase_and_needs_the_p
         {"verbs": ["read"], "kinds": ["machines"], "fields": ["hardware"]},
         {"verbs": ["read"], "kinds": ["params"]},
     ]);
-    let reader = api.robot("hardware", rules).await;
+    let reader = api.service_account("hardware", rules).await;
     api.patch("/api/v1/params/install-storage", &json!({"default": null}))
         .await
         .expect(200);

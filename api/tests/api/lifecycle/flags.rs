@@ -88,7 +88,7 @@ async fn the_most_urgent_flag_counts_of_those_that_a_role_may_read() {
         ("labels", None),
     ] {
         let rules = json!([{"verbs": ["read"], "kinds": ["machines"], "fields": [field]}]);
-        let reader = api.robot(field, rules).await;
+        let reader = api.service_account(field, rules).await;
         let answer = api.by(&reader, &format!("GET {SEARCH}"), Value::Null).await;
         let found = answer.expect(200).json();
         assert_eq!(

@@ -106,7 +106,7 @@ async fn hidden_templates_and_profiles_are_not_rendered() {
 }
 
 #[tokio::test]
-async fn rendered_text_needs_the_right_on_that_machine() {
+async fn rendered_text_needs_the_permission_on_that_machine() {
     let api = site().await;
     api.install("m1").await;
     let rules = json!([rule("read", &["*"]), {"verbs": ["render"], "kinds": ["machines"], "selector": {"rack": "r0"}}]);
@@ -129,7 +129,7 @@ async fn rendered_text_needs_the_right_on_that_machine() {
 }
 
 #[tokio::test]
-async fn the_secrets_of_a_profile_need_the_right_on_it_and_each_read_is_recorded() {
+async fn the_secrets_of_a_profile_need_the_permission_on_it_and_each_read_is_recorded() {
     let api = site().await;
     let rules = json!([
         rule("read", &["profiles"]),
@@ -150,7 +150,7 @@ async fn the_secrets_of_a_profile_need_the_right_on_it_and_each_read_is_recorded
 }
 
 #[tokio::test]
-async fn a_secret_needs_the_right_on_its_owner_too_and_each_read_is_recorded() {
+async fn a_secret_needs_the_permission_on_its_owner_too_and_each_read_is_recorded() {
     let api = site().await;
     let rules = json!([
         rule("admin", &["machines"]),

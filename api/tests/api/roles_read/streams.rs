@@ -1,4 +1,4 @@
-//! Streams and waits show only what may be read now, and end with the credentials and with the right.
+//! Streams and waits show only what may be read now, and end with the credentials and with the permission.
 
 use axum::body::Body;
 use axum::http::Request;
@@ -54,7 +54,7 @@ async fn the_history_has_only_events_of_what_may_be_read() {
 }
 
 #[tokio::test]
-async fn streams_follow_changed_rights() {
+async fn streams_follow_changed_permissions() {
     for path in ["/events?limit=2", "/watch", "/watch?label=slot"] {
         let api = Api::with_machines(2).await;
         let mut stream = User::new(&api, "own", rack("r1")).await.stream(path).await;
@@ -94,7 +94,7 @@ async fn a_watch_says_that_a_machine_has_left_but_not_where_to() {
 }
 
 #[tokio::test]
-async fn streams_and_waits_end_with_the_token_the_password_and_the_right() {
+async fn streams_and_waits_end_with_the_token_the_password_and_the_permission() {
     let password = "a long enough password";
     for (by_password, method, path, body, status) in [
         (false, "DELETE", "users/own/tokens", json!({}), 401),

@@ -17,7 +17,7 @@ async fn site() -> (Api, String) {
     .await;
     let rules =
         json!([{"verbs": ["write"], "kinds": ["machines"], "fields": ["params.motd", "options"]}]);
-    let user = api.robot("motd", rules).await;
+    let user = api.service_account("motd", rules).await;
     (api, user)
 }
 

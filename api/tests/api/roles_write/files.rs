@@ -1,4 +1,4 @@
-//! Uploads by users with few rights, and by tokens that end meanwhile.
+//! Uploads by users with few permissions, and by tokens that end meanwhile.
 
 use std::io;
 use std::time::Duration;
@@ -18,8 +18,8 @@ async fn a_file_is_refused_before_its_bytes_are_read() {
     api.install("m1").await;
     let rules =
         json!([{"verbs": ["write"], "kinds": ["artifacts"], "names": ["team/*", "vmlinuz"]}]);
-    let user = api.robot("team", rules).await;
-    // A machine on which the user has no rights boots `vmlinuz`.
+    let user = api.service_account("team", rules).await;
+    // A machine on which the user has no permissions boots `vmlinuz`.
     for (path, status) in [("other", 403), ("vmlinuz", 403), ("team/a", 400)] {
         let broken = Body::from_stream(stream::iter([Err::<&str, _>(io::Error::other("cut"))]));
         api.call(
@@ -68,7 +68,7 @@ async fn upload(api: &Api, user: &str, meanwhile: impl Future<Output = ()>) -> R
 async fn an_upload_outlasts_the_end_of_its_token_but_not_a_revocation() {
     let api = Api::new().await;
     let user = api
-        .robot("team", json!([rule("write", &["artifacts"])]))
+        .service_account("team", json!([rule("write", &["artifacts"])]))
         .await;
     let revoke = async {
         api.delete("/api/v1/users/team/tokens").await.expect(204);

@@ -10,7 +10,7 @@ use crate::common::rack::{column, mac, machine};
 async fn a_hidden_machine_answers_like_a_missing_one() {
     let api = Api::with_machines(2).await;
     let user = api
-        .robot(
+        .service_account(
             "team",
             json!([
                 in_rack(&["admin"]),
@@ -100,7 +100,7 @@ async fn conflicts_and_warnings_name_nothing_hidden() {
     api.apply(&others).await.expect(200);
     let profiles = json!({"verbs": ["use"], "kinds": ["profiles"], "names": ["payrol"]});
     let user = api
-        .robot("team", json!([in_rack(&["admin"]), profiles]))
+        .service_account("team", json!([in_rack(&["admin"]), profiles]))
         .await;
     let mut new = machine(3);
     new["macs"] = json!([mac(2), mac(1)]);
@@ -145,7 +145,7 @@ async fn conflicts_and_warnings_name_nothing_hidden() {
 
     api.lease(2, 90).await;
     let network = api
-        .robot(
+        .service_account(
             "network",
             json!([rule("write", &["subnets", "reservations"])]),
         )
@@ -185,7 +185,7 @@ async fn sets_and_pruning_leave_hidden_objects_out() {
         .await
         .expect(200);
     let user = api
-        .robot("team", json!([in_rack(&["write", "delete"])]))
+        .service_account("team", json!([in_rack(&["write", "delete"])]))
         .await;
     assert_eq!(
         api.by(&user, "GET /sets", NONE).await.json()["items"],
@@ -208,7 +208,9 @@ async fn sets_and_pruning_leave_hidden_objects_out() {
         .await
         .expect(403);
 
-    let writer = api.robot("writer", json!([in_rack(&["write"])])).await;
+    let writer = api
+        .service_account("writer", json!([in_rack(&["write"])]))
+        .await;
     api.by(
         &writer,
         "POST /sets/default/apply?prune=true",
@@ -230,7 +232,7 @@ async fn sets_and_pruning_leave_hidden_objects_out() {
 }
 
 #[tokio::test]
-async fn the_reason_of_a_failed_trial_needs_the_right_to_render() {
+async fn the_reason_of_a_failed_trial_needs_the_permission_to_render() {
     let api = Api::with_machines(1).await;
     let failing = json!({"kernel_args": "{{ throw(message='rendered' ~ 'text') }}"});
     api.patch("/api/v1/bootenvs/deb", &failing)
@@ -238,7 +240,7 @@ async fn the_reason_of_a_failed_trial_needs_the_right_to_render() {
         .expect(200);
     for (verb, is_told) in [("read", false), ("render", true)] {
         let user = api
-            .robot(
+            .service_account(
                 verb,
                 json!([
                     in_rack(&["write", "install", verb]),

@@ -38,7 +38,7 @@ fn guesses(guess: &str) -> Vec<(String, Value)> {
 }
 
 #[tokio::test]
-async fn a_guess_is_confirmed_only_with_the_right_to_secrets() {
+async fn a_guess_is_confirmed_only_with_the_permission_to_secrets() {
     let api = Api::with_machines(1).await;
     let mut own = machine(1);
     own["params"] = json!({"secret": "hunter2"});
@@ -47,7 +47,7 @@ async fn a_guess_is_confirmed_only_with_the_right_to_secrets() {
     api.apply(&json!([own, live, {"kind": "template", "name": "file", "contents": "{{ params.secret }}"}])).await.expect(200);
     for (verb, can_tell) in [("render", false), ("secrets", true)] {
         let user = api
-            .robot(verb, json!([rule("write", &["*"]), rule(verb, &["*"])]))
+            .service_account(verb, json!([rule("write", &["*"]), rule(verb, &["*"])]))
             .await;
         let answer = async |(request, body): (String, Value), guess: &str| {
             let mut answer = api.by(&user, &request, body).await.json();

@@ -11,7 +11,7 @@ use crate::common::rack::{column, mac, machine};
 async fn team(api: &Api) -> String {
     let kinds = ["machines", "reservations"];
     let rule = json!({"verbs": ["write"], "kinds": kinds, "selector": {"rack": "r1"}});
-    api.robot("team", json!([rule])).await
+    api.service_account("team", json!([rule])).await
 }
 
 /// A sheet with the machine `m3`.

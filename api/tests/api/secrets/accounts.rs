@@ -7,7 +7,7 @@ use crate::common::Api;
 const JOE: &str = "/api/v1/users/joe";
 
 #[tokio::test]
-async fn only_a_new_user_with_roles_and_no_password_is_a_robot() {
+async fn only_a_new_user_with_roles_and_no_password_is_a_service_account() {
     let api = Api::new().await;
     let people = [
         json!({"password": ""}),

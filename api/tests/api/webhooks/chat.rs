@@ -180,7 +180,7 @@ async fn installs_leases_and_refusals_say_whom_they_are_about_and_why() {
     );
 
     let rules = json!([{"verbs": "read", "kinds": "machines"}]);
-    let reader = api.robot("reader", rules).await;
+    let reader = api.service_account("reader", rules).await;
     api.by(&reader, "DELETE /machines/m1", Value::Null)
         .await
         .expect(403);

@@ -141,7 +141,7 @@ async fn only_who_may_change_a_url_sees_its_path() {
     assert!(api.get(HOOK).await.text.contains("hush"));
 
     let reader = api
-        .robot(
+        .service_account(
             "reader",
             json!([{"verbs": ["read"], "kinds": ["webhooks"]}]),
         )

@@ -22,7 +22,7 @@ async fn site() -> Api {
 /// The token of a new user who may claim, and a webhook of that user.
 async fn tenant(api: &Api, name: &str) -> (String, Receiver) {
     let rules = json!([{"verbs": ["claim"], "kinds": ["pools"], "names": ["ci"]}]);
-    let token = api.robot(name, rules).await;
+    let token = api.service_account(name, rules).await;
     let events = ["claim", "machine", "lock", "job"];
     let receiver = subscribe(api, name, json!({"owner": name, "events": events})).await;
     (token, receiver)

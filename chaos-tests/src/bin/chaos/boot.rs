@@ -50,8 +50,8 @@ pub struct Matrix {
     #[arg(long, value_delimiter = ',', value_enum)]
     modes: Vec<Mode>,
     /// Gives the site a service address, and the firmware no second try
-    #[arg(long)]
-    service_address: bool,
+    #[arg(id = "service_address", long = "service-address")]
+    virtual_ip: bool,
     /// When the node dies
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = Moment::value_variants().to_vec())]
     moments: Vec<Moment>,
@@ -94,7 +94,7 @@ fn fleet(flags: &Fleet) -> Result<bool> {
 
 fn matrix(flags: &Matrix) -> Result<bool> {
     let mut cases = Vec::new();
-    let modes = match (flags.modes.is_empty(), flags.service_address) {
+    let modes = match (flags.modes.is_empty(), flags.virtual_ip) {
         (false, _) => &flags.modes[..],
         (true, true) => Mode::value_variants(),
         (true, false) => &Mode::QUICK,
@@ -105,7 +105,7 @@ fn matrix(flags: &Matrix) -> Result<bool> {
                 mode: *mode,
                 moment: *moment,
                 blow: *blow,
-                service_address: flags.service_address,
+                virtual_ip: flags.virtual_ip,
             }));
         }
     }

@@ -34,8 +34,8 @@ pub struct ChaosFlags {
     #[arg(long, value_name = "PATH")]
     other_binary: Option<PathBuf>,
     /// Gives the site a service address, and clients that know only that
-    #[arg(long)]
-    service_address: bool,
+    #[arg(id = "service_address", long = "service-address")]
+    virtual_ip: bool,
     /// Only checks the history of an earlier run again (history.jsonl)
     #[arg(long, value_name = "FILE", exclusive = true)]
     check: Option<PathBuf>,
@@ -67,7 +67,7 @@ pub fn run(flags: &ChaosFlags) -> Result<bool> {
         is_slow: flags.slow_site.unwrap_or(flags.seed.is_multiple_of(3)),
         steps,
         other: flags.other_binary.clone(),
-        service_address: flags.service_address,
+        virtual_ip: flags.virtual_ip,
         report: flags.report.clone(),
     })?;
     show(&report)

@@ -77,7 +77,7 @@ pub struct Parts {
     pub switches: Vec<Switch>,
     /// In the order of their starts.
     pub faults: Vec<InjectedFault>,
-    /// One for each fault, if the site has a service address.
+    /// One for each fault, if the site has a virtual IP.
     pub gaps: Vec<Gaps>,
     /// In the order in which they were seen.
     pub readiness: Vec<Readiness>,

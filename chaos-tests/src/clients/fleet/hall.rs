@@ -1,10 +1,10 @@
-//! Simulated servers that nobody has to start by hand: each boots when its controller switches it on.
+//! Simulated servers that nobody has to start by hand: each boots when its BMC switches it on.
 //!
-//! They boot the real content `image` and `rescue`, with made-up media. `server` follows the controller of one of them,
-//! and `systems` plays the installer and the agent.
+//! They boot the real content `image` and `rescue`, with made-up media. `server` follows the BMC of one of them,
+//! and `oses` plays the installer and the agent.
 
+mod oses;
 mod server;
-mod systems;
 
 use std::fs;
 use std::path::PathBuf;
@@ -19,8 +19,8 @@ use super::segment::Segment;
 use super::{fleet_host, pattern};
 use crate::clients::dhcp::Port;
 use crate::clients::ethernet::PacketSocket;
+use crate::lab::bmcs::{LabBmcs, PASSWORD, USER};
 use crate::lab::cluster::LabCluster;
-use crate::lab::controllers::{Controllers, PASSWORD, USER};
 use crate::lab::{LabHost, content};
 
 /// How many racks the servers stand in.
@@ -39,11 +39,11 @@ pub struct History {
     pub setback: Option<String>,
 }
 
-/// The servers `p0`, `p1` …, each with one disk and a controller. Their label `rack` is `r0` to `r4`.
+/// The servers `p0`, `p1` …, each with one disk and a BMC. Their label `rack` is `r0` to `r4`.
 #[derive(Debug)]
 pub struct Hall {
-    /// Their controllers, with the same numbers.
-    pub controllers: Controllers,
+    /// Their BMCs, with the same numbers.
+    pub bmcs: LabBmcs,
     host: LabHost,
     content: Content,
     /// The certificate of the cluster's authority.
@@ -66,7 +66,7 @@ impl Hall {
     /// Gives a cluster the subnet, the media and up to 100 machines. All are off.
     pub fn new(cluster: &LabCluster, count: usize) -> Result<Self> {
         let hall = Self {
-            controllers: Controllers::start(cluster.lab(), count)?,
+            bmcs: LabBmcs::start(cluster.lab(), count)?,
             host: fleet_host(cluster.lab())?,
             content: Content {
                 kernel: pattern(16 << 10, 1),
@@ -90,22 +90,22 @@ impl Hall {
         Ok(hall)
     }
 
-    fn import_medium(&self, cluster: &LabCluster, system: &str, image: &str) -> Result<()> {
-        let folder = cluster.lab().dir().join(format!("medium-{system}"));
+    fn import_medium(&self, cluster: &LabCluster, os: &str, image: &str) -> Result<()> {
+        let folder = cluster.lab().dir().join(format!("medium-{os}"));
         fs::create_dir_all(&folder)?;
         fs::write(folder.join("vmlinuz"), &self.content.kernel)?;
         fs::write(folder.join("initrd.img"), &self.content.initrd)?;
         fs::write(folder.join("about.txt"), "version: lab\n")?;
         fs::write(folder.join(image), "made up")?;
         let folder = folder.display().to_string();
-        let import = ["media", "import", &folder, "--as", system];
+        let import = ["media", "import", &folder, "--as", os];
         cluster.cli(&import)?.ok().map(drop)
     }
 
     fn document(&self, number: usize) -> String {
-        let mac = self.controllers.get(number).mac.clone();
-        let url = self.controllers.url(number);
-        let certificate = &self.controllers.certificate;
+        let mac = self.bmcs.get(number).mac.clone();
+        let url = self.bmcs.url(number);
+        let certificate = &self.bmcs.certificate;
         let rack = number % RACKS;
         let disk = disk_serial(number);
         format!(
@@ -115,7 +115,7 @@ impl Hall {
         )
     }
 
-    /// Lets the servers follow their controllers while a story runs. A hall does this once.
+    /// Lets the servers follow their BMCs while a story runs. A hall does this once.
     pub fn play<T>(&self, story: impl FnOnce() -> Result<T>) -> Result<T> {
         let port = Port::Direct(PacketSocket::open(&self.host)?.only_datagrams()?);
         let segment = Segment::new(&port);
@@ -158,7 +158,7 @@ impl Hall {
     /// One line for each server, to explain a failure.
     pub fn summary(&self) -> String {
         let line = |(number, history): (usize, History)| {
-            let done = self.controllers.get(number).done.join(" ");
+            let done = self.bmcs.get(number).done.join(" ");
             let setback = history.setback.unwrap_or_default();
             format!(
                 "p{number}: {} installs, {} purges; controller: {done}; {setback}",

@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail, ensure};
 use dhcproto::v4::{Architecture, DhcpOption, OptionCode, UnknownOption};
 
 use super::ipxe::{self, End, Image, Platform};
-use super::progress::{Journal, Stage, System};
+use super::progress::{Journal, Os, Stage};
 use super::segment::{self, Behavior, OfferChoice, Segment};
 use crate::clients::dhcp::{LabDhcpClient, LabDhcpReply};
 use crate::clients::ethernet::mac_text;
@@ -55,7 +55,7 @@ const OVMF: Behavior = Behavior {
 };
 
 /// `udhcpc -t 30 -T 2`, as in the payload of real machines.
-const SYSTEM: Behavior = Behavior {
+const OS: Behavior = Behavior {
     names: ["a system's DISCOVER", "a system's REQUEST"],
     discover: &[secs(2); 30],
     request: &[secs(2); 30],
@@ -64,7 +64,7 @@ const SYSTEM: Behavior = Behavior {
     accepts_naks: true,
 };
 
-/// iPXE's option 175: the card's bus and the built-in features (PXE extensions, iSCSI, AoE, HTTP, DNS, bzImage,
+/// iPXE's option 175: the NIC's bus and the built-in features (PXE extensions, iSCSI, AoE, HTTP, DNS, bzImage,
 /// multiboot, TFTP, menus).
 const FEATURES: [u8; 39] = [
     177, 5, 1, 26, 244, 16, 0, 235, 3, 1, 0, 0, 16, 1, 2, 17, 1, 1, 18, 1, 1, 19, 1, 1, 23, 1, 1,
@@ -95,9 +95,9 @@ const BIOS_RETRY: Duration = secs(5);
 /// The firmware of a machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Model {
-    /// BIOS whose network card has iPXE as its ROM; restarts its boot order when nothing boots.
+    /// BIOS whose NIC has iPXE as its ROM; restarts its boot order when nothing boots.
     BiosIpxe,
-    /// BIOS whose network card has a PXE ROM; restarts its boot order when nothing boots.
+    /// BIOS whose NIC has a PXE ROM; restarts its boot order when nothing boots.
     BiosPxe,
     /// UEFI that tries PXE, then HTTP Boot, then stops in its shell.
     UefiPxe,
@@ -204,17 +204,17 @@ impl<'a> Machine<'a> {
         }
     }
 
-    /// Boots once by the iPXE of its card, until its system has an address. None if that is the one on its disk.
-    pub fn start(&self, journal: &mut Journal) -> Result<Option<System>> {
+    /// Boots once by the iPXE of its NIC, until its OS has an address. None if that is the one on its disk.
+    pub fn start(&self, journal: &mut Journal) -> Result<Option<Os>> {
         let args = self.load(BootOrderEntry::Ipxe, journal)?;
-        let address = self.address_of_system(journal)?;
-        Ok(args.map(|args| System { address, args }))
+        let address = self.address_of_os(journal)?;
+        Ok(args.map(|args| Os { address, args }))
     }
 
     /// Runs one entry of the boot order, up to the callback.
     fn boot(&self, entry: BootOrderEntry, journal: &mut Journal) -> Result<()> {
         let args = self.load(entry, journal)?.context("it boots its disk")?;
-        self.system(&args, journal)
+        self.os(&args, journal)
     }
 
     /// Runs one entry of the boot order, up to the start of a kernel. Returns its arguments, or None for the disk.
@@ -304,20 +304,20 @@ impl<'a> Machine<'a> {
     }
 
     /// Simulates the DHCP client of an operating system.
-    fn address_of_system(&self, journal: &mut Journal) -> Result<Ipv4Addr> {
+    fn address_of_os(&self, journal: &mut Journal) -> Result<Ipv4Addr> {
         let mut client = self.client.clone();
         client
             .options
             .push(DhcpOption::ClassIdentifier(b"udhcp 1.35.0".to_vec()));
-        let ack = self.acquire(&client, &SYSTEM, |_| true)?;
+        let ack = self.acquire(&client, &OS, |_| true)?;
         ensure!(!ack.boots(), "an operating system is told what to boot");
-        journal.done(Stage::System);
+        journal.done(Stage::Os);
         Ok(ack.address())
     }
 
     /// Simulates the kernel and its payload: asks for an address and calls back.
-    fn system(&self, args: &[String], journal: &mut Journal) -> Result<()> {
-        let address = self.address_of_system(journal)?;
+    fn os(&self, args: &[String], journal: &mut Journal) -> Result<()> {
+        let address = self.address_of_os(journal)?;
         let value = |name| args.iter().find_map(|word| word.strip_prefix(name));
         let first = value("lab.report=").context("no lab.report")?;
         let others = value("lab.urls=").unwrap_or_default().split(',');
@@ -331,7 +331,7 @@ impl<'a> Machine<'a> {
                     Ok(()) => {
                         journal.done(Stage::Callback);
                         let args = args.to_vec();
-                        journal.system = Some(System { address, args });
+                        journal.os = Some(Os { address, args });
                         return Ok(());
                     }
                     Err(error) => journal.fell_back(&error),

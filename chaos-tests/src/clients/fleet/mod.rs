@@ -1,8 +1,8 @@
-//! Many simulated machines at once: DORA, loader, DORA of iPXE, script, initrd and kernel, DORA of the system,
+//! Many simulated machines at once: DORA, loader, DORA of iPXE, script, initrd and kernel, DORA of the OS,
 //! callback. Hundreds share one host: each sends DHCP with its own MAC, and the host takes their addresses.
 //!
 //! [`machine`] simulates one machine, [`segment`] does its DHCP, [`ipxe`] runs its script, and [`progress`] records its
-//! stages. The machines of a [`hall`] boot when their controllers switch them on.
+//! stages. The machines of a [`hall`] boot when their BMCs switch them on.
 
 pub mod hall;
 pub mod ipxe;

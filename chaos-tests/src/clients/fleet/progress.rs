@@ -23,7 +23,8 @@ pub enum Stage {
     /// The kernel is loaded and started.
     Kernel,
     /// The operating system has its address.
-    System,
+    #[serde(rename = "System")]
+    Os,
     /// The callback is committed.
     Callback,
 }
@@ -37,7 +38,7 @@ impl Stage {
         Self::Script,
         Self::Initrd,
         Self::Kernel,
-        Self::System,
+        Self::Os,
         Self::Callback,
     ];
 
@@ -50,7 +51,7 @@ impl Stage {
             Self::Script => "script",
             Self::Initrd => "initrd",
             Self::Kernel => "kernel",
-            Self::System => "system's DORA",
+            Self::Os => "system's DORA",
             Self::Callback => "callback",
         }
     }
@@ -83,13 +84,13 @@ pub struct Journal {
     pub anew: usize,
     /// What went wrong, in order.
     pub setbacks: Vec<String>,
-    /// The booted system, once it has called back.
-    pub system: Option<System>,
+    /// The booted OS, once it has called back.
+    pub os: Option<Os>,
 }
 
-/// The system that a machine has booted.
+/// The OS that a machine has booted.
 #[derive(Clone, Debug)]
-pub struct System {
+pub struct Os {
     /// Its address.
     pub address: std::net::Ipv4Addr,
     /// The arguments of its kernel.
@@ -107,7 +108,7 @@ impl Journal {
             next_entries: 0,
             anew: 0,
             setbacks: Vec::new(),
-            system: None,
+            os: None,
         }
     }
 

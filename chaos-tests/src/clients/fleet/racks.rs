@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use super::machine::Content;
-use super::progress::System;
+use super::progress::Os;
 use super::{FleetPlan, TIMEOUT, fleet_host, pattern, run};
 use crate::clients::dhcp::LabDhcpClient;
 use crate::clients::ethernet::mac_text;
@@ -27,7 +27,7 @@ const FATES: [&str; 3] = ["IIIIIIIIIIII", "IIUUULUUFULU", "UUFU........"];
 pub struct Racks {
     host: LabHost,
     content: Content,
-    under_way: Vec<System>,
+    under_way: Vec<Os>,
 }
 
 impl Racks {
@@ -48,7 +48,7 @@ impl Racks {
     }
 
     /// Switches machines on, and waits until the installer of each has called back.
-    pub fn boot(&self, clients: &[LabDhcpClient]) -> Result<Vec<System>> {
+    pub fn boot(&self, clients: &[LabDhcpClient]) -> Result<Vec<Os>> {
         let machines = u32::try_from(clients.len())?;
         let plan = FleetPlan {
             machines,
@@ -63,17 +63,17 @@ impl Racks {
             &self.content,
             &Default::default(),
         )?;
-        let systems = results.into_iter().map(|it| {
+        let oses = results.into_iter().map(|it| {
             let why = format!("a machine has not booted: {:?}", it.setbacks);
-            it.system.context(why)
+            it.os.context(why)
         });
-        systems.collect()
+        oses.collect()
     }
 
     /// Boots a machine whose install is requested, and reports its success.
     pub fn install(&self, client: LabDhcpClient) -> Result<()> {
-        for system in self.boot(&[client])? {
-            self.report(&system, Some("done"), "installed")?;
+        for os in self.boot(&[client])? {
+            self.report(&os, Some("done"), "installed")?;
         }
         Ok(())
     }
@@ -112,16 +112,16 @@ impl Racks {
         cluster
             .cli(&[&order[..], &["--where", &chosen]].concat())?
             .ok()?;
-        let systems = self.boot(&Vec::from_iter(ordered.iter().map(|it| it.1.clone())))?;
-        for ((_, _, fate), system) in ordered.iter().zip(systems) {
+        let oses = self.boot(&Vec::from_iter(ordered.iter().map(|it| it.1.clone())))?;
+        for ((_, _, fate), os) in ordered.iter().zip(oses) {
             match fate {
-                'I' => self.report(&system, Some("done"), "installed on /dev/nvme0n1")?,
+                'I' => self.report(&os, Some("done"), "installed on /dev/nvme0n1")?,
                 'F' => self.report(
-                    &system,
+                    &os,
                     Some("failed"),
                     "no disk has the serial of `install-disk`",
                 )?,
-                'U' => self.under_way.push(system),
+                'U' => self.under_way.push(os),
                 _ => {}
             }
         }
@@ -139,17 +139,17 @@ impl Racks {
 
     /// Sends a report for each running install, so that it does not become late.
     pub fn go_on(&self) -> Result<()> {
-        let mut systems = self.under_way.iter();
-        systems.try_for_each(|it| self.report(it, None, "the installer writes the disk"))
+        let mut oses = self.under_way.iter();
+        oses.try_for_each(|it| self.report(it, None, "the installer writes the disk"))
     }
 
     /// Sends a report to the first node that accepts it. A report with a status ends the install.
-    fn report(&self, system: &System, status: Option<&str>, text: &str) -> Result<()> {
-        let value = |name| system.args.iter().find_map(|it| it.strip_prefix(name));
+    fn report(&self, os: &Os, status: Option<&str>, text: &str) -> Result<()> {
+        let value = |name| os.args.iter().find_map(|it| it.strip_prefix(name));
         let send = |url: &str| {
             let mut curl = self.host.command("curl");
             curl.args(["-fsS", "-m", "20", "--noproxy", "*", "--data-raw", text]);
-            curl.args(["--interface", &system.address.to_string()]);
+            curl.args(["--interface", &os.address.to_string()]);
             match status.zip(value("lab.token=")) {
                 Some((status, token)) => curl.args([
                     "--oauth2-bearer",

@@ -23,7 +23,7 @@ pub struct MachineResult {
     next_entries: usize,
     anew: usize,
     pub(super) setbacks: Vec<String>,
-    pub(super) system: Option<super::progress::System>,
+    pub(super) os: Option<super::progress::Os>,
     up: bool,
 }
 
@@ -42,7 +42,7 @@ impl MachineResult {
             next_entries: journal.next_entries,
             anew: journal.anew,
             setbacks,
-            system: journal.system,
+            os: journal.os,
             up,
         }
     }
@@ -76,7 +76,7 @@ pub struct FleetReport {
     pub stages: Vec<Figures>,
     /// Retransmitted DHCP messages.
     pub dhcp_repeats: BTreeMap<&'static str, usize>,
-    /// Failed fetches of a script or a system, after which the machine tried another node.
+    /// Failed fetches of a script or an OS, after which the machine tried another node.
     pub fall_backs: usize,
     /// Machines whose firmware tried another entry of its boot order, or the first entry again.
     pub next_entries: usize,

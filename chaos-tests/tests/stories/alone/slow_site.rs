@@ -12,7 +12,7 @@ use muster_chaos::faults::slow_disk;
 use muster_chaos::faults::slow_link::{SlowLink, limit_rate};
 use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::daemon::Daemon;
-use muster_chaos::lab::{Lab, content, service_address, wait_until};
+use muster_chaos::lab::{Lab, content, virtual_ip, wait_until};
 use nix::sys::signal::Signal;
 
 use crate::{MAC, TIMEOUT, wait_finding, with_logs};
@@ -146,7 +146,7 @@ fn downloads_that_fill_every_link_cause_no_election() -> Result<()> {
     let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         let mut clients = Newcomers::of(&cluster)?;
-        let holder = service_address::set(&cluster)?;
+        let holder = virtual_ip::set(&cluster)?;
         let image = cluster.lab().dir().join("image");
         fs::write(&image, vec![7; 30 << 20])?;
         content::upload(&cluster, &image, "image")?;
@@ -173,7 +173,7 @@ fn downloads_that_fill_every_link_cause_no_election() -> Result<()> {
         );
         ensure!(round_trips > 0.1, "the links are not full");
         ensure!(
-            service_address::holder(&cluster)? == holder,
+            virtual_ip::holder(&cluster)? == holder,
             "the virtual IP has moved"
         );
         Ok(())

@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::daemon::Daemon;
-use muster_chaos::lab::service_address::{self, ADDRESS};
+use muster_chaos::lab::virtual_ip::{self, ADDRESS};
 use muster_chaos::lab::{LabHost, content, wait_until};
 
 use crate::{MAC, TIMEOUT, wait_alone, with_logs};
@@ -80,7 +80,7 @@ fn every_living_node_answers_dig_once_the_site_has_a_zone() -> Result<()> {
         let address = Port::direct(&cluster.lab().host("clients", None)?)?
             .bind(&client)?
             .address();
-        service_address::set(&cluster)?;
+        virtual_ip::set(&cluster)?;
         ensure!(!listens(0)?, "port 53 is open without a zone");
 
         cluster.apply(&format!(
@@ -121,8 +121,8 @@ fn every_living_node_answers_dig_once_the_site_has_a_zone() -> Result<()> {
             ensure!(whole.matches('x').count() == LONG, "{whole}");
         }
 
-        let holder = service_address::holder(&cluster)?;
-        // Its host must not keep the service address.
+        let holder = virtual_ip::holder(&cluster)?;
+        // Its host must not keep the virtual IP.
         let unplug = |index: usize| {
             cluster.node(index).kill()?;
             cluster.lab().plug(cluster.node(index).host().name(), false)

@@ -1,4 +1,4 @@
-//! A person reads leases and a robot installs one rack. Both are revoked, on every node.
+//! A person reads leases and a service account installs one rack. Both are revoked, on every node.
 
 use std::time::{Duration, Instant};
 
@@ -38,7 +38,7 @@ const INSTALL: &str = "POST /machines/m1/install";
 /// The credentials of the two, besides [`PASSWORD`].
 struct Guests {
     eve: String,
-    robot: String,
+    service_account: String,
 }
 
 impl Guests {
@@ -47,7 +47,7 @@ impl Guests {
         std::fs::write(&kernel, "never booted")?;
         content::upload(cluster, &kernel, "vmlinuz")?;
         cluster.apply(SITE)?;
-        let (eve, robot) = (
+        let (eve, service_account) = (
             token(cluster.node(0), "eve")?,
             token(cluster.node(0), "robot")?,
         );
@@ -65,21 +65,24 @@ impl Guests {
                 }
             }
             for request in [INSTALL, "DELETE /machines/m1/install"] {
-                let answer = ask(node, &robot, request)?;
+                let answer = ask(node, &service_account, request)?;
                 ensure!(answer.status < 300, "{request}: {}", answer.body);
             }
-            expect(node, &robot, "POST /machines/m2/install", 404)?;
-            expect(node, &robot, "DELETE /machines/m1", 403)?;
+            expect(node, &service_account, "POST /machines/m2/install", 404)?;
+            expect(node, &service_account, "DELETE /machines/m1", 403)?;
         }
-        Ok(Self { eve, robot })
+        Ok(Self {
+            eve,
+            service_account,
+        })
     }
 
     /// Each answer is a refusal, or says that the node cannot know. In the end all refuse.
     fn are_out(&self, node: &LabNode) -> Result<()> {
         for (by, request) in [
             (self.eve.as_str(), "GET /leases?consistency=local"),
-            (&self.robot, INSTALL),
-            (&self.robot, "GET /machines/m1"),
+            (&self.service_account, INSTALL),
+            (&self.service_account, "GET /machines/m1"),
             (PASSWORD, "GET /leases"),
         ] {
             let answer = wait_until("a node to know", TIMEOUT, || {
@@ -106,7 +109,7 @@ fn token(node: &LabNode, user: &str) -> Result<String> {
     ))
 }
 
-/// Deletes the person and revokes the token of the robot. Returns when that was done.
+/// Deletes the person and revokes the token of the service account. Returns when that was done.
 fn take_away(node: &LabNode) -> Result<Instant> {
     node.cli(&["--timeout", "60s", "users", "delete", "eve"])?
         .ok()?;
@@ -199,11 +202,11 @@ fn a_node_that_is_cut_off_only_reads_and_says_so() -> Result<()> {
 
         expect(
             alone,
-            &guests.robot,
+            &guests.service_account,
             "POST /dry-run/machines/m1/install",
             503,
         )?;
-        expect(alone, &guests.robot, INSTALL, 503)?;
+        expect(alone, &guests.service_account, INSTALL, 503)?;
         for path in [
             "/machines/m1/secrets",
             "/machines/m1/render?template=motd",
@@ -258,7 +261,7 @@ fn a_node_that_was_paused_does_not_trust_what_it_knew() -> Result<()> {
         );
         expect(
             paused,
-            &guests.robot,
+            &guests.service_account,
             "POST /dry-run/machines/m1/install",
             503,
         )?;

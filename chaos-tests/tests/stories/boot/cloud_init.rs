@@ -11,7 +11,7 @@ use crate::{MAC, curl, with_logs};
 /// The manual.
 const MANUAL: &str = include_str!("../../../../docs/guides/os/metadata.md");
 
-/// What a start of the system does, by the units of cloud-init and ifupdown in their order; at the end also
+/// What a start of the OS does, by the units of cloud-init and ifupdown in their order; at the end also
 /// what the next start does with the network. DIR and CARD are those of the root and the network.
 const START: &str = r#"
 set -eu
@@ -44,15 +44,12 @@ fn documented() -> Result<&'static str> {
 }
 
 /// The command line that the machine's kernel gets, which has the address that it boots with.
-fn command_line(cluster: &LabCluster, card: &LabHost) -> Result<String> {
-    let lease = Port::direct(card)?.bind(&LabDhcpClient::new(ethernet::mac(MAC)?).pxe())?;
+fn command_line(cluster: &LabCluster, nic: &LabHost) -> Result<String> {
+    let lease = Port::direct(nic)?.bind(&LabDhcpClient::new(ethernet::mac(MAC)?).pxe())?;
     let address = format!("{}/24", lease.address());
-    card.run("ip", &["address", "add", &address, "dev", "eth0"])?;
-    let script = curl(
-        card,
-        &[&format!("{}/boot.ipxe", cluster.node(0).boot_url())],
-    )?;
-    card.run("ip", &["address", "flush", "dev", "eth0"])?;
+    nic.run("ip", &["address", "add", &address, "dev", "eth0"])?;
+    let script = curl(nic, &[&format!("{}/boot.ipxe", cluster.node(0).boot_url())])?;
+    nic.run("ip", &["address", "flush", "dev", "eth0"])?;
     let kernel = script.lines().find(|line| line.starts_with("kernel "));
     let line = kernel.and_then(|line| line.split_once("?sha256=")?.1.split_once(' '));
     let (_, line) = line.with_context(|| format!("no kernel in\n{script}"))?;
@@ -78,17 +75,17 @@ fn user_data_is_applied_by_the_cloud_init_of_two_debians() -> Result<()> {
         );
         cluster.apply(&[content::SUBNET, &bootenv, &machine].join("---\n"))?;
         for suite in ["bookworm", "trixie"] {
-            let card = cluster.lab().client(MAC)?;
-            let line = command_line(&cluster, &card)?;
+            let nic = cluster.lab().client(MAC)?;
+            let line = command_line(&cluster, &nic)?;
             let dir = cluster.lab().dir().join(suite);
             std::fs::create_dir(&dir)?;
-            let said = run(card
+            let said = run(nic
                 .command("unshare")
                 .args(["--mount", "sh", "-c", START])
                 .env("DIR", &dir)
                 .env("ROOT", readers.join(suite))
                 .env("LINE", &line)
-                .env("NETWORK", card.network()))?;
+                .env("NETWORK", nic.network()))?;
             for expected in [
                 "TOLD name m1, keys ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG admin",
                 ": eth0    inet 10.77.0.",
@@ -98,7 +95,7 @@ fn user_data_is_applied_by_the_cloud_init_of_two_debians() -> Result<()> {
                     "{suite}: no {expected:?} in\n{said}"
                 );
             }
-            cluster.lab().remove_host(card)?;
+            cluster.lab().remove_host(nic)?;
         }
         Ok(())
     })

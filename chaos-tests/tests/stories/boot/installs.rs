@@ -44,8 +44,8 @@ impl Machine {
             content::upload(cluster, &file, &format!("deb/{name}"))?;
         }
         cluster.apply(&format!("{}---\n{OBJECTS}", content::SUBNET))?;
-        let card = cluster.lab().host("card", None)?;
-        let lease = Port::direct(&card)?.bind(&LabDhcpClient::new(ethernet::mac(MAC)?).pxe())?;
+        let nic = cluster.lab().host("card", None)?;
+        let lease = Port::direct(&nic)?.bind(&LabDhcpClient::new(ethernet::mac(MAC)?).pxe())?;
         ensure!(lease.address().to_string() == "10.77.0.50", "{lease:?}");
         let host = cluster.lab().host("m1", Some(lease.address()))?;
         Ok(Self { host })

@@ -8,7 +8,7 @@ use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::clients::one_address::OneAddress;
 use muster_chaos::faults::network;
 use muster_chaos::lab::cluster::LabCluster;
-use muster_chaos::lab::{LabHost, content, service_address, wait_until};
+use muster_chaos::lab::{LabHost, content, virtual_ip, wait_until};
 use serde_json::Value;
 
 use crate::{MAC, TIMEOUT, curl, wait_finding, with_logs};
@@ -41,7 +41,7 @@ fn a_node_behind_a_firewall_loses_the_virtual_ip_and_comes_last() -> Result<()> 
     let cluster = LabCluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[("m1", MAC, "blue")])?;
-        let holder = service_address::set(&cluster)?;
+        let holder = virtual_ip::set(&cluster)?;
         let (blocked, clients) = (cluster.node(holder), OneAddress::new(&cluster)?);
         let firewall = network::block_boot_ports(blocked.host(), None)?;
         wait_finding(
@@ -50,7 +50,7 @@ fn a_node_behind_a_firewall_loses_the_virtual_ip_and_comes_last() -> Result<()> 
         )?;
         wait_warnings(&cluster, 1)?;
         wait_until("the virtual IP to move", TIMEOUT, || {
-            Ok((service_address::holder(&cluster)? != holder).then_some(()))
+            Ok((virtual_ip::holder(&cluster)? != holder).then_some(()))
         })?;
         clients.wait_served()?;
         ensure!(blocked.get("/readyz")?.0 == 200 && blocked.metric("muster_healthy")? == 1.0);

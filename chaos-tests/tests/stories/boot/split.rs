@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use muster_chaos::clients::tftp::{self, Settings};
 use muster_chaos::faults::network;
 use muster_chaos::lab::cluster::LabCluster;
-use muster_chaos::lab::service_address::{self, ADDRESS, hosts};
+use muster_chaos::lab::virtual_ip::{self, ADDRESS, hosts};
 use muster_chaos::lab::{LabHost, content, wait_until};
 
 use crate::{TIMEOUT, with_logs};
@@ -32,7 +32,7 @@ fn a_loader_arrives_although_the_holder_without_a_quorum_is_asked_first() -> Res
         fs::write(lab.dir().join("loader"), &loader)?;
         content::upload(&cluster, &lab.dir().join("loader"), "loader.efi")?;
         cluster.apply(content::SUBNET)?;
-        let alone = (service_address::set(&cluster)? + 1) % 3;
+        let alone = (virtual_ip::set(&cluster)? + 1) % 3;
         let client = lab.host("client", Some(CLIENT))?;
         let read = |server| -> Result<()> {
             let got =

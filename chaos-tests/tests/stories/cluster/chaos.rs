@@ -65,7 +65,7 @@ fn a_minute_of_chaos_breaks_no_promise() -> Result<()> {
         is_slow: false,
         steps: steps.to_vec(),
         other: None,
-        service_address: false,
+        virtual_ip: false,
         report: scratch.path().to_owned(),
     })?;
     println!("{report}");

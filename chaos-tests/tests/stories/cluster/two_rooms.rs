@@ -9,7 +9,7 @@ use muster_chaos::faults::network;
 use muster_chaos::faults::slow_link::SlowLink;
 use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::node::{CliAnswer, LabNode};
-use muster_chaos::lab::{LabHost, content, service_address, wait_until};
+use muster_chaos::lab::{LabHost, content, virtual_ip, wait_until};
 use serde_json::Value;
 
 use super::operator::{wait_all_healthy, wait_finding, write_profile};
@@ -73,7 +73,7 @@ fn lease_and_boot(cluster: &LabCluster, machine: &LabHost, number: u32) -> Resul
     let lease = Port::direct(machine)?.bind(&LabDhcpClient::numbered(1, number).pxe())?;
     let witness = cluster.node(WITNESS).address();
     ensure!(lease.server() != Some(witness), "{lease:?}");
-    let base = format!("http://{}:8091", service_address::ADDRESS);
+    let base = format!("http://{}:8091", virtual_ip::ADDRESS);
     let get = |path: &str| {
         wait_until(path, TIMEOUT, || {
             curl(machine, &["--max-time", "2", &format!("{base}/{path}")]).map(Some)
@@ -98,7 +98,7 @@ fn each_room_in_turn_loses_power_while_machines_lease_and_boot() -> Result<()> {
         let _far = SlowLink::new(witness.host(), 2 * Duration::from_millis(80), 100)?;
         upload(&cluster, cluster.node(0), "live/vmlinuz", &[])?.ok()?;
         cluster.apply(&format!("{}---{OBJECTS}", content::SUBNET))?;
-        service_address::set(&cluster)?;
+        virtual_ip::set(&cluster)?;
         let machine = cluster.lab().host("m1", Some([10, 77, 0, 50].into()))?;
 
         for (number, (dark, lit)) in (1..).zip([(0, 1), (1, 0)]) {
@@ -317,7 +317,7 @@ fn with_five_voters_either_room_can_be_lost() -> Result<()> {
         let witness = cluster.node(WITNESS);
         upload(&cluster, cluster.node(0), "live/vmlinuz", &[])?.ok()?;
         cluster.apply(&format!("{}---{OBJECTS}", content::SUBNET))?;
-        service_address::set(&cluster)?;
+        virtual_ip::set(&cluster)?;
         let machine = cluster.lab().host("m1", Some([10, 77, 0, 50].into()))?;
         for (number, dark) in (1..).zip([0, 1]) {
             let lost = [dark, dark + 3].map(|index| cluster.node(index));

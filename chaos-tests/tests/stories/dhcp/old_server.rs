@@ -15,7 +15,7 @@ use dhcproto::v4::MessageType;
 use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::dns_server;
-use muster_chaos::lab::service_address::{self, ADDRESS};
+use muster_chaos::lab::virtual_ip::{self, ADDRESS};
 use muster_chaos::lab::{LabHost, wait_until};
 
 use crate::{TIMEOUT, with_logs};
@@ -226,7 +226,7 @@ impl<'a> MigratingSite<'a> {
         drop(old);
         let count = self.import_leases()?;
         self.switch(OFF, ON)?;
-        service_address::set(self.cluster)?;
+        virtual_ip::set(self.cluster)?;
         Ok(count)
     }
 
@@ -239,9 +239,7 @@ impl<'a> MigratingSite<'a> {
         self.cluster
             .apply("{kind: settings, name: cluster, service_addresses: []}")?;
         wait_until("the nodes to give up the address", TIMEOUT, || {
-            Ok(service_address::hosts(self.cluster)?
-                .is_empty()
-                .then_some(()))
+            Ok(virtual_ip::hosts(self.cluster)?.is_empty().then_some(()))
         })?;
         let leases = self.run(&format!("leases export --format {}", self.kind.format))?;
         fs::write(self.path(LEASES), leases)?;

@@ -31,7 +31,7 @@ fn router(cluster: &LabCluster) -> Result<LabHost> {
     let node = cluster.node(0).host();
     node.cable("prov", &relay, "far")?;
     ip(&relay, &format!("address add {RELAY}/32 dev lo"))?;
-    // Packets come by one card and go by the other.
+    // Packets come by one NIC and go by the other.
     for host in [node, &relay] {
         for name in ["all", "eth0", "default"] {
             set(host, &format!("conf.{name}.rp_filter=0"))?;
@@ -83,7 +83,7 @@ fn served_by(relay: &LabHost, server: Ipv4Addr) -> Result<()> {
     Ok(())
 }
 
-/// The default route leads back to the clients, through another card than the one that relays send to.
+/// The default route leads back to the clients, through another NIC than the one that relays send to.
 #[test]
 #[ignore = "needs the lab"]
 fn replies_take_the_way_that_the_routes_say() -> Result<()> {
@@ -110,7 +110,7 @@ fn replies_take_the_way_that_the_routes_say() -> Result<()> {
     })
 }
 
-/// Where networks are routed to the hosts, cards have no address; the host's own is on its loopback.
+/// Where networks are routed to the hosts, NICs have no address; the host's own is on its loopback.
 #[test]
 #[ignore = "needs the lab"]
 fn an_address_on_the_loopback_is_served() -> Result<()> {

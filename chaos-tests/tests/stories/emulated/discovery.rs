@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::proof::{self, Degree};
+use muster_chaos::lab::bmcs::emulators::{self, Emulator};
+use muster_chaos::lab::bmcs::{LabBmcs, Make, PASSWORD, USER};
 use muster_chaos::lab::cluster::LabCluster;
-use muster_chaos::lab::controllers::emulators::{self, Emulator};
-use muster_chaos::lab::controllers::{Controllers, Make, PASSWORD, USER};
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::server::{self, LabServer};
 use muster_chaos::lab::{self, LabHost, content, machine_disk, payload, wait_until};
@@ -130,7 +130,7 @@ impl DiscoverySite {
         machines(&self.cluster, &format!("hardware {NAME}"))?.json()
     }
 
-    /// Switches the machine on without Muster, which knows neither it nor its controller.
+    /// Switches the machine on without Muster, which knows neither it nor its BMC.
     fn switch_on(&self, address: &str) -> Result<()> {
         if !address.starts_with("https://") {
             let login = format!("-I lanplus -C 3 -H {address} -U {USER} -P {PASSWORD}");
@@ -174,7 +174,7 @@ impl DiscoverySite {
         Ok(())
     }
 
-    /// The controller at this address switches the unknown machine on. Muster gets one rule, and no other command.
+    /// The BMC at this address switches the unknown machine on. Muster gets one rule, and no other command.
     fn provisions<'a>(
         &'a self,
         address: &str,
@@ -193,9 +193,9 @@ impl DiscoverySite {
         Ok(server)
     }
 
-    fn provisions_by_redfish<'a>(&'a self, controllers: &'a Controllers) -> Result<LabServer<'a>> {
-        controllers.get(0).serial = SERIAL.to_owned();
-        self.provisions(&controllers.url(0), &[], || controllers.get(0).done.clone())
+    fn provisions_by_redfish<'a>(&'a self, bmcs: &'a LabBmcs) -> Result<LabServer<'a>> {
+        bmcs.get(0).serial = SERIAL.to_owned();
+        self.provisions(&bmcs.url(0), &[], || bmcs.get(0).done.clone())
     }
 }
 
@@ -203,8 +203,8 @@ impl DiscoverySite {
 #[ignore = "needs the lab"]
 fn one_rule_installs_an_unknown_machine() -> Result<()> {
     DiscoverySite::run(SMALL, |site| {
-        let controllers = Controllers::start(site.cluster.lab(), 1)?;
-        site.provisions_by_redfish(&controllers)?;
+        let bmcs = LabBmcs::start(site.cluster.lab(), 1)?;
+        site.provisions_by_redfish(&bmcs)?;
         let hardware = site.hardware()?;
         ensure!(
             hardware["model"] == "R100"
@@ -238,7 +238,7 @@ mod long {
         it_waits_under_secure_boot_while_a_node_dies: waits(Firmware::SecureBoot);
     }
 
-    /// Muster is told the controller of the running machine, cycles it, and installs it again.
+    /// Muster is told the BMC of the running machine, cycles it, and installs it again.
     fn installs_again(
         site: &DiscoverySite,
         server: &mut LabServer<'_>,
@@ -255,7 +255,7 @@ mod long {
             &format!("install {NAME} --bootenv install --power --yes"),
         )?
         .ok()?;
-        server.wait_for_controller(&["on", "off", "pxe", "on"], BOOT)?;
+        server.wait_for_bmc(&["on", "off", "pxe", "on"], BOOT)?;
         site.is_reached(server)?;
         let power: Value = machines(cluster, &format!("power status {NAME}"))?.json()?;
         ensure!(power["order"]["booted"] == true, "{power}");
@@ -293,14 +293,14 @@ mod long {
     #[ignore = "needs the lab"]
     fn through_redfish_with_quirks_and_never_again_by_a_rule() -> Result<()> {
         DiscoverySite::run(SMALL, |site| {
-            let controllers = Controllers::start(site.cluster.lab(), 1)?;
-            let mut server = site.provisions_by_redfish(&controllers)?;
-            controllers.get(0).make = Make::Dell;
-            installs_again(site, &mut server, &controllers.url(0))?;
+            let bmcs = LabBmcs::start(site.cluster.lab(), 1)?;
+            let mut server = site.provisions_by_redfish(&bmcs)?;
+            bmcs.get(0).make = Make::Dell;
+            installs_again(site, &mut server, &bmcs.url(0))?;
             site.cluster
                 .apply(&format!("{}overwrite: true\n", site.rule()))?;
             machines(&site.cluster, &format!("delete {NAME} --yes"))?.ok()?;
-            controllers.get(0).done.push("reset");
+            bmcs.get(0).done.push("reset");
             server.wait_for("muster machines accept", BOOT)?;
             let found: Vec<Value> = machines(&site.cluster, "discovered")?.json()?;
             let why = found.first().and_then(|it| it["why"].as_str());
@@ -325,12 +325,12 @@ mod long {
                 "-f",
                 &key.display().to_string(),
             ])?;
-            site.provisions_by_redfish(&Controllers::start(site.cluster.lab(), 1)?)
+            site.provisions_by_redfish(&LabBmcs::start(site.cluster.lab(), 1)?)
                 .map(drop)
         })
     }
 
-    /// Without a rule it waits for a person, and needs no controller to begin its install.
+    /// Without a rule it waits for a person, and needs no BMC to begin its install.
     fn waits(firmware: Firmware) -> Result<()> {
         DiscoverySite::run(SMALL, |site| {
             let cluster = &site.cluster;

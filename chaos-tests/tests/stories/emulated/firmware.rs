@@ -19,18 +19,18 @@ const CASES: [(Mode, Moment, MatrixFailure); 6] = [
 
 cases! {
     firmware_comes_up_when_its_node_dies: come_up(&CASES, false);
-    a_service_address_needs_no_second_try: come_up(&[
+    a_virtual_ip_needs_no_second_try: come_up(&[
         (Mode::BiosIpxe, Moment::Ack, MatrixFailure::Kill),
         (Mode::UefiSignedGrub, Moment::Loader, MatrixFailure::Kill),
     ], true);
 }
 
-fn come_up(cases: &[(Mode, Moment, MatrixFailure)], service_address: bool) -> Result<()> {
+fn come_up(cases: &[(Mode, Moment, MatrixFailure)], virtual_ip: bool) -> Result<()> {
     let cases = Vec::from_iter(cases.iter().map(|&(mode, moment, blow)| MatrixCase {
         mode,
         moment,
         blow,
-        service_address,
+        virtual_ip,
     }));
     // Two at a time, each beside three nodes.
     let ended = matrix::run(&cases, 2, 2 * BOOT, &|ended| println!("{ended}"))?;
@@ -44,10 +44,10 @@ fn come_up(cases: &[(Mode, Moment, MatrixFailure)], service_address: bool) -> Re
 mod long {
     use anyhow::Context as _;
     use muster_chaos::faults::network;
+    use muster_chaos::lab::bmcs::LabBmcs;
     use muster_chaos::lab::cluster::LabCluster;
-    use muster_chaos::lab::controllers::Controllers;
     use muster_chaos::lab::machine::{Firmware, Machine};
-    use muster_chaos::lab::{content, service_address, wait_until};
+    use muster_chaos::lab::{content, virtual_ip, wait_until};
     use muster_chaos::matrix::traffic::Sniffer;
 
     use super::*;
@@ -62,7 +62,7 @@ mod long {
         let cluster = LabCluster::found(3)?;
         with_logs(&cluster, || {
             cluster.apply(content::SUBNET)?;
-            service_address::set(&cluster)?;
+            virtual_ip::set(&cluster)?;
             for boot in 0..20 {
                 let (from_peers_only, at_request) = (boot % 2 == 1, boot % 4 >= 2);
                 let mac = format!("52:54:00:00:02:{boot:02x}");
@@ -80,7 +80,7 @@ mod long {
         from_peers_only: bool,
         at_request: bool,
     ) -> Result<()> {
-        let holder = service_address::holder(cluster)?;
+        let holder = virtual_ip::holder(cluster)?;
         let mut machine = Machine::boot(cluster.lab(), Firmware::Uefi, mac)?;
         let sniffer = Sniffer::new(machine.listen()?);
         // The transfer outlasts the pause between two announcements of the virtual IP.
@@ -114,13 +114,13 @@ mod long {
             mode: Mode::UefiHttp,
             moment: Moment::Loader,
             blow: MatrixFailure::Cut,
-            service_address: true,
+            virtual_ip: true,
         };
         let cluster = matrix::prepare()?;
-        let controllers = Controllers::start(cluster.lab(), 1)?;
+        let bmcs = LabBmcs::start(cluster.lab(), 1)?;
         let switched_on = |times: usize| {
             wait_until("the controller to switch it on", 2 * BOOT, || {
-                let done = controllers.get(0).done.clone();
+                let done = bmcs.get(0).done.clone();
                 Ok((done.iter().filter(|it| **it == "on").count() == times).then_some(()))
             })
         };
@@ -128,11 +128,11 @@ mod long {
             cluster.apply(&format!(
                 "{}installs: true\n---\nkind: settings\nname: cluster\nboot_stall_secs: 90\nservice_addresses: [{}/24]\n",
                 content::BOOTENV,
-                service_address::ADDRESS
+                virtual_ip::ADDRESS
             ))?;
-            service_address::holder(&cluster)?;
-            let name_controller = bmc_set("m1", &controllers.url(0));
-            machines(&cluster, &format!("{name_controller} --accept-certificate"))?.ok()?;
+            virtual_ip::holder(&cluster)?;
+            let name_bmc = bmc_set("m1", &bmcs.url(0));
+            machines(&cluster, &format!("{name_bmc} --accept-certificate"))?.ok()?;
             machines(&cluster, "install m1 --bootenv lab --power --yes")?.ok()?;
             switched_on(1)?;
             let (mut machine, sniffer) = matrix::switch_on(&cluster, case)?;

@@ -52,7 +52,7 @@ fn install_and_log_in() -> Result<()> {
         let disk = machine_disk::empty(cluster.lab(), 4096, "nvme,serial=1")?;
         let mut disk: Vec<&str> = disk.iter().map(String::as_str).collect();
         disk.extend(["-m", "1024"]);
-        let start = || Machine::with_card(cluster.lab(), Firmware::Uefi, MAC, "e1000e", &disk);
+        let start = || Machine::with_nic(cluster.lab(), Firmware::Uefi, MAC, "e1000e", &disk);
         let mut machine = start()?;
         machine.wait_for("MUSTER-REPORTED", STEP)?;
         site.wait_installed(&mut machine, STEP)

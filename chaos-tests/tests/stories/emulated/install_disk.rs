@@ -176,7 +176,7 @@ fn sender(machine: &Machine) -> Result<Ipv4Addr> {
 mod long {
     use super::*;
 
-    /// The installer for real hardware, on a card and a disk such as servers have. Another card, from which the
+    /// The installer for real hardware, on a NIC and a disk such as servers have. Another NIC, from which the
     /// machine is said to have booted, is asked first, and is given no lease.
     #[test]
     #[ignore = "needs the lab"]
@@ -191,11 +191,11 @@ mod long {
             cluster.node(0).cli_with(&patch, &changes)?.ok()?;
 
             let disk = machine_disk::empty(cluster.lab(), MEBIBYTES, "nvme,serial=1")?;
-            let card = "e1000e,netdev=other,mac=52:54:00:00:00:51,romfile=";
-            let other = ["-netdev", "hubport,id=other,hubid=1", "-device", card];
+            let nic = "e1000e,netdev=other,mac=52:54:00:00:00:51,romfile=";
+            let other = ["-netdev", "hubport,id=other,hubid=1", "-device", nic];
             let arguments: Vec<&str> = disk.iter().map(String::as_str).chain(other).collect();
             let start =
-                || Machine::with_card(cluster.lab(), Firmware::Uefi, MAC, "e1000e", &arguments);
+                || Machine::with_nic(cluster.lab(), Firmware::Uefi, MAC, "e1000e", &arguments);
             order(&cluster)?;
             let mut machine = start()?;
             finish(&cluster, &mut machine)?;

@@ -1,4 +1,4 @@
-//! On a network without IPv4, real UEFI firmware boots the systems that Muster builds.
+//! On a network without IPv4, real UEFI firmware boots the OSes that Muster builds.
 
 use anyhow::{Result, ensure};
 use muster_chaos::lab::cluster::LabCluster;
@@ -140,9 +140,9 @@ fn a_machine_is_installed_while_the_node_that_sends_its_image_dies() -> Result<(
 fn ensure_dhcp6_on_the_boot_nic(site: &Ipv6Site) -> Result<()> {
     let text = site.shell("mtype -i \"$(echo *disk*)@@93M\" ::network-config")?;
     let config: Value = serde_json::from_str(&text)?;
-    let card = &config["ethernets"]["card1"];
+    let nic = &config["ethernets"]["card1"];
     ensure!(
-        card["match"]["macaddress"] == MAC && card["dhcp6"] == true && card["optional"] == false,
+        nic["match"]["macaddress"] == MAC && nic["dhcp6"] == true && nic["optional"] == false,
         "{text}"
     );
     ensure!(!text.contains("dhcp4"), "{text}");
@@ -177,8 +177,8 @@ mod long {
     const STEP: std::time::Duration = BOOT.saturating_mul(6);
 
     /// Uploads the agent, and returns QEMU's arguments for enough memory.
-    fn prepare_debian(site: &Ipv6Site, system: &str) -> Result<Vec<String>> {
-        site.muster(&format!("media add {system}"))?;
+    fn prepare_debian(site: &Ipv6Site, os: &str) -> Result<Vec<String>> {
+        site.muster(&format!("media add {os}"))?;
         site.muster(&format!("agent upload {}", payload::agent()?.display()))?;
         site.set_params()?;
         site.add_machine()?;

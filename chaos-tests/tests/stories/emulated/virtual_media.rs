@@ -102,5 +102,5 @@ fn boot(cluster: &LabCluster, firmware: Firmware, iso: &[u8]) -> Result<Machine>
     let disk = machine_disk::empty(lab, 64, machine_disk::VIRTIO)?;
     let mut arguments = vec!["-drive", &drive, "-device", "ide-cd,drive=cd,bootindex=0"];
     arguments.extend(disk.iter().map(String::as_str));
-    Machine::with_card(lab, firmware, MAC, NIC_WITHOUT_ROM, &arguments)
+    Machine::with_nic(lab, firmware, MAC, NIC_WITHOUT_ROM, &arguments)
 }

@@ -4,7 +4,7 @@ use std::fs;
 
 use anyhow::{Result, ensure};
 use muster_chaos::lab::ipv6::{self, Families, VIRTUAL_IP};
-use muster_chaos::lab::{content, service_address, wait_until};
+use muster_chaos::lab::{content, virtual_ip, wait_until};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
@@ -63,7 +63,7 @@ fn tftp_and_dns_survive_the_death_of_the_holder() -> Result<()> {
 #[ignore = "needs the lab"]
 fn no_node_takes_an_address_that_another_host_has() -> Result<()> {
     on_site(Families::Ipv6, "", |cluster| {
-        let old_server = cluster.lab().host("old", Some(service_address::ADDRESS))?;
+        let old_server = cluster.lab().host("old", Some(virtual_ip::ADDRESS))?;
         ipv6::wait_link_local(&old_server, "eth0")?;
         cluster.apply(&format!("{}service_address: {VIRTUAL_IP}\n", ipv6::SUBNET))?;
         wait_until("a node to see the other host", TIMEOUT, || {
@@ -72,7 +72,7 @@ fn no_node_takes_an_address_that_another_host_has() -> Result<()> {
                 .as_str()
                 .map(drop))
         })?;
-        ensure!(service_address::hosts_with(cluster, VIRTUAL_IP.into())?.is_empty());
+        ensure!(virtual_ip::hosts_with(cluster, VIRTUAL_IP.into())?.is_empty());
         cluster.lab().remove_host(old_server)?;
         ipv6::holder(cluster).map(drop)
     })

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::container::Container;
-use muster_chaos::lab::{service_address, wait_until};
+use muster_chaos::lab::{virtual_ip, wait_until};
 use serde_json::Value;
 
 use super::{JobSite, count, has, wait_for_line};
@@ -14,11 +14,11 @@ fn an_agent_finds_the_cluster_at_the_virtual_ip_when_the_nodes_have_moved() -> R
     JobSite::run(1, 1, |site, machines| {
         let (cluster, machine) = (&site.cluster, &machines[0]);
         cluster.apply("kind: workflow\nname: short\nsteps: [{task: gated}]\n")?;
-        service_address::set(cluster)?;
+        virtual_ip::set(cluster)?;
         machine.shell("systemctl restart muster-agent")?;
         let knows_it = format!(
             "grep -F {}: /var/lib/muster-agent/settings.json",
-            service_address::ADDRESS
+            virtual_ip::ADDRESS
         );
         wait_until("the agent to know the virtual IP", TIMEOUT, || {
             machine.shell(&knows_it).map(Some)

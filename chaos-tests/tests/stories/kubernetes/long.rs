@@ -81,7 +81,7 @@ fn boot_worker(site: &KubernetesSite) -> Result<Machine> {
     let debian = payload::kubernetes_debian_13()?;
     let file = |name: &str| debian.join(name).display().to_string();
     let (kernel, initrd) = (file("vmlinuz"), file("initrd.img"));
-    let (system, lab) = (drive(&debian.join("disk.img")), drive(&lab_disk(site)?));
+    let (os, lab) = (drive(&debian.join("disk.img")), drive(&lab_disk(site)?));
     let arguments: [[&str; 2]; 7] = [
         ["-m", "1536"],
         ["-uuid", "5d0f7c1e-3b52-4a86-9c47-e1a2b6d80009"],
@@ -91,7 +91,7 @@ fn boot_worker(site: &KubernetesSite) -> Result<Machine> {
             "-append",
             "console=ttyS0 quiet rw net.ifnames=0 mitigations=off",
         ],
-        ["-drive", &system],
+        ["-drive", &os],
         ["-drive", &lab],
     ];
     let mut worker = Machine::start(

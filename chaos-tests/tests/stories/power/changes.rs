@@ -1,19 +1,19 @@
 //! Shutdowns, BIOS settings and firmware updates, from the command line to the BMC.
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::controllers::ADDRESS;
+use muster_chaos::lab::bmcs::ADDRESS;
 use muster_chaos::lab::wait_until;
 use serde_json::Value;
 
-use super::{ended, fails_with, has_done, machines, with_controllers};
+use super::{ended, fails_with, has_done, machines, with_bmcs};
 use crate::BOOT;
 
 #[test]
 #[ignore = "needs the lab"]
 fn bios_drift_in_a_rack_is_shown_and_corrected() -> Result<()> {
-    with_controllers(1, 2, |cluster, controllers| {
-        controllers.get(0).is_on = true;
-        cluster.apply(&controllers.machines())?;
+    with_bmcs(1, 2, |cluster, bmcs| {
+        bmcs.get(0).is_on = true;
+        cluster.apply(&bmcs.machines())?;
         cluster.apply("kind: profile\nname: global\nparams: {bios-settings: {Sriov: true}}\n")?;
         let drift = machines(cluster, "bios diff -l rack=power")?;
         ensure!(
@@ -39,8 +39,8 @@ fn bios_drift_in_a_rack_is_shown_and_corrected() -> Result<()> {
             drift.contains("UserPass") && !drift.contains("hush"),
             "{drift}"
         );
-        has_done(controllers, 0, &["bios", "shutdown", "on", "shutdown"])?;
-        has_done(controllers, 1, &["bios", "on", "shutdown"])
+        has_done(bmcs, 0, &["bios", "shutdown", "on", "shutdown"])?;
+        has_done(bmcs, 1, &["bios", "on", "shutdown"])
     })
 }
 
@@ -48,13 +48,13 @@ fn bios_drift_in_a_rack_is_shown_and_corrected() -> Result<()> {
 #[ignore = "needs the lab"]
 fn a_new_leader_follows_a_flash_and_nothing_cuts_the_power() -> Result<()> {
     const UPDATE: &str = "firmware update p0 --artifact kernel --component nic --to 2";
-    with_controllers(3, 1, |cluster, controllers| {
-        controllers.get(0).is_on = true;
+    with_bmcs(3, 1, |cluster, bmcs| {
+        bmcs.get(0).is_on = true;
         cluster.transfer(2)?;
-        cluster.apply(&controllers.machines())?;
+        cluster.apply(&bmcs.machines())?;
         machines(cluster, &format!("{UPDATE} --no-wait"))?.ok()?;
         let is_followed =
-            || Ok(std::mem::take(&mut controllers.get(0).maintenance.is_followed).then_some(()));
+            || Ok(std::mem::take(&mut bmcs.get(0).maintenance.is_followed).then_some(()));
         wait_until("the leader to read the task", BOOT, is_followed)?;
         cluster.node(2).kill()?;
         wait_until("the new leader to read the task", BOOT, is_followed)?;
@@ -67,44 +67,39 @@ fn a_new_leader_follows_a_flash_and_nothing_cuts_the_power() -> Result<()> {
         ] {
             fails_with(&machines(cluster, line)?, "must not be interrupted")?;
         }
-        controllers.get(0).maintenance.is_flashing = false;
+        bmcs.get(0).maintenance.is_flashing = false;
         let order = ended(cluster, "p0")?;
         ensure!(order["phase"] == "done", "{order}");
-        let image = controllers
-            .get(0)
-            .maintenance
-            .image
-            .clone()
-            .unwrap_or_default();
+        let image = bmcs.get(0).maintenance.image.clone().unwrap_or_default();
         ensure!(
             image.contains("/sha256/") && image.ends_with("/kernel"),
             "{image}"
         );
         machines(cluster, UPDATE)?.ok()?;
         machines(cluster, "power off p0")?.ok()?;
-        has_done(controllers, 0, &["flash", "off"])
+        has_done(bmcs, 0, &["flash", "off"])
     })
 }
 
 #[test]
 #[ignore = "needs the lab"]
 fn a_new_leader_cleans_up_after_a_cancelled_bios_change() -> Result<()> {
-    with_controllers(3, 1, |cluster, controllers| {
-        controllers.get(0).is_on = true;
-        controllers.get(0).hangs_at = Some("shutdown");
+    with_bmcs(3, 1, |cluster, bmcs| {
+        bmcs.get(0).is_on = true;
+        bmcs.get(0).hangs_at = Some("shutdown");
         cluster.transfer(2)?;
-        cluster.apply(&controllers.machines())?;
+        cluster.apply(&bmcs.machines())?;
         cluster.apply("kind: profile\nname: global\nparams: {bios-settings: {Sriov: true}}\n")?;
         machines(cluster, "bios apply p0 --no-wait")?.ok()?;
         wait_until("the shutdown", BOOT, || {
-            Ok(controllers.get(0).hangs_at.is_none().then_some(()))
+            Ok(bmcs.get(0).hangs_at.is_none().then_some(()))
         })?;
         let settings = || machines(cluster, "bios get p0")?.json::<Value>();
         ensure!(settings()?[0]["pending"] == true);
         machines(cluster, "power cancel p0")?.ok()?;
         cluster.node(2).kill()?;
         wait_until("the machine to run again", BOOT, || {
-            Ok(controllers.get(0).is_on.then_some(()))
+            Ok(bmcs.get(0).is_on.then_some(()))
         })?;
         let after = settings()?;
         ensure!(
@@ -112,14 +107,14 @@ fn a_new_leader_cleans_up_after_a_cancelled_bios_change() -> Result<()> {
             "{after}"
         );
         ensure!(ended(cluster, "p0")?["phase"] == "cancelled");
-        has_done(controllers, 0, &["bios", "shutdown", "bios", "on"])
+        has_done(bmcs, 0, &["bios", "shutdown", "bios", "on"])
     })
 }
 
 #[test]
 #[ignore = "needs the lab"]
 fn a_bmc_gets_the_address_from_which_it_is_reached_or_that_of_the_settings() -> Result<()> {
-    with_controllers(1, 2, |cluster, controllers| {
+    with_bmcs(1, 2, |cluster, bmcs| {
         let host = cluster.node(0).host();
         host.run("ip", &["address", "add", "10.77.0.251/32", "dev", "eth0"])?;
         host.run(
@@ -134,7 +129,7 @@ fn a_bmc_gets_the_address_from_which_it_is_reached_or_that_of_the_settings() -> 
                 "10.77.0.251",
             ],
         )?;
-        cluster.apply(&controllers.machines())?;
+        cluster.apply(&bmcs.machines())?;
         let image_url = |number| {
             machines(
                 cluster,
@@ -144,7 +139,7 @@ fn a_bmc_gets_the_address_from_which_it_is_reached_or_that_of_the_settings() -> 
             )?
             .ok()?;
             wait_until("the update to start", BOOT, || {
-                Ok(controllers.get(number).maintenance.image.clone())
+                Ok(bmcs.get(number).maintenance.image.clone())
             })
         };
         let url = image_url(0)?;
@@ -160,9 +155,9 @@ fn a_bmc_gets_the_address_from_which_it_is_reached_or_that_of_the_settings() -> 
 #[test]
 #[ignore = "needs the lab"]
 fn a_bmc_without_polling_is_asked_only_by_a_check_which_changes_nothing() -> Result<()> {
-    with_controllers(1, 2, |cluster, controllers| {
+    with_bmcs(1, 2, |cluster, bmcs| {
         cluster.apply(
-            &controllers
+            &bmcs
                 .machines()
                 .replacen("bmc: {", "bmc: {no_polling: true, ", 1),
         )?;
@@ -170,7 +165,7 @@ fn a_bmc_without_polling_is_asked_only_by_a_check_which_changes_nothing() -> Res
             let power: Value = machines(cluster, "power status p1 --cached")?.json()?;
             Ok(power["state"].is_string().then_some(()))
         })?;
-        ensure!(controllers.get(0).logins == 0);
+        ensure!(bmcs.get(0).logins == 0);
 
         let file = cluster.lab().dir().join("bmc.json");
         let rows: Vec<Value> =
@@ -184,9 +179,9 @@ fn a_bmc_without_polling_is_asked_only_by_a_check_which_changes_nothing() -> Res
         }
         let saved = std::fs::read_to_string(file)?;
         ensure!(
-            saved.contains("PowerState") && !saved.contains(&controllers.get(0).serial),
+            saved.contains("PowerState") && !saved.contains(&bmcs.get(0).serial),
             "{saved}"
         );
-        has_done(controllers, 0, &[])
+        has_done(bmcs, 0, &[])
     })
 }

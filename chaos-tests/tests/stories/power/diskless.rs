@@ -1,14 +1,14 @@
 //! Diskless machines, played by a host that runs the real scripts of their boot. `emulated::images::diskless` boots them.
 
 use anyhow::{Context, Result, ensure};
+use muster_chaos::lab::bmcs::LabBmcs;
 use muster_chaos::lab::cluster::LabCluster;
-use muster_chaos::lab::controllers::Controllers;
 use muster_chaos::lab::install_site::PACE;
 use muster_chaos::lab::node::CliAnswer;
 use muster_chaos::lab::{LabHost, content, poll_every, run, wait_until};
 use serde_json::Value;
 
-use super::{fails_with, has_done, import_mock_medium, machines, with_controllers};
+use super::{fails_with, has_done, import_mock_medium, machines, with_bmcs};
 use crate::{BOOT, curl};
 
 const ADDRESS: [u8; 4] = [10, 77, 0, 50];
@@ -33,22 +33,19 @@ cut -d ' ' -f 1,2 root/etc/ssh/*.pub"#;
 /// The machine `p0`.
 struct DisklessServer<'a> {
     cluster: &'a LabCluster,
-    controllers: &'a Controllers,
+    bmcs: &'a LabBmcs,
     host: LabHost,
 }
 
 fn with_server(story: impl FnOnce(&DisklessServer<'_>) -> Result<()>) -> Result<()> {
-    with_controllers(1, 1, |cluster, controllers| {
-        let (address, mac) = (
-            std::net::Ipv4Addr::from(ADDRESS),
-            controllers.get(0).mac.clone(),
-        );
+    with_bmcs(1, 1, |cluster, bmcs| {
+        let (address, mac) = (std::net::Ipv4Addr::from(ADDRESS), bmcs.get(0).mac.clone());
         let reservation = format!("kind: reservation\naddress: {address}\nmac: '{mac}'\n");
-        cluster.apply(&[content::SUBNET, &controllers.machines(), &reservation].join("---\n"))?;
+        cluster.apply(&[content::SUBNET, &bmcs.machines(), &reservation].join("---\n"))?;
         let host = cluster.lab().host("p0", Some(address))?;
         let server = DisklessServer {
             cluster,
-            controllers,
+            bmcs,
             host,
         };
         server.choose_medium("first", 1)?;
@@ -76,7 +73,7 @@ impl DisklessServer<'_> {
     fn kernel_line(&self) -> Result<String> {
         let (node, mac) = (
             self.cluster.node(0).boot_url(),
-            self.controllers.get(0).mac.clone(),
+            self.bmcs.get(0).mac.clone(),
         );
         let script = curl(&self.host, &[&format!("{node}/boot.ipxe?mac={mac}")])?;
         let line = script.lines().find(|line| line.starts_with("kernel "));
@@ -96,11 +93,11 @@ impl DisklessServer<'_> {
 
     /// Runs a command that restarts the machine and waits for it. Returns its answer, and how the boot has ended.
     fn boot_during(&self, line: &str) -> Result<(CliAnswer, Result<String>)> {
-        self.controllers.get(0).done.clear();
+        self.bmcs.get(0).done.clear();
         std::thread::scope(|scope| {
             let command = scope.spawn(|| self.muster(&format!("{line} --timeout 2m")));
             wait_until("the machine to be powered on", BOOT, || {
-                let is_on = self.controllers.get(0).done.last() == Some(&"on");
+                let is_on = self.bmcs.get(0).done.last() == Some(&"on");
                 Ok((is_on || command.is_finished()).then_some(()))
             })?;
             let booted = self.boot();
@@ -129,9 +126,9 @@ fn a_machine_is_restarted_only_for_another_version_and_keeps_its_host_key() -> R
             "{key} {known_hosts}"
         );
 
-        server.controllers.get(0).done.clear();
+        server.bmcs.get(0).done.clear();
         server.muster(BOOT_NOW)?.ok()?;
-        has_done(server.controllers, 0, &[])?;
+        has_done(server.bmcs, 0, &[])?;
 
         machines(server.cluster, "power off p0 --yes")?.ok()?;
         server.boot_during(BOOT_NOW)?.0.ok()?;

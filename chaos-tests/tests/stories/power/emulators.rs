@@ -1,8 +1,8 @@
-//! Muster switches machines through controllers that others have written.
+//! Muster switches machines through BMCs that others have written.
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::Lab;
-use muster_chaos::lab::controllers::emulators::Emulator;
+use muster_chaos::lab::bmcs::emulators::Emulator;
 use serde_json::Value;
 
 use super::{bmc_set, fails_with, found, machines};

@@ -1,30 +1,30 @@
 //! Hardware health and firmware versions, from the leader's polls to the commands, the doctor and the metrics.
 
 use anyhow::{Result, ensure};
+use muster_chaos::lab::bmcs::{LabBmcs, PASSWORD};
 use muster_chaos::lab::cluster::LabCluster;
-use muster_chaos::lab::controllers::{Controllers, PASSWORD};
 use muster_chaos::lab::wait_until;
 
-use super::{fails_with, machines, with_controllers};
+use super::{fails_with, machines, with_bmcs};
 use crate::BOOT;
 
 #[test]
 #[ignore = "needs the lab"]
 fn faults_and_firmware_are_found_and_an_unpolled_bmc_is_left_alone() -> Result<()> {
-    with_controllers(1, 3, |cluster, controllers| {
+    with_bmcs(1, 3, |cluster, bmcs| {
         for (number, status, version) in [(1, "Critical", "1.8"), (2, "OK", "1.9")] {
-            let mut controller = controllers.get(number);
-            controller.hardware.status = Some(status);
-            controller.hardware.bios_version = Some(version);
+            let mut bmc = bmcs.get(number);
+            bmc.hardware.status = Some(status);
+            bmc.hardware.bios_version = Some(version);
         }
         // The BMC of `p0` refuses its login, which ends its polls.
-        cluster.apply(&controllers.machines().replacen(PASSWORD, "wrong", 1))?;
+        cluster.apply(&bmcs.machines().replacen(PASSWORD, "wrong", 1))?;
         wait_for_metric(cluster, r#"muster_bmc_problems{cause="login""#)?;
-        let logins = controllers.get(0).logins;
+        let logins = bmcs.get(0).logins;
 
         polls_find_the_fault_and_the_versions(cluster)?;
-        versions_are_read_again_after_a_power_action(cluster, controllers)?;
-        commands_ask_the_bmc(cluster, controllers)?;
+        versions_are_read_again_after_a_power_action(cluster, bmcs)?;
+        commands_ask_the_bmc(cluster, bmcs)?;
 
         for line in [
             "health -l rack=power",
@@ -35,7 +35,7 @@ fn faults_and_firmware_are_found_and_an_unpolled_bmc_is_left_alone() -> Result<(
             fails_with(&machines(cluster, line)?, "`root`")?;
         }
         ensure!(
-            controllers.get(0).logins == logins,
+            bmcs.get(0).logins == logins,
             "a refused login was tried again"
         );
         Ok(())
@@ -62,17 +62,17 @@ fn polls_find_the_fault_and_the_versions(cluster: &LabCluster) -> Result<()> {
 
 fn versions_are_read_again_after_a_power_action(
     cluster: &LabCluster,
-    controllers: &Controllers,
+    bmcs: &LabBmcs,
 ) -> Result<()> {
-    controllers.get(1).hardware.bios_version = Some("2.1");
-    controllers.get(2).hardware.bios_version = Some("2.2");
+    bmcs.get(1).hardware.bios_version = Some("2.1");
+    bmcs.get(2).hardware.bios_version = Some("2.2");
     machines(cluster, "power on p1")?.ok()?;
     wait_for_bios(cluster, "2.1")?;
     prints(cluster, "firmware list p2 --cached", "1.9")
 }
 
-fn commands_ask_the_bmc(cluster: &LabCluster, controllers: &Controllers) -> Result<()> {
-    controllers.get(2).hardware.status = Some("Warning");
+fn commands_ask_the_bmc(cluster: &LabCluster, bmcs: &LabBmcs) -> Result<()> {
+    bmcs.get(2).hardware.status = Some("Warning");
     prints(cluster, "health p2", "warning")?;
     let partial = machines(cluster, "health gone p2 -o table")?;
     fails_with(&partial, "gone: ")?;
@@ -89,7 +89,7 @@ fn commands_ask_the_bmc(cluster: &LabCluster, controllers: &Controllers) -> Resu
         ("locate p1 --off", false),
     ] {
         machines(cluster, line)?.ok()?;
-        ensure!(controllers.get(1).hardware.is_lit == is_lit, "{line}");
+        ensure!(bmcs.get(1).hardware.is_lit == is_lit, "{line}");
     }
     Ok(())
 }

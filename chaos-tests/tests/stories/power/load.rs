@@ -1,26 +1,26 @@
-//! A hall is switched on, while a third of its controllers are slow or dead. `docs/development/benchmarks.md` has the method.
+//! A hall is switched on, while a third of its BMCs are slow or dead. `docs/development/benchmarks.md` has the method.
 
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::controllers::Health;
+use muster_chaos::lab::bmcs::Health;
 use muster_chaos::lab::wait_until;
 use muster_model::Revision;
 use serde_json::Value;
 
-use super::{has_done, machines, with_controllers};
+use super::{has_done, machines, with_bmcs};
 use crate::BOOT;
 
 /// The time between two looks at the nodes. Each look costs them time, too.
 const LOOK: Duration = Duration::from_secs(2);
 
 cases! {
-    sixty_controllers_get_one_order_each: hall(60, 20, false);
+    sixty_bmcs_get_one_order_each: hall(60, 20, false);
 }
 
 mod long {
     cases! {
-        two_thousand_controllers_get_one_order_each: super::hall(2000, 200, true);
+        two_thousand_bmcs_get_one_order_each: super::hall(2000, 200, true);
     }
 }
 
@@ -33,8 +33,8 @@ fn health(number: usize) -> Health {
 }
 
 fn hall(count: usize, at_once: usize, watches_polls: bool) -> Result<()> {
-    with_controllers(3, count, |cluster, controllers| {
-        (0..count).for_each(|number| controllers.get(number).health = health(number));
+    with_bmcs(3, count, |cluster, bmcs| {
+        (0..count).for_each(|number| bmcs.get(number).health = health(number));
         let nodes = || cluster.nodes().iter();
         let metric = |name| nodes().map(|it| it.metric(name)).sum::<Result<f64>>();
         let processor_time = || {
@@ -54,7 +54,7 @@ fn hall(count: usize, at_once: usize, watches_polls: bool) -> Result<()> {
             anyhow::Ok(entries)
         };
         let all = || machines(cluster, "power status --cached")?.json::<Vec<Value>>();
-        cluster.apply(&controllers.machines())?;
+        cluster.apply(&bmcs.machines())?;
         measure("the first poll of all", &|| {
             wait_until("each controller to be polled", BOOT, || {
                 std::thread::sleep(LOOK);
@@ -86,7 +86,7 @@ fn hall(count: usize, at_once: usize, watches_polls: bool) -> Result<()> {
                 _ => ("done", &["on"][..]),
             };
             ensure!(power["order"]["phase"] == phase, "{power}");
-            has_done(controllers, number, done)?;
+            has_done(bmcs, number, done)?;
         }
         if watches_polls {
             let answered = || metric("muster_bmc_polls_total{outcome=\"answered\"");

@@ -1,4 +1,4 @@
-//! Stories about controllers: what they are sent, and what they are not.
+//! Stories about BMCs: what they are sent, and what they are not.
 
 mod changes;
 mod diskless;
@@ -15,8 +15,8 @@ mod unlock;
 mod virtual_media;
 
 use anyhow::{Result, ensure};
+use muster_chaos::lab::bmcs::{LabBmcs, PASSWORD, USER};
 use muster_chaos::lab::cluster::LabCluster;
-use muster_chaos::lab::controllers::{Controllers, PASSWORD, USER};
 use muster_chaos::lab::node::CliAnswer;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
@@ -36,15 +36,15 @@ fn found(nodes: u8) -> Result<LabCluster> {
     Ok(cluster)
 }
 
-/// Runs a story with some nodes and some controllers, which the cluster does not know yet.
-fn with_controllers(
+/// Runs a story with some nodes and some BMCs, which the cluster does not know yet.
+fn with_bmcs(
     nodes: u8,
     count: usize,
-    story: impl FnOnce(&LabCluster, &Controllers) -> Result<()>,
+    story: impl FnOnce(&LabCluster, &LabBmcs) -> Result<()>,
 ) -> Result<()> {
     let cluster = found(nodes)?;
-    let controllers = Controllers::start(cluster.lab(), count)?;
-    with_logs(&cluster, || story(&cluster, &controllers))
+    let bmcs = LabBmcs::start(cluster.lab(), count)?;
+    with_logs(&cluster, || story(&cluster, &bmcs))
 }
 
 /// Imports a medium of mock files, with this text in its `about.txt`.
@@ -78,7 +78,7 @@ pub fn machines(cluster: &LabCluster, line: &str) -> Result<CliAnswer> {
     node.cli_with(&words, PASSWORD)
 }
 
-/// The command line that names the controller of a machine.
+/// The command line that names the BMC of a machine.
 pub fn bmc_set(machine: &str, address: &str) -> String {
     format!("bmc set {machine} --address {address} --user {USER} --password-file -")
 }
@@ -102,27 +102,24 @@ fn fails_with(answer: &CliAnswer, words: &str) -> Result<()> {
     Ok(())
 }
 
-fn has_done(controllers: &Controllers, number: usize, expected: &[&str]) -> Result<()> {
-    let controller = controllers.get(number);
-    ensure!(
-        controller.done == expected,
-        "not {expected:?}: {controller:?}"
-    );
+fn has_done(bmcs: &LabBmcs, number: usize, expected: &[&str]) -> Result<()> {
+    let bmc = bmcs.get(number);
+    ensure!(bmc.done == expected, "not {expected:?}: {bmc:?}");
     Ok(())
 }
 
 #[test]
 #[ignore = "needs the lab"]
 fn an_order_before_the_first_poll_does_not_switch_another_machine() -> Result<()> {
-    with_controllers(1, 1, |cluster, controllers| {
-        let serial = controllers.get(0).serial.clone();
+    with_bmcs(1, 1, |cluster, bmcs| {
+        let serial = bmcs.get(0).serial.clone();
         cluster.apply(&format!("kind: machine\nname: owner\nmacs: ['52:54:00:00:00:01']\nlabels: {{serial: {serial}}}\n"))?;
-        controllers.get(0).hangs_at = Some("read");
-        cluster.apply(&controllers.machines())?;
+        bmcs.get(0).hangs_at = Some("read");
+        cluster.apply(&bmcs.machines())?;
         wait_until("the first poll to hang", BOOT, || {
-            Ok(controllers.get(0).hangs_at.is_none().then_some(()))
+            Ok(bmcs.get(0).hangs_at.is_none().then_some(()))
         })?;
         fails_with(&machines(cluster, "power on p0")?, "of another machine")?;
-        has_done(controllers, 0, &[])
+        has_done(bmcs, 0, &[])
     })
 }

@@ -1,41 +1,38 @@
-//! The password of a controller goes only to that controller.
+//! The password of a BMC goes only to that BMC.
 
 use std::fs;
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::controllers::{PASSWORD, USER};
+use muster_chaos::lab::bmcs::{PASSWORD, USER};
 use serde_json::Value;
 
-use super::{bmc_set, fails_with, has_done, machines, with_controllers};
+use super::{bmc_set, fails_with, has_done, machines, with_bmcs};
 
 #[test]
 #[ignore = "needs the lab"]
 fn a_password_is_sent_only_to_an_accepted_certificate() -> Result<()> {
-    with_controllers(1, 2, |cluster, controllers| {
+    with_bmcs(1, 2, |cluster, bmcs| {
         cluster.apply("kind: machine\nname: m1\nmacs: ['52:54:00:00:00:01']\n")?;
-        let set = bmc_set("m1", &controllers.url(0));
+        let set = bmc_set("m1", &bmcs.url(0));
         for more in [String::new(), format!(" --certificate {}", "ab".repeat(32))] {
             let warned = machines(cluster, &format!("{set}{more}"))?.ok()?.stderr;
-            ensure!(warned.contains(&controllers.certificate), "{warned}");
+            ensure!(warned.contains(&bmcs.certificate), "{warned}");
             fails_with(&machines(cluster, "power on m1")?, "--accept-certificate")?;
         }
-        ensure!(controllers.get(0).logins == 0, "the password was sent");
+        ensure!(bmcs.get(0).logins == 0, "the password was sent");
         let dry = machines(cluster, &format!("{set} --accept-certificate --dry-run"))?.ok()?;
-        ensure!(
-            controllers.get(0).logins == 0,
-            "a dry run has sent the password"
-        );
+        ensure!(bmcs.get(0).logins == 0, "a dry run has sent the password");
         machines(cluster, &format!("{set} --accept-certificate"))?.ok()?;
         machines(cluster, "power on m1")?.ok()?;
-        has_done(controllers, 0, &["on"])?;
+        has_done(bmcs, 0, &["on"])?;
 
-        let moved = format!("bmc: {{address: '{}'}}", controllers.url(1));
+        let moved = format!("bmc: {{address: '{}'}}", bmcs.url(1));
         let patched = cluster
             .node(0)
             .cli_with(&["machines", "patch", "m1", "-f", "-"], &moved)?;
         fails_with(&patched, "password")?;
         ensure!(
-            controllers.get(1).logins == 0,
+            bmcs.get(1).logins == 0,
             "the password has followed the address"
         );
 
@@ -56,15 +53,10 @@ fn a_password_is_sent_only_to_an_accepted_certificate() -> Result<()> {
 
 #[test]
 #[ignore = "needs the lab"]
-fn a_row_with_only_a_controller_gets_its_macs_from_there() -> Result<()> {
-    with_controllers(1, 3, |cluster, controllers| {
+fn a_row_with_only_a_bmc_gets_its_macs_from_there() -> Result<()> {
+    with_bmcs(1, 3, |cluster, bmcs| {
         let sheet = cluster.lab().dir().join("rack.csv");
-        let row = |number| {
-            format!(
-                "web{number};{};{USER};{PASSWORD}\n",
-                controllers.url(number)
-            )
-        };
+        let row = |number| format!("web{number};{};{USER};{PASSWORD}\n", bmcs.url(number));
         fs::write(
             &sheet,
             format!("Host;BMC IP;BMC user;BMC password\n{}{}", row(0), row(1)),
@@ -72,7 +64,7 @@ fn a_row_with_only_a_controller_gets_its_macs_from_there() -> Result<()> {
         let import = format!("import {}", sheet.display());
         let unaccepted = machines(cluster, &import)?;
         ensure!(
-            controllers.get(0).logins == 0 && unaccepted.stdout.contains("skipped"),
+            bmcs.get(0).logins == 0 && unaccepted.stdout.contains("skipped"),
             "{unaccepted:?}"
         );
         for result in ["created", "unchanged"] {
@@ -83,7 +75,7 @@ fn a_row_with_only_a_controller_gets_its_macs_from_there() -> Result<()> {
         }
         let shifted = format!(
             "Host;Serial;BMC IP;BMC user;BMC password\nweb2;WRONG123;{};{USER};{PASSWORD}\n",
-            controllers.url(2)
+            bmcs.url(2)
         );
         fs::write(&sheet, shifted)?;
         let warned = machines(cluster, &format!("{import} --accept-certificate"))?.stderr;
@@ -93,10 +85,10 @@ fn a_row_with_only_a_controller_gets_its_macs_from_there() -> Result<()> {
         );
         let machine: Value = machines(cluster, "get web1")?.json()?;
         ensure!(
-            machine["macs"] == serde_json::json!([controllers.get(1).mac]),
+            machine["macs"] == serde_json::json!([bmcs.get(1).mac]),
             "{machine:#}"
         );
         machines(cluster, "power on web1")?.ok()?;
-        has_done(controllers, 1, &["on"])
+        has_done(bmcs, 1, &["on"])
     })
 }

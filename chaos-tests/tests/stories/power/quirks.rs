@@ -1,10 +1,10 @@
-//! Controllers differ, lie and hang. Each order is done once, or is reported.
+//! BMCs differ, lie and hang. Each order is done once, or is reported.
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::controllers::{Health, Make};
+use muster_chaos::lab::bmcs::{Health, Make};
 use serde_json::Value;
 
-use super::{ended, fails_with, has_done, machines, with_controllers};
+use super::{ended, fails_with, has_done, machines, with_bmcs};
 
 const MAKES: [Make; 6] = [
     Make::Plain,
@@ -18,22 +18,22 @@ const MAKES: [Make; 6] = [
 #[test]
 #[ignore = "needs the lab"]
 fn each_make_boots_its_machine_from_the_network() -> Result<()> {
-    with_controllers(1, MAKES.len(), |cluster, controllers| {
+    with_bmcs(1, MAKES.len(), |cluster, bmcs| {
         for (number, make) in MAKES.into_iter().enumerate() {
-            let mut controller = controllers.get(number);
-            (controller.make, controller.is_on) = (make, true);
+            let mut bmc = bmcs.get(number);
+            (bmc.make, bmc.is_on) = (make, true);
         }
-        cluster.apply(&controllers.machines())?;
+        cluster.apply(&bmcs.machines())?;
         // The first call orders the install of one, and the third finds nothing to do.
         let all = "install -l rack=power --bootenv installer --power --yes";
         for line in ["install p0 --bootenv installer", all, all] {
             machines(cluster, line)?.ok()?;
         }
         for number in 0..MAKES.len() {
-            has_done(controllers, number, &["off", "pxe", "on"])?;
+            has_done(bmcs, number, &["off", "pxe", "on"])?;
             let power: Value = machines(cluster, &format!("power status p{number}"))?.json()?;
             ensure!(
-                power["state"] == "on" && power["serial"] == controllers.get(number).serial,
+                power["state"] == "on" && power["serial"] == bmcs.get(number).serial,
                 "{power}"
             );
         }
@@ -44,8 +44,8 @@ fn each_make_boots_its_machine_from_the_network() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn power_is_touched_only_when_it_is_asked_for() -> Result<()> {
-    with_controllers(1, 1, |cluster, controllers| {
-        cluster.apply(&controllers.machines())?;
+    with_bmcs(1, 1, |cluster, bmcs| {
+        cluster.apply(&bmcs.machines())?;
         for line in [
             "install p0 --bootenv installer",
             "power on p0 --dry-run",
@@ -67,7 +67,7 @@ fn power_is_touched_only_when_it_is_asked_for() -> Result<()> {
         ] {
             machines(cluster, line)?.ok()?;
         }
-        has_done(controllers, 0, &["on", "reset", "off", "on", "off"])?;
+        has_done(bmcs, 0, &["on", "reset", "off", "on", "off"])?;
         let record = cluster.cli(&["audit", "list"])?.ok()?.stdout;
         ensure!(record.contains("cycle"), "{record}");
         Ok(())
@@ -77,24 +77,24 @@ fn power_is_touched_only_when_it_is_asked_for() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn only_the_state_afterwards_counts() -> Result<()> {
-    with_controllers(1, 4, |cluster, controllers| {
+    with_bmcs(1, 4, |cluster, bmcs| {
         let cases = [
             (Health::Lying, "off", "failed", &[][..]),
             (Health::Dead, "off", "failed", &[]),
             (Health::Grumbling, "cycle", "done", &["off", "on"]),
             (Health::Grumbling, "reset", "unknown", &["reset"]),
         ];
-        cluster.apply(&controllers.machines())?;
+        cluster.apply(&bmcs.machines())?;
         for (number, (health, action, ..)) in cases.into_iter().enumerate() {
-            let mut controller = controllers.get(number);
-            (controller.health, controller.is_on) = (health, true);
-            drop(controller);
+            let mut bmc = bmcs.get(number);
+            (bmc.health, bmc.is_on) = (health, true);
+            drop(bmc);
             machines(cluster, &format!("power {action} p{number} --no-wait"))?.ok()?;
         }
         for (number, (_, _, phase, done)) in cases.into_iter().enumerate() {
             let order = ended(cluster, &format!("p{number}"))?;
             ensure!(order["phase"] == phase, "p{number}: {order}");
-            has_done(controllers, number, done)?;
+            has_done(bmcs, number, done)?;
         }
         Ok(())
     })
@@ -103,19 +103,19 @@ fn only_the_state_afterwards_counts() -> Result<()> {
 #[test]
 #[ignore = "needs the lab"]
 fn a_machine_that_has_got_the_address_is_not_switched_off() -> Result<()> {
-    with_controllers(1, 1, |cluster, controllers| {
-        cluster.apply(&controllers.machines())?;
+    with_bmcs(1, 1, |cluster, bmcs| {
+        cluster.apply(&bmcs.machines())?;
         machines(cluster, "power on p0")?.ok()?;
-        "OTHER42".clone_into(&mut controllers.get(0).serial);
+        "OTHER42".clone_into(&mut bmcs.get(0).serial);
         for action in ["off", "reset", "cycle"] {
             fails_with(
                 &machines(cluster, &format!("power {action} p0"))?,
                 "another controller has this address",
             )?;
         }
-        has_done(controllers, 0, &["on"])?;
-        machines(cluster, &super::bmc_set("p0", &controllers.url(0)))?.ok()?;
+        has_done(bmcs, 0, &["on"])?;
+        machines(cluster, &super::bmc_set("p0", &bmcs.url(0)))?.ok()?;
         machines(cluster, "power off p0")?.ok()?;
-        has_done(controllers, 0, &["on", "off"])
+        has_done(bmcs, 0, &["on", "off"])
     })
 }

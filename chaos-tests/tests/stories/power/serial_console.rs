@@ -7,9 +7,9 @@ use std::path::PathBuf;
 use std::process::{Child, Stdio};
 
 use anyhow::{Context, Result, ensure};
+use muster_chaos::lab::bmcs::emulators::{Emulator, GUID, MAC as BMC_MAC};
+use muster_chaos::lab::bmcs::{LabBmcs, Make, PASSWORD, USER};
 use muster_chaos::lab::cluster::LabCluster;
-use muster_chaos::lab::controllers::emulators::{Emulator, GUID, MAC as BMC_MAC};
-use muster_chaos::lab::controllers::{Controllers, Make, PASSWORD, USER};
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::{content, payload, wait_until};
 use serde_json::Value;
@@ -131,12 +131,11 @@ fn beside_redfish(
     let cluster = found(1)?;
     let emulator = Emulator::ipmi_sim(cluster.lab())?;
     let host = &emulator.address;
-    let controllers =
-        Controllers::start_on(emulator.host.clone(), format!("{host}:443").parse()?, 2)?;
+    let bmcs = LabBmcs::start_on(emulator.host.clone(), format!("{host}:443").parse()?, 2)?;
     for number in 0..2 {
-        let mut controller = controllers.get(number);
-        (controller.make, controller.uuid) = (Make::Hgx, uuid);
-        controller.manager = Some(manager);
+        let mut bmc = bmcs.get(number);
+        (bmc.make, bmc.uuid) = (Make::Hgx, uuid);
+        bmc.manager = Some(manager);
     }
     with_logs(&cluster, || {
         for (number, end) in (1..).zip(url_ends) {

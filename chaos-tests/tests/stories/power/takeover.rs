@@ -5,12 +5,12 @@ use muster_chaos::faults::network;
 use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::wait_until;
 
-use super::{ended, has_done, machines, with_controllers};
+use super::{ended, has_done, machines, with_bmcs};
 use crate::TIMEOUT;
 
 const NETBOOT: &str = "install MACHINE --bootenv installer --power";
 
-/// An order, the request at which the node fails, how the order ends, and what the controller has done then.
+/// An order, the request at which the node fails, how the order ends, and what the BMC has done then.
 const STEPS: [(&str, &str, &str, &[&str]); 6] = [
     ("power cycle MACHINE", "read", "done", &["off", "on"]),
     ("power cycle MACHINE", "off", "done", &["off", "on"]),
@@ -27,9 +27,9 @@ cases! {
 }
 
 fn fails_at_each_step<T>(fail: impl FnOnce(&LabCluster) -> Result<T>) -> Result<()> {
-    with_controllers(3, STEPS.len(), |cluster, controllers| {
+    with_bmcs(3, STEPS.len(), |cluster, bmcs| {
         cluster.transfer(2)?;
-        cluster.apply(&controllers.machines())?;
+        cluster.apply(&bmcs.machines())?;
         // So that no poll takes the request that is meant for an order.
         wait_until("the first polls", TIMEOUT, || {
             let off = machines(cluster, "list --where power.state=off")?
@@ -37,9 +37,9 @@ fn fails_at_each_step<T>(fail: impl FnOnce(&LabCluster) -> Result<T>) -> Result<
             Ok((off.len() == STEPS.len()).then_some(()))
         })?;
         for (number, (order, request, ..)) in STEPS.into_iter().enumerate() {
-            let mut controller = controllers.get(number);
-            (controller.is_on, controller.hangs_at) = (true, Some(request));
-            drop(controller);
+            let mut bmc = bmcs.get(number);
+            (bmc.is_on, bmc.hangs_at) = (true, Some(request));
+            drop(bmc);
             machines(
                 cluster,
                 &format!(
@@ -51,14 +51,14 @@ fn fails_at_each_step<T>(fail: impl FnOnce(&LabCluster) -> Result<T>) -> Result<
         }
         wait_until("each order to be at its step", TIMEOUT, || {
             Ok((0..STEPS.len())
-                .all(|it| controllers.get(it).hangs_at.is_none())
+                .all(|it| bmcs.get(it).hangs_at.is_none())
                 .then_some(()))
         })?;
         let _fault = fail(cluster)?;
         for (number, (_, _, phase, done)) in STEPS.into_iter().enumerate() {
             let order = ended(cluster, &format!("p{number}"))?;
             ensure!(order["phase"] == phase, "p{number}: {order}");
-            has_done(controllers, number, done)?;
+            has_done(bmcs, number, done)?;
         }
         Ok(())
     })

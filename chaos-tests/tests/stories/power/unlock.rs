@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use muster_chaos::lab::content;
 
-use super::{import_mock_medium, with_controllers};
+use super::{import_mock_medium, with_bmcs};
 
 const ABOUT: &str = "version: mock\nroot: zstd\nroot_bytes: 1\nfamily: debian\nkernel: 6.1.0\nsizes: /usr=1\n\
                      tools: bios uefi cryptsetup lvm2 clevis clevis-tpm2\n";
@@ -13,10 +13,10 @@ const WORKFLOW: &str = "kind: workflow\nname: renew\nsteps: [{install: image}, {
 #[test]
 #[ignore = "needs the lab"]
 fn a_dry_run_names_the_machines_that_would_need_a_person() -> Result<()> {
-    with_controllers(1, 2, |cluster, controllers| {
+    with_bmcs(1, 2, |cluster, bmcs| {
         let about = format!("{ABOUT}root_sha256: {}\n", "0".repeat(64));
         import_mock_medium(cluster, "mock", &["root.archive"], &about)?;
-        cluster.apply(&[content::SUBNET, &controllers.machines()].join("---\n"))?;
+        cluster.apply(&[content::SUBNET, &bmcs.machines()].join("---\n"))?;
         cluster.cli(&["content", "install", "image"])?.ok()?;
         cluster.apply(WORKFLOW)?;
         let dry_run = || {

@@ -1,7 +1,7 @@
 //! `sushy-emulator` downloads the ISO of a machine from a node, and boots from it.
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::controllers::emulators::Emulator;
+use muster_chaos::lab::bmcs::emulators::Emulator;
 use muster_chaos::lab::{content, payload, wait_until};
 
 use super::{bmc_set, fails_with, found, machines};

@@ -50,7 +50,7 @@ fn job_is_done(cluster: &LabCluster, job: &str, count: usize) -> Result<()> {
 fn have_own_addresses(cluster: &LabCluster, floor: &Floor) -> Result<()> {
     let leases = invariant::bound(cluster.node(0))?;
     for number in 0..floor.count() {
-        let mac = floor.controllers.get(number).mac.clone();
+        let mac = floor.bmcs.get(number).mac.clone();
         let address = floor.record(number).address.context("no address")?;
         let holder = leases.get(&address).and_then(|(holder, _)| holder.as_str());
         ensure!(
@@ -62,7 +62,7 @@ fn have_own_addresses(cluster: &LabCluster, floor: &Floor) -> Result<()> {
 }
 
 fn did_all_once(floor: &Floor, number: usize) -> Result<()> {
-    let done = floor.controllers.get(number).done.clone();
+    let done = floor.bmcs.get(number).done.clone();
     ensure!(
         done.contains(&"on"),
         "the controller of p{number} has done {done:?}"

@@ -1,6 +1,6 @@
 //! The servers of a site, and how far each has come.
 //!
-//! They and their controllers stand behind two routers, so the kernel's neighbour table sees two hosts. A server is a
+//! They and their BMCs stand behind two routers, so the kernel's neighbour table sees two hosts. A server is a
 //! task, and has a thread only while it boots.
 
 use std::collections::BTreeMap;
@@ -8,8 +8,8 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use anyhow::{Result, ensure};
+use muster_chaos::lab::bmcs::LabBmcs;
 use muster_chaos::lab::cluster::LabCluster;
-use muster_chaos::lab::controllers::Controllers;
 use muster_chaos::lab::node::LabNode;
 use nix::sys::resource::{Resource, getrlimit};
 use parking_lot::{Mutex, MutexGuard};
@@ -53,7 +53,7 @@ pub enum Stage {
 #[derive(Clone, Debug, Default)]
 pub struct ServerHistory {
     pub stage: Stage,
-    /// The address of its last system.
+    /// The address of its last OS.
     pub address: Option<Ipv4Addr>,
     pub installs: usize,
     /// The scripts that its agent was given.
@@ -64,7 +64,7 @@ pub struct ServerHistory {
 
 /// The servers `p0`, `p1` …, which are off at first.
 pub struct Floor {
-    pub controllers: Controllers,
+    pub bmcs: LabBmcs,
     pub network: Arc<RoutedNetwork>,
     /// The places for handshakes with each node.
     pub handshakes: Vec<Semaphore>,
@@ -85,7 +85,7 @@ impl Floor {
         let hosts = Vec::from_iter(cluster.nodes().iter().map(LabNode::host));
         Ok(Arc::new(Self {
             network: RoutedNetwork::new(cluster)?,
-            controllers: Controllers::start_routed(cluster.lab(), count, &hosts)?,
+            bmcs: LabBmcs::start_routed(cluster.lab(), count, &hosts)?,
             handshakes: Vec::from_iter(hosts.iter().map(|_| Semaphore::new(HANDSHAKES_MAX))),
             unknown: Semaphore::new(UNKNOWN_MAX),
             records: Vec::from_iter((0..count).map(|_| Mutex::default())),
@@ -137,7 +137,7 @@ impl Floor {
         for (stage, numbers) in stages.range(..goal) {
             lines.push(format!("{} at {stage:?}, among them:", numbers.len()));
             for number in numbers.iter().copied().take(DESCRIBED_MAX) {
-                let done = self.controllers.get(number).done.join(" ");
+                let done = self.bmcs.get(number).done.join(" ");
                 let setback = self.record(number).setback.clone().unwrap_or_default();
                 lines.push(format!(
                     "  p{number}; controller: {done}; last setback: {setback}"

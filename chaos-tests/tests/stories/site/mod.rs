@@ -1,7 +1,7 @@
 //! A full site: its machines are discovered, switched on, installed and given a task. In each of the three phases, one
 //! more node is drained and restarted. The story prints its times.
 //!
-//! The operator has a list of serials and controllers, and no MACs. The BMCs insist on P-384, the slowest key exchange.
+//! The operator has a list of serials and BMCs, and no MACs. The BMCs insist on P-384, the slowest key exchange.
 //! `MUSTER_SITE_MACHINES` sets the size of the long test.
 
 mod checks;
@@ -12,8 +12,8 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use muster_chaos::lab::bmcs::{PASSWORD, USER};
 use muster_chaos::lab::cluster::LabCluster;
-use muster_chaos::lab::controllers::{PASSWORD, USER};
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
@@ -116,10 +116,10 @@ impl Operator<'_> {
     }
 
     fn expected(&self, number: usize) -> String {
-        let controllers = &self.floor.controllers;
-        let serial = controllers.get(number).serial.clone();
-        let url = controllers.url(number);
-        let certificate = &controllers.certificate;
+        let bmcs = &self.floor.bmcs;
+        let serial = bmcs.get(number).serial.clone();
+        let url = bmcs.url(number);
+        let certificate = &bmcs.certificate;
         let rack = number / RACK;
         format!(
             "kind: expected\nname: p{number}\nserial: {serial}\nlabels: {{rack: r{rack}}}\n\
@@ -130,7 +130,7 @@ impl Operator<'_> {
     /// Gives each machine a bond of its own, and maybe a storage layout.
     fn apply_params(&self, has_layout: bool) -> Result<()> {
         let machine = |number: usize| {
-            let mac = &self.floor.controllers.get(number).mac;
+            let mac = &self.floor.bmcs.get(number).mac;
             let second = format!("02:ff:00:00:{:02x}:{:02x}", number >> 8, number & 0xff);
             let mut text = BOND
                 .replace("NUMBER", &number.to_string())

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use muster_chaos::clients::ethernet;
-use muster_chaos::clients::fleet::progress::System;
+use muster_chaos::clients::fleet::progress::Os;
 use muster_chaos::clients::tls::TlsTarget;
 use rustls::ClientConfig;
 use rustls::client::Resumption;
@@ -45,12 +45,12 @@ impl FloorServer {
     pub fn new(floor: &Arc<Floor>, number: usize) -> Self {
         let mut tls = ClientConfig::clone(&floor.network.nodes[0].tls);
         tls.resumption = Resumption::in_memory_sessions(32);
-        let controller = floor.controllers.get(number);
+        let bmc = floor.bmcs.get(number);
         Self {
             floor: Arc::clone(floor),
             number,
-            mac: controller.mac.clone(),
-            serial: controller.serial.clone(),
+            mac: bmc.mac.clone(),
+            serial: bmc.serial.clone(),
             tls: Arc::new(tls),
         }
     }
@@ -69,7 +69,7 @@ impl FloorServer {
             sleep(LOOK).await;
         }
         self.enter(Stage::BootsInstaller);
-        let installer = self.boot_system().await;
+        let installer = self.boot_os().await;
         self.enter(Stage::Installs);
         let seed = self.install(&installer).await?;
         self.enter(Stage::BootsDisk);
@@ -90,11 +90,11 @@ impl FloorServer {
         let _place = self.floor.unknown.acquire().await?;
         self.press_button(true);
         self.enter(Stage::BootsDiscovery);
-        let system = self.boot_system().await;
-        value(&system.args, "muster.nodes=")?;
+        let os = self.boot_os().await;
+        value(&os.args, "muster.nodes=")?;
         self.enter(Stage::ReportsHardware);
         let caller = Caller {
-            address: system.address,
+            address: os.address,
             bearer: None,
         };
         let report = json!({"mac": self.mac, "secret": random_id(), "hardware": self.hardware()});
@@ -122,12 +122,12 @@ impl FloorServer {
     }
 
     /// Returns the files for cloud-init, as one text.
-    async fn install(&self, system: &System) -> Result<String> {
-        let urls = Vec::from_iter(value(&system.args, "muster.urls=")?.split(','));
-        let files = Vec::from_iter(value(&system.args, "muster.seed=")?.split(','));
+    async fn install(&self, os: &Os) -> Result<String> {
+        let urls = Vec::from_iter(value(&os.args, "muster.urls=")?.split(','));
+        let files = Vec::from_iter(value(&os.args, "muster.seed=")?.split(','));
         let caller = Caller {
-            address: system.address,
-            bearer: Some(value(&system.args, "muster.token=")?.to_owned()),
+            address: os.address,
+            bearer: Some(value(&os.args, "muster.token=")?.to_owned()),
         };
         let url = |turn: usize, path: &str| format!("{}/{path}", urls[turn % urls.len()]);
         let mut seed = String::new();
@@ -184,16 +184,16 @@ impl FloorServer {
         }
     }
 
-    /// Boots until it gets a system from the network.
-    async fn boot_system(&self) -> System {
+    /// Boots until it gets an OS from the network.
+    async fn boot_os(&self) -> Os {
         let attempt = |_| async move { self.boot().await?.context("it is told to boot its disk") };
-        let system = self.insist(attempt).await;
-        self.floor.record(self.number).address = Some(system.address);
-        system
+        let os = self.insist(attempt).await;
+        self.floor.record(self.number).address = Some(os.address);
+        os
     }
 
     /// Boots once. None if it boots its disk.
-    async fn boot(&self) -> Result<Option<System>> {
+    async fn boot(&self) -> Result<Option<Os>> {
         self.floor.network.boot(ethernet::mac(&self.mac)?).await
     }
 
@@ -249,11 +249,11 @@ impl FloorServer {
     }
 
     fn is_on(&self) -> bool {
-        self.floor.controllers.get(self.number).is_on
+        self.floor.bmcs.get(self.number).is_on
     }
 
     fn press_button(&self, is_on: bool) {
-        self.floor.controllers.get(self.number).is_on = is_on;
+        self.floor.bmcs.get(self.number).is_on = is_on;
     }
 
     /// A server never goes back to an earlier stage.

@@ -22,7 +22,7 @@ fn block(language: &str, words: &str) -> Result<&'static str> {
     found.with_context(|| format!("the page has no {language} with {words:?}"))
 }
 
-/// Does the part of the operator, which offers four of ten machines, and goes on as the robot.
+/// Does the part of the operator, which offers four of ten machines, and goes on as the service account.
 fn prepare(site: &TerraformSite) -> Result<()> {
     let desk = &site.desk;
     desk.run(block("bash", "machines offer")?)?;

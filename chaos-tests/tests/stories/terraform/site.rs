@@ -88,7 +88,7 @@ impl TerraformSite {
     }
 
     /// Checks the output `machines`, which maps names to addresses. It must have all machines that are held and no other,
-    /// each of them switched on with a system, at the address of its lease. Returns the names.
+    /// each of them switched on with an OS, at the address of its lease. Returns the names.
     pub fn check_instances(&self, count: usize) -> Result<BTreeSet<String>> {
         let output = self.desk.output("machines")?;
         let addresses: BTreeMap<String, String> = serde_json::from_value(output)?;
@@ -103,9 +103,9 @@ impl TerraformSite {
         let leases = leases.as_array().context("no list of leases")?;
         for (name, address) in &addresses {
             ensure!(self.history(name)?.seed.is_some(), "{name} has no system");
-            let controller = self.hall.controllers.get(number_of(name)?);
-            ensure!(controller.is_on, "{name} is off");
-            let is_its = |it: &Value| it["address"] == *address && it["mac"] == controller.mac;
+            let bmc = self.hall.bmcs.get(number_of(name)?);
+            ensure!(bmc.is_on, "{name} is off");
+            let is_its = |it: &Value| it["address"] == *address && it["mac"] == bmc.mac;
             ensure!(
                 leases.iter().any(is_its),
                 "{address} is not leased to {name}"
@@ -125,7 +125,7 @@ impl TerraformSite {
                 self.history(&machine)?.seed.is_none(),
                 "{machine} is not erased"
             );
-            let is_on = self.hall.controllers.get(number_of(&machine)?).is_on;
+            let is_on = self.hall.bmcs.get(number_of(&machine)?).is_on;
             ensure!(!is_on, "{machine} is on");
         }
         Ok(())

@@ -14,7 +14,7 @@ use muster_chaos::clients::one_address::OneAddress;
 use muster_chaos::clients::writers::Acknowledged;
 use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::node::LabNode;
-use muster_chaos::lab::{Lab, content, service_address, wait_until};
+use muster_chaos::lab::{Lab, content, virtual_ip, wait_until};
 use serde_json::Value;
 
 use super::{Binaries, finalize};
@@ -80,18 +80,18 @@ mod long {
 
 #[test]
 #[ignore = "needs the lab"]
-fn a_service_address_goes_from_version_to_version() -> Result<()> {
+fn a_virtual_ip_goes_from_version_to_version() -> Result<()> {
     /// The node that is not upgraded. It has the highest id, so it takes the address from those that drain.
     const OLD: usize = 2;
     let Binaries { old, new } = Binaries::both()?;
     let cluster = LabCluster::found_with(3, &old)?;
     with_logs(&cluster, || {
         cluster.apply(content::SUBNET)?;
-        service_address::set(&cluster)?;
+        virtual_ip::set(&cluster)?;
         let clients = OneAddress::new(&cluster)?;
         let wait_served_by = |nodes: &[usize]| -> Result<()> {
             wait_until("the address to move", TIMEOUT, || {
-                let holder = service_address::holder(&cluster)?;
+                let holder = virtual_ip::holder(&cluster)?;
                 Ok(nodes.contains(&holder).then_some(()))
             })?;
             clients.wait_served()

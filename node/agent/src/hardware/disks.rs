@@ -25,10 +25,10 @@ const SAMPLES: (u64, u64) = (128, 64 << 10);
 /// Fibre Channel and iSCSI show in the path of a disk. NVMe names the transport of each of its controllers.
 fn is_remote(disk: &Path) -> bool {
     let path = fs::canonicalize(disk).unwrap_or_default();
-    let controllers = entries(disk.join("device"))
+    let storage_controllers = entries(disk.join("device"))
         .into_iter()
         .chain([disk.join("device")]);
-    let mut transports = controllers.map(|it| text(it.join("transport")));
+    let mut transports = storage_controllers.map(|it| text(it.join("transport")));
     ["/rport-", "/session"]
         .iter()
         .any(|it| path.to_string_lossy().contains(it))

@@ -21,7 +21,7 @@ enum CompletionSource {
     Fields(ObjectKind),
     Contexts,
     ExplainPaths,
-    Systems,
+    Oses,
     Content,
 }
 
@@ -72,7 +72,7 @@ impl CompletionSource {
                 "machine" | "bootenv" | "template" | "subnet" | "profile" | "node" | "param"
                 | "role" | "user" | "pool",
             ) => keys(&format!("{id}s")),
-            ("media", "system") => Some(Self::Systems),
+            ("media", "system") => Some(Self::Oses),
             ("content", "name" | "names") => Some(Self::Content),
             ("render", "from") => keys("machines"),
             ("cluster", "dead" | "new") => keys("nodes"),
@@ -84,7 +84,7 @@ impl CompletionSource {
         match self {
             Self::Keys(resource) => names::keys(connection?, resource, typed),
             Self::Fields(kind) => field_paths(kind, typed),
-            Self::Systems => crate::media::built_in_systems(),
+            Self::Oses => crate::media::built_in_oses(),
             Self::Content => Some(
                 Catalog::built_in()
                     .ok()?

@@ -29,7 +29,7 @@ impl ObjectsInFiles {
         let mut schemas: BTreeMap<String, (Value, Fitted)> = built_in
             .filter_map(|it| Some((it.name.clone(), (it.schema.clone()?, Fitted::Respelled))))
             .collect();
-        // To set a value, nobody needs a right on its declaration. Other failures show in the write.
+        // To set a value, nobody needs a permission on its declaration. Other failures show in the write.
         let stored = pages(context, ApiCall::to(&LIST_OBJECTS, &["params"]), None).await;
         let own = self.objects.iter().zip(&self.places);
         let own = own.filter(|(object, place)| {

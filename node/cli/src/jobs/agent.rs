@@ -186,7 +186,7 @@ async fn invite(context: &Context, machine: &str) -> Result<Invitation, CliError
         .await?;
     let call = || ApiCall::to(&INVITE_AGENT, &[machine]).body(&Nothing {});
     let mut invited = context.client.ask(call()).await;
-    // Only now, because to enroll a machine nobody needs a right on artifacts.
+    // Only now, because to enroll a machine nobody needs a permission on artifacts.
     if matches!(invited, Err(ClientError::Problem { status: 409, .. })) && provide(context).await? {
         invited = context.client.ask(call()).await;
     }

@@ -3,7 +3,7 @@
 use std::net::{Ipv6Addr, SocketAddr};
 
 use muster_client::{ApiCall, ApiClient, ClientError};
-use muster_types::access::CHECK_RIGHT;
+use muster_types::access::CHECK_PERMISSION;
 use muster_types::cluster::{LIST_NODES, NodeAnswer};
 use reqwest::Url;
 
@@ -41,7 +41,7 @@ async fn nodes(
 ) -> Result<Option<Vec<NodeAnswer>>, ClientError> {
     // Asks first, so that a login leaves no refusal in the audit record.
     if let Some(user) = user {
-        let can = ApiCall::to(&CHECK_RIGHT, &[user])
+        let can = ApiCall::to(&CHECK_PERMISSION, &[user])
             .query("verb", "read")
             .query("kind", "nodes");
         if client.ask(can.once()).await.is_ok_and(|it| !it.allowed) {

@@ -84,18 +84,18 @@ pub struct Foreseen {
 }
 
 impl Foreseen {
-    /// Fails as the real run would, if the system of the bootenv has no medium.
+    /// Fails as the real run would, if the OS of the bootenv has no medium.
     pub async fn check_medium(&self, context: &Context) -> Result<(), CliError> {
-        let Some(system) = &self.bootenv.system else {
+        let Some(os) = &self.bootenv.os else {
             return Ok(());
         };
         let media: Vec<Medium> = match stored::all(context, list_of(ObjectKind::Medium)).await {
             Err(CliError::Api(ClientError::Problem { status: 403, .. })) => return Ok(()),
             media => media?,
         };
-        match media.iter().any(|it| it.system.as_ref() == Some(system)) {
+        match media.iter().any(|it| it.os.as_ref() == Some(os)) {
             true => Ok(()),
-            false => Err(CliError::Failed(no_medium(system, None))),
+            false => Err(CliError::Failed(no_medium(os, None))),
         }
     }
 

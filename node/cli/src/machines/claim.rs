@@ -199,7 +199,7 @@ fn failure(machine: &ClaimedMachine) -> Option<String> {
             "{name} was not installed: {}",
             why.unwrap_or_default()
         )),
-        // It has booted, whatever its controller has said.
+        // It has booted, whatever its BMC has said.
         Some((Phase::Open | Phase::Installed | Phase::Unconfirmed, _)) => None,
         _ => {
             let order = machine

@@ -333,7 +333,7 @@ fn summary(hardware: &Hardware, seen: &str, disk_notes: &[String]) -> String {
         ),
         disk_table(hardware, disk_notes),
         table(
-            &hardware.cards,
+            &hardware.nics,
             &["name", "mac", "driver", "speed_mbps", "switch", "port"]
         ),
     )

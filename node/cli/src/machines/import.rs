@@ -15,7 +15,7 @@ use crate::requests::{forced, tell, tell_of_trial};
 use crate::resource::Mode;
 use crate::{CliError, Context, files};
 
-/// How long a node may take. It may have to ask every controller.
+/// How long a node may take. It may have to ask every BMC.
 const IMPORT_WAIT: Duration = Duration::from_secs(30 * 60);
 
 /// The largest file, so that it fits into a request as base64.

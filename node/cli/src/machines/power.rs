@@ -32,10 +32,10 @@ pub const NONE_SELECTED: &str = "no machine with a BMC matches";
 
 pub const UNWANTED_BIOS: &str = "BIOS values of an unfinished action may be pending";
 
-/// How long a node may take to ask a controller.
+/// How long a node may take to ask a BMC.
 pub const ASK_WAIT: Duration = Duration::from_secs(60);
 
-/// How many controllers `status` asks at a time.
+/// How many BMCs `status` asks at a time.
 const ASKED_AT_ONCE: usize = 64;
 
 /// What the user is told if the command cannot wait.

@@ -11,7 +11,7 @@ use super::cache::Cache;
 use super::check::{self, Fit};
 use super::listed::Folder;
 use super::mirror::{Address, Mirror};
-use super::rules::{Apt, Fetch, Listed, Rules, Systems};
+use super::rules::{Apt, Fetch, Listed, Oses, Rules};
 use super::signature::Trust;
 use super::source::MediumSource;
 use super::store::{Destination, StoreOptions};
@@ -22,7 +22,8 @@ use crate::{CliError, Context};
 #[derive(Debug, Args)]
 pub struct AddOptions {
     /// The OS, as in `muster content list`.
-    system: String,
+    #[arg(id = "system", value_name = "SYSTEM")]
+    os: String,
     /// Fetch it for this architecture: x86_64 or arm64.
     #[arg(long, default_value = "x86_64")]
     arch: Arch,
@@ -46,22 +47,22 @@ pub struct AddOptions {
 }
 
 pub async fn run(context: &Context, options: &AddOptions) -> Result<(), CliError> {
-    let system = &options.system;
-    let systems = super::systems(context).await?;
-    let rules = systems.rules_on(system, options.arch)?;
+    let os = &options.os;
+    let oses = super::oses(context).await?;
+    let rules = oses.rules_on(os, options.arch)?;
     let Some(fetch) = &rules.fetch else {
         return Err(CliError::Usage(format!(
-            "`{system}` has no public mirror; get its ISO from the publisher, and run `muster media import FILE.iso`"
+            "`{os}` has no public mirror; get its ISO from the publisher, and run `muster media import FILE.iso`"
         )));
     };
     options.check_flags(fetch)?;
-    let name = Medium::default_name(system, options.arch);
-    let destination = Destination::open(context, &systems, &options.store, name).await?;
+    let name = Medium::default_name(os, options.arch);
+    let destination = Destination::open(context, &oses, &options.store, name).await?;
     let adding = Adding {
         context,
         options,
         rules: &rules,
-        mirrors: site::mirrors(context, &systems).await?,
+        mirrors: site::mirrors(context, &oses).await?,
         cache: Cache::open()?,
         destination,
     };
@@ -84,7 +85,7 @@ impl AddOptions {
             }
             _ => return Ok(()),
         };
-        Err(CliError::Usage(format!("`{}` {problem}", self.system)))
+        Err(CliError::Usage(format!("`{}` {problem}", self.os)))
     }
 }
 
@@ -100,13 +101,13 @@ struct Adding<'a> {
 
 impl Adding<'_> {
     async fn by_apt(self, apt: &Apt) -> Result<(), CliError> {
-        let (system, proxy) = (&self.rules.system, self.options.proxy.as_deref());
-        let trust = self.trust(system, "InRelease").await?;
-        let mirror = match self.named_mirror(system) {
+        let (os, proxy) = (&self.rules.os, self.options.proxy.as_deref());
+        let trust = self.trust(os, "InRelease").await?;
+        let mirror = match self.named_mirror(os) {
             Some(url) => host::reach(apt, &url, proxy)?,
             None => host::find(apt, proxy)
                 .await?
-                .ok_or_else(|| no_mirror(system, &format!("dists/{}", apt.suite)))?,
+                .ok_or_else(|| no_mirror(os, &format!("dists/{}", apt.suite)))?,
         };
         let release = Release::checked(&mirror, &apt.suite, &trust).await?;
         let build = release.fetch(&self.cache, apt).await?;
@@ -129,14 +130,14 @@ impl Adding<'_> {
     }
 
     async fn by_list(self, listed: &Listed) -> Result<(), CliError> {
-        let system = &self.rules.system;
-        let mut name = listed.mirror.as_ref().unwrap_or(system);
-        if self.named_mirror(name).is_none() && self.named_mirror(system).is_some() {
+        let os = &self.rules.os;
+        let mut name = listed.mirror.as_ref().unwrap_or(os);
+        if self.named_mirror(name).is_none() && self.named_mirror(os).is_some() {
             eprintln!(
-                "muster: trying the mirror for {system}, from which installers also take their packages; if ISOs and \
+                "muster: trying the mirror for {os}, from which installers also take their packages; if ISOs and \
                  packages are in different places, set that of the ISOs with `muster media mirror {name} URL`"
             );
-            name = system;
+            name = os;
         }
         let url = match self.named_mirror(name) {
             Some(url) => url,
@@ -158,7 +159,7 @@ impl Adding<'_> {
         let known = folder
             .iso_digest()
             .and_then(|it| self.destination.with_iso(it));
-        if let Some(known) = known.filter(|it| it.system.as_ref() == Some(&self.rules.system)) {
+        if let Some(known) = known.filter(|it| it.os.as_ref() == Some(&self.rules.os)) {
             return self
                 .destination
                 .write(Medium {
@@ -185,13 +186,13 @@ impl Adding<'_> {
 
     async fn by_building(self, recipe: &super::rules::Recipe) -> Result<(), CliError> {
         let AddOptions {
-            system,
+            os,
             arch,
             proxy,
             build,
             ..
         } = self.options;
-        let mirror = self.named_mirror(system);
+        let mirror = self.named_mirror(os);
         let out = tempfile::tempdir_in(self.cache.dir()).map_err(unwritable(self.cache.dir()))?;
         build::make(
             recipe,
@@ -210,10 +211,7 @@ impl Adding<'_> {
     }
 
     fn describe(&self, source: &mut MediumSource) -> Result<Medium, CliError> {
-        Ok(recognise::as_system(
-            source,
-            std::slice::from_ref(self.rules),
-        )?)
+        Ok(recognise::as_os(source, std::slice::from_ref(self.rules))?)
     }
 
     fn named_mirror(&self, name: &str) -> Option<String> {
@@ -231,11 +229,11 @@ impl Adding<'_> {
             eprintln!("muster: the site has no mirror for {name}; using {shown}");
             return Ok(url.clone());
         }
-        let system = &self.rules.system;
-        let newest = Systems::built_in()?.rules_on(system, self.rules.arch);
+        let os = &self.rules.os;
+        let newest = Oses::built_in()?.rules_on(os, self.rules.arch);
         if newest.is_ok_and(|rules| rules.download_site.is_some()) {
             return Err(CliError::Usage(format!(
-                "the site's version of content pack `{system}` names no download site; run `muster content upgrade`, \
+                "the site's version of content pack `{os}` names no download site; run `muster content upgrade`, \
                  or `muster media mirror {name} URL`"
             )));
         }
@@ -265,7 +263,7 @@ impl Adding<'_> {
                     .iter()
                     .map(|it| keys::binary(it.as_bytes(), "a file in the content pack's keys/")),
             );
-            for name in BTreeSet::from([mirror, self.rules.system.as_str()]) {
+            for name in BTreeSet::from([mirror, self.rules.os.as_str()]) {
                 let stored = site::stored_keys(self.context, name).await?;
                 all.extend(stored.map(|it| keys::binary(it.as_bytes(), "the site's keyring")));
             }

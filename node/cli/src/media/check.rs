@@ -75,19 +75,19 @@ pub async fn before_install(context: &Context, bootenv: &str, mode: Mode) -> Res
     // The order itself says what is wrong with the bootenv or the cluster.
     let asked = ApiCall::to(&GET_OBJECT, &["bootenvs", bootenv]).once();
     let bootenv = context.client.json(asked).await.unwrap_or_default();
-    let Some(system) = bootenv["system"].as_str() else {
+    let Some(os) = bootenv["system"].as_str() else {
         return Ok(());
     };
-    match mark_outdated(context, system, mode).await {
+    match mark_outdated(context, os, mode).await {
         // The user may not read the media or their mirrors. The node still knows what the last check has found.
         Err(CliError::Api(ClientError::Problem { status: 403, .. })) => Ok(()),
         done => done,
     }
 }
 
-async fn mark_outdated(context: &Context, system: &str, mode: Mode) -> Result<(), CliError> {
+async fn mark_outdated(context: &Context, os: &str, mode: Mode) -> Result<(), CliError> {
     let mut media = site::media(context).await?;
-    media.retain(|it| it.system.as_deref() == Some(system));
+    media.retain(|it| it.os.as_deref() == Some(os));
     for (medium, fit) in media
         .iter()
         .zip(fits(context, &media, None, ORDER_WAIT).await?)
@@ -114,15 +114,14 @@ async fn fits(
     proxy: Option<&str>,
     wait: Duration,
 ) -> Result<Vec<Fit>, CliError> {
-    let systems = super::systems(context).await?;
-    let mirrors = site::mirrors(context, &systems).await?;
+    let oses = super::oses(context).await?;
+    let mirrors = site::mirrors(context, &oses).await?;
     let fit = async |medium: &Medium| {
-        let system = medium.system.as_ref()?;
-        let Fetch::Apt(apt) = systems.rules_on(system, medium.arch).ok()?.fetch? else {
+        let os = medium.os.as_ref()?;
+        let Fetch::Apt(apt) = oses.rules_on(os, medium.arch).ok()?.fetch? else {
             return None;
         };
-        let mirror = match host::reach(&apt, mirrors.get(system).or(medium.mirror.as_ref())?, proxy)
-        {
+        let mirror = match host::reach(&apt, mirrors.get(os).or(medium.mirror.as_ref())?, proxy) {
             Ok(mirror) => mirror,
             Err(error) => return Some(Fit::Unknown(error.to_string())),
         };

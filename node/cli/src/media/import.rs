@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use muster_model::{Arch, BootFiles, Medium, Sha256};
 
-use super::rules::Systems;
+use super::rules::Oses;
 use super::source::MediumSource;
 use super::store::{Destination, StoreOptions};
 use super::{archive, recognise, unreadable};
@@ -19,8 +19,8 @@ pub struct ImportOptions {
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// Take it for this OS, whatever it looks like.
-    #[arg(long = "as", value_name = "SYSTEM")]
-    system: Option<String>,
+    #[arg(id = "system", long = "as", value_name = "SYSTEM")]
+    os: Option<String>,
     /// Its architecture, x86_64 or arm64 [default: what it looks like].
     #[arg(long)]
     arch: Option<Arch>,
@@ -48,8 +48,8 @@ pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), CliEr
             "--sha256 works only for an ISO or an archive; leave it out".to_owned(),
         ));
     }
-    let systems = super::systems(context).await?;
-    let medium = options.describe(&mut source, &systems)?;
+    let oses = super::oses(context).await?;
+    let medium = options.describe(&mut source, &oses)?;
     if let Some(arch) = options.arch.filter(|arch| *arch != medium.arch) {
         return Err(CliError::Usage(format!(
             "this installer image is for {}, not for {arch}; leave out --arch",
@@ -57,19 +57,19 @@ pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), CliEr
         )));
     }
     let name = recognise::name(&medium, &options.stem()?);
-    let destination = Destination::open(context, &systems, &options.store, name).await?;
+    let destination = Destination::open(context, &oses, &options.store, name).await?;
     destination.store(medium, source, options.sha256).await
 }
 
 /// The medium, if the site knows its OS. Refuses one for whose architecture the site's content pack is too old.
-fn recognised(source: &mut MediumSource, systems: &Systems) -> Result<Option<Medium>, CliError> {
-    let medium = recognise::among(source, &systems.all_rules(super::warn))?;
+fn recognised(source: &mut MediumSource, oses: &Oses) -> Result<Option<Medium>, CliError> {
+    let medium = recognise::among(source, &oses.all_rules(super::warn))?;
     if medium.is_none()
-        && let Some(newer) = recognise::among(source, &Systems::built_in()?.all_rules(drop))?
-        && let Some(system) = &newer.system
-        && systems.rules(system).is_ok()
+        && let Some(newer) = recognise::among(source, &Oses::built_in()?.all_rules(drop))?
+        && let Some(os) = &newer.os
+        && oses.rules(os).is_ok()
     {
-        systems.rules_on(system, newer.arch)?;
+        oses.rules_on(os, newer.arch)?;
     }
     Ok(medium)
 }
@@ -86,21 +86,21 @@ impl ImportOptions {
         archive::Unpacked::new(&self.file).map(Some)
     }
 
-    fn describe(&self, source: &mut MediumSource, systems: &Systems) -> Result<Medium, CliError> {
+    fn describe(&self, source: &mut MediumSource, oses: &Oses) -> Result<Medium, CliError> {
         let mut unknown = recognise::unknown(source);
         unknown.arch = self.arch.unwrap_or(unknown.arch);
-        let Some(system) = &self.system else {
-            return Ok(recognised(source, systems)?.unwrap_or(unknown));
+        let Some(os) = &self.os else {
+            return Ok(recognised(source, oses)?.unwrap_or(unknown));
         };
         let rules = match self.arch {
-            Some(arch) => systems.rules_on(system, arch).map(|it| vec![it]),
-            None => systems.rules(system),
+            Some(arch) => oses.rules_on(os, arch).map(|it| vec![it]),
+            None => oses.rules(os),
         };
         match (self.boot_files(source)?, rules) {
             (None, Err(muster_content::ContentRefusal::Usage(why))) => Err(CliError::Usage(
                 format!("{why}. For an OS of your own, add --kernel PATH"),
             )),
-            (None, rules) => Ok(recognise::as_system(source, &rules?)?),
+            (None, rules) => Ok(recognise::as_os(source, &rules?)?),
             (Some(own), Ok(mut rules)) => {
                 for form in rules.iter_mut().flat_map(|it| &mut it.forms) {
                     form.boot = BootFiles {
@@ -109,10 +109,10 @@ impl ImportOptions {
                         ..own.clone()
                     };
                 }
-                Ok(recognise::as_system(source, &rules)?)
+                Ok(recognise::as_os(source, &rules)?)
             }
             (boot, Err(_)) => Ok(Medium {
-                system: Some(system.clone()),
+                os: Some(os.clone()),
                 boot,
                 ..unknown
             }),

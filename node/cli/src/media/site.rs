@@ -12,7 +12,7 @@ use muster_types::objects::{
 use serde_json::{Value, json};
 
 use super::mirror::Address;
-use super::rules::{Fetch, Systems, unknown_system};
+use super::rules::{Fetch, Oses, unknown_os};
 use super::{call, keys};
 use crate::output::aligned;
 use crate::params::write_global;
@@ -28,7 +28,8 @@ const GLOBAL: &[&str] = &["profiles", "global"];
 #[derive(Debug, Args)]
 pub struct MirrorOptions {
     /// The OS, for example `rocky-9` [default: list the mirrors of all].
-    system: Option<String>,
+    #[arg(id = "system", value_name = "SYSTEM")]
+    os: Option<String>,
     /// The URL of its mirror. `media add` and installers use it.
     url: Option<String>,
     /// Store the public keys in this file. `media add` then accepts their signatures for this OS.
@@ -45,19 +46,19 @@ pub struct MirrorOptions {
 }
 
 pub async fn run_mirror(context: &Context, options: &MirrorOptions) -> Result<(), CliError> {
-    let systems = super::systems(context).await?;
+    let oses = super::oses(context).await?;
     let changes = options.url.is_some() || options.keyring.is_some() || options.unset;
-    let Some(name) = options.system.as_ref().filter(|_| changes) else {
-        return list_mirrors(context, &systems, options.system.as_deref()).await;
+    let Some(name) = options.os.as_ref().filter(|_| changes) else {
+        return list_mirrors(context, &oses, options.os.as_deref()).await;
     };
     if !options.unset {
-        check_name(context, &systems, name).await?;
+        check_name(context, &oses, name).await?;
     }
     let url = options.url.as_deref().map(storable).transpose()?;
     let keyring = options.keyring.as_deref().map(keys::read).transpose()?;
     let keyring = keyring.map(|keys| keys::armor(&keys));
-    let answers = options.store(context, &systems, name, url, keyring).await?;
-    match mirrors(context, &systems).await?.remove(name) {
+    let answers = options.store(context, &oses, name, url, keyring).await?;
+    match mirrors(context, &oses).await?.remove(name) {
         _ if options.mode.dry_run => options.mode.print_changes(context, answers),
         url if context.printer.for_programs() => {
             context.printer.object(&json!({"system": name, "url": url}))
@@ -74,27 +75,23 @@ pub async fn run_mirror(context: &Context, options: &MirrorOptions) -> Result<()
     }
 }
 
-async fn list_mirrors(
-    context: &Context,
-    systems: &Systems,
-    only: Option<&str>,
-) -> Result<(), CliError> {
-    let all = mirrors(context, systems).await?.into_iter();
-    let chosen = all.filter(|(system, _)| only.is_none_or(|it| it == system));
+async fn list_mirrors(context: &Context, oses: &Oses, only: Option<&str>) -> Result<(), CliError> {
+    let all = mirrors(context, oses).await?.into_iter();
+    let chosen = all.filter(|(os, _)| only.is_none_or(|it| it == os));
     let chosen = Vec::from_iter(chosen);
     if let Some(name) = only.filter(|_| chosen.is_empty()) {
-        check_name(context, systems, name).await?;
+        check_name(context, oses, name).await?;
     }
     let chosen = chosen.into_iter();
     if context.printer.for_programs() {
-        let items = chosen.map(|(system, url)| json!({"system": system, "url": url}));
+        let items = chosen.map(|(os, url)| json!({"system": os, "url": url}));
         return context.printer.object(&items.collect());
     }
     // The usual table would cut long URLs.
     let rows = std::iter::once(("SYSTEM".to_owned(), "URL".to_owned())).chain(chosen);
-    context.printer.text(&aligned(
-        rows.map(|(system, url)| vec![system, url]).collect(),
-    ))
+    context
+        .printer
+        .text(&aligned(rows.map(|(os, url)| vec![os, url]).collect()))
 }
 
 impl MirrorOptions {
@@ -102,7 +99,7 @@ impl MirrorOptions {
     async fn store(
         &self,
         context: &Context,
-        systems: &Systems,
+        oses: &Oses,
         name: &str,
         url: Option<String>,
         keyring: Option<String>,
@@ -112,8 +109,8 @@ impl MirrorOptions {
             Ok(context.client.json(call).await?)
         };
         let mut answers = Vec::new();
-        if url.is_some() || self.unset && mirrors(context, systems).await?.contains_key(name) {
-            let (global, param) = (find(context, GLOBAL).await?, systems.mirror_param());
+        if url.is_some() || self.unset && mirrors(context, oses).await?.contains_key(name) {
+            let (global, param) = (find(context, GLOBAL).await?, oses.mirror_param());
             if global
                 .as_ref()
                 .and_then(|it| it["params"].get(param))
@@ -142,17 +139,17 @@ impl MirrorOptions {
 }
 
 /// Refuses a name under which nobody would look for a mirror.
-async fn check_name(context: &Context, systems: &Systems, name: &str) -> Result<(), CliError> {
-    let (rules, bootenvs) = (systems.all_rules(super::warn), bootenvs(context).await?);
-    let mut known = systems.names();
-    known.extend(bootenvs.iter().filter_map(|it| it.system.as_deref()));
+async fn check_name(context: &Context, oses: &Oses, name: &str) -> Result<(), CliError> {
+    let (rules, bootenvs) = (oses.all_rules(super::warn), bootenvs(context).await?);
+    let mut known = oses.names();
+    known.extend(bootenvs.iter().filter_map(|it| it.os.as_deref()));
     known.extend(rules.iter().filter_map(|it| match it.fetch.as_ref()? {
         Fetch::Listed(listed) => listed.mirror.as_deref(),
         Fetch::Apt(_) | Fetch::Build(_) => None,
     }));
     match known.contains(&name) {
         true => Ok(()),
-        false => Err(unknown_system(name, known).into()),
+        false => Err(unknown_os(name, known).into()),
     }
 }
 
@@ -166,13 +163,10 @@ fn storable(url: &str) -> Result<String, CliError> {
     Ok(address.to_string())
 }
 
-/// The site's mirrors, by system.
-pub async fn mirrors(
-    context: &Context,
-    systems: &Systems,
-) -> Result<BTreeMap<String, String>, CliError> {
+/// The site's mirrors, by OS.
+pub async fn mirrors(context: &Context, oses: &Oses) -> Result<BTreeMap<String, String>, CliError> {
     let global = find(context, GLOBAL).await?.unwrap_or_default();
-    let all = global["params"][systems.mirror_param()]
+    let all = global["params"][oses.mirror_param()]
         .as_object()
         .into_iter()
         .flatten();

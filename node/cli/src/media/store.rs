@@ -11,7 +11,7 @@ use muster_types::objects::{DELETE_OBJECT, GET_OBJECT, Item, ObjectBody, PUT_OBJ
 use muster_types::writes::DryRun;
 use serde_json::json;
 
-use super::rules::Systems;
+use super::rules::Oses;
 use super::source::MediumSource;
 use super::{call, site};
 use crate::requests::{matching, read, warn};
@@ -40,7 +40,7 @@ pub struct StoreOptions {
 /// A name for a medium, in a cluster that accepts it.
 pub struct Destination<'a> {
     context: &'a Context,
-    systems: &'a Systems,
+    oses: &'a Oses,
     options: &'a StoreOptions,
     name: String,
     /// The medium that has this name now.
@@ -54,7 +54,7 @@ pub struct Destination<'a> {
 impl<'a> Destination<'a> {
     pub async fn open(
         context: &'a Context,
-        systems: &'a Systems,
+        oses: &'a Oses,
         options: &'a StoreOptions,
         default_name: String,
     ) -> Result<Self, CliError> {
@@ -73,7 +73,7 @@ impl<'a> Destination<'a> {
         let stored = owned_artifacts(context).await?;
         Ok(Self {
             context,
-            systems,
+            oses,
             options,
             name,
             known,
@@ -262,28 +262,26 @@ impl<'a> Destination<'a> {
         Ok(())
     }
 
-    /// Installs the content of the system, and says what to do next.
+    /// Installs the content of the OS, and says what to do next.
     async fn finish(&self, medium: &Medium, state: &str) -> Result<(), CliError> {
         let Context {
             client, printer, ..
         } = self.context;
         let done = format!("medium {} {state}: {}", medium.name, summary(medium));
-        if let Some(system) = medium
-            .system
+        if let Some(os) = medium
+            .os
             .as_ref()
-            .filter(|it| self.systems.content(it).is_some())
+            .filter(|it| self.oses.content(it).is_some())
         {
             let partly = |error| {
                 CliError::PartlyDone(format!(
                     "{done}. But its content pack is not installed: {error}"
                 ))
             };
-            content::offer_upgrade(self.context, system)
+            content::offer_upgrade(self.context, os)
                 .await
                 .map_err(partly)?;
-            content::ensure(self.context, system)
-                .await
-                .map_err(partly)?;
+            content::ensure(self.context, os).await.map_err(partly)?;
         }
         if printer.for_programs() {
             return printer.object(&client.json(call(&GET_OBJECT, &medium.name)).await?);
@@ -297,7 +295,7 @@ impl<'a> Destination<'a> {
 
 async fn next_step(context: &Context, medium: &Medium) -> Result<String, CliError> {
     let name = &medium.name;
-    let Some(system) = &medium.system else {
+    let Some(os) = &medium.os else {
         return Ok(format!(
             "Its files are served at /media/{name}/. To boot it, import it again with --as SYSTEM."
         ));
@@ -306,13 +304,13 @@ async fn next_step(context: &Context, medium: &Medium) -> Result<String, CliErro
         return Ok(format!("Next: {step}"));
     }
     let bootenvs = site::bootenvs(context).await?;
-    let fitting = bootenvs.iter().filter(|it| it.system == medium.system);
-    let step = match fitting.min_by_key(|it| it.name != *system) {
+    let fitting = bootenvs.iter().filter(|it| it.os == medium.os);
+    let step = match fitting.min_by_key(|it| it.name != *os) {
         Some(it) if it.installs => format!("muster machines install MACHINE --bootenv {}", it.name),
         Some(it) => format!("muster machines boot MACHINE --bootenv {}", it.name),
-        None => format!("write a bootenv with `system: {system}`; see `muster explain bootenv`"),
+        None => format!("write a bootenv with `system: {os}`; see `muster explain bootenv`"),
     };
-    Ok(match *name == Medium::default_name(system, medium.arch) {
+    Ok(match *name == Medium::default_name(os, medium.arch) {
         true => format!("Next: {step}"),
         false => {
             format!("Next: muster params set install-medium {name} --machine MACHINE\nThen: {step}")
@@ -367,21 +365,17 @@ fn put(medium: &Medium) -> ApiCall<Item, ObjectBody> {
     call(&PUT_OBJECT, &medium.name).body(&ObjectBody(json!(medium)))
 }
 
-/// Saying which system an unknown ISO is does not make it another build.
+/// Saying which OS an unknown ISO is does not make it another build.
 fn is_same_build(known: &Medium, new: &Medium) -> bool {
-    (known.system.is_none() || known.system == new.system)
+    (known.os.is_none() || known.os == new.os)
         && known.iso == new.iso
         && (known.iso.is_some() || known.files == new.files)
 }
 
 fn summary(medium: &Medium) -> String {
     let version = medium.version.as_ref().map(|it| format!(", version {it}"));
-    match &medium.system {
-        Some(system) => format!(
-            "{system} for {}{}",
-            medium.arch,
-            version.unwrap_or_default()
-        ),
+    match &medium.os {
+        Some(os) => format!("{os} for {}{}", medium.arch, version.unwrap_or_default()),
         None => "an OS that Muster does not know".to_owned(),
     }
 }

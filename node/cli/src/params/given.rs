@@ -213,7 +213,7 @@ fn ask() -> Result<String, CliError> {
     Ok(secret)
 }
 
-/// The hash of a password in the form that all systems read, SHA-512 crypt.
+/// The hash of a password in the form that all OSes read, SHA-512 crypt.
 fn crypt(password: &str) -> Result<String, CliError> {
     // Twelve bytes give the 16 characters that a salt may have.
     let salt: [u8; 12] = rand::random();

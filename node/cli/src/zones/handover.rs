@@ -150,7 +150,7 @@ impl HandoverArgs {
             .await?)
     }
 
-    /// Prints the names, and fails if the key lacks a right.
+    /// Prints the names, and fails if the key lacks a permission.
     async fn check(
         &self,
         context: &Context,
@@ -164,10 +164,10 @@ impl HandoverArgs {
             let items = handover.items.iter().map(to_json).collect();
             context.printer.list(items, &COLUMNS)?;
         }
-        if let Some(text) = missing_rights(&handover, true) {
+        if let Some(text) = missing_permissions(&handover, true) {
             eprintln!("muster: warning: unless the zone publishes no PTR records, {text}");
         }
-        require_rights(&handover)?;
+        require_permissions(&handover)?;
         if self.dry_run {
             tell(context, &direction.summary(&handover, false))?;
         }
@@ -200,7 +200,7 @@ impl HandoverArgs {
                 // A node or the DNS server may be restarting.
                 Err(_) => continue,
             };
-            require_rights(&now)?;
+            require_permissions(&now)?;
             // The looks must leave the server time for the updates.
             pause = PAUSE_MIN.max(asked_at.elapsed() * 4);
             if direction.pending(&now) < direction.pending(&last) {
@@ -221,18 +221,18 @@ fn tell(context: &Context, text: &str) -> Result<(), CliError> {
     context.printer.done(text)
 }
 
-fn require_rights(handover: &NameHandover) -> Result<(), CliError> {
-    missing_rights(handover, false).map_or(Ok(()), |text| Err(CliError::Failed(text)))
+fn require_permissions(handover: &NameHandover) -> Result<(), CliError> {
+    missing_permissions(handover, false).map_or(Ok(()), |text| Err(CliError::Failed(text)))
 }
 
 /// What the key lacks in the reverse zones, or in the others.
-fn missing_rights(handover: &NameHandover, in_reverse: bool) -> Option<String> {
-    let all = handover.missing_rights.iter();
+fn missing_permissions(handover: &NameHandover, in_reverse: bool) -> Option<String> {
+    let all = handover.missing_permissions.iter();
     let lines = all
         .filter(|missing| missing.is_reverse == in_reverse)
         .map(|missing| {
             let zone = &missing.zone;
-            match missing.right.as_str() {
+            match missing.permission.as_str() {
                 "transfer" => {
                     format!("\n  to transfer {zone}; until then its records cannot be listed")
                 }

@@ -104,7 +104,7 @@ impl Blend {
         self.maps.get("autoinstall_meta").map_or(&[], Vec::as_slice)
     }
 
-    /// What a template sees, but for the cards.
+    /// What a template sees, but for the NICs.
     pub fn variables(&self, source: &CobblerSource) -> Variables {
         let mut all = self.fields.clone();
         for (name, text) in self.computed(source) {

@@ -83,8 +83,8 @@ fn arguments(blend: &Blend, format: Format) -> String {
     );
     match format {
         Format::Kickstart => {
-            let card = "BOOTIF=01-{{ machine.mac | replace(from=\":\", to=\"-\") }}";
-            format!("{}ks={url} {card}", blend.anaconda())
+            let nic = "BOOTIF=01-{{ machine.mac | replace(from=\":\", to=\"-\") }}";
+            format!("{}ks={url} {nic}", blend.anaconda())
         }
         Format::Preseed => {
             format!(

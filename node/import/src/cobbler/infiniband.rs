@@ -6,7 +6,7 @@ use muster_model::Mac;
 use serde_json::{Map, Value, json};
 
 use super::blend::is_on;
-use super::cards::Card;
+use super::nics::Nic;
 use crate::report::MigrationReport;
 
 const RENAMED: &str = "In the installed OS, the InfiniBand port `ib0` is called `ibport0`, and so on, because the kernel \
@@ -23,8 +23,8 @@ const ODD_PARTITION: &str = "This partition of InfiniBand will not work. In the 
 pub struct PortAddress([u8; 20]);
 
 impl PortAddress {
-    pub fn of(card: &Card) -> Option<Self> {
-        let digits = card.text("mac_address").replace(':', "");
+    pub fn of(nic: &Nic) -> Option<Self> {
+        let digits = nic.text("mac_address").replace(':', "");
         hex::decode(digits).ok()?.try_into().ok().map(Self)
     }
 
@@ -45,20 +45,18 @@ impl PortAddress {
 }
 
 /// Marks the ports, and their partitions such as `ib0.8001`.
-pub fn mark(cards: &mut [Card]) {
-    let ports = cards.iter().filter(|card| is_port(card));
-    let ports: Vec<String> = ports.map(|card| card.name.clone()).collect();
-    for card in cards {
-        let parent = port_name(card);
-        card.is_infiniband = ports
-            .iter()
-            .any(|port| *port == card.name || port == parent);
+pub fn mark(nics: &mut [Nic]) {
+    let ports = nics.iter().filter(|nic| is_port(nic));
+    let ports: Vec<String> = ports.map(|nic| nic.name.clone()).collect();
+    for nic in nics {
+        let parent = port_name(nic);
+        nic.is_infiniband = ports.iter().any(|port| *port == nic.name || port == parent);
     }
 }
 
 /// A port or a partition in the param `network`, before [`match_ports`].
-pub fn link(card: &Card) -> Map<String, Value> {
-    let mode = match is_on(&card.text("connected_mode")) {
+pub fn link(nic: &Nic) -> Map<String, Value> {
+    let mode = match is_on(&nic.text("connected_mode")) {
         true => "connected",
         false => "datagram",
     };
@@ -69,26 +67,21 @@ pub fn link(card: &Card) -> Map<String, Value> {
 ///
 /// A partition has the GUID of its port, and needs that port in the param even if Cobbler does not have it. No port gets
 /// `set-name`: a rename to a name of the kernel fails while another port has it, and that one would get the addresses.
-pub fn match_ports(
-    system: &str,
-    cards: &[&Card],
-    network: &mut Value,
-    report: &mut MigrationReport,
-) {
-    let mut by_port: BTreeMap<&str, Vec<&Card>> = BTreeMap::new();
-    for card in cards.iter().filter(|card| !card.name.contains(':')) {
-        let subject = format!("{system} {}", card.name);
-        if card.is_infiniband && is_odd_partition(card, cards) {
-            report.check(&card.record.place, &subject, ODD_PARTITION);
-        } else if card.is_infiniband {
-            by_port.entry(port_name(card)).or_default().push(card);
-        } else if card.section() == "ethernets" && is_port_name(&card.name) {
-            report.check(&card.record.place, &subject, AS_ETHERNET);
+pub fn match_ports(system: &str, nics: &[&Nic], network: &mut Value, report: &mut MigrationReport) {
+    let mut by_port: BTreeMap<&str, Vec<&Nic>> = BTreeMap::new();
+    for nic in nics.iter().filter(|nic| !nic.name.contains(':')) {
+        let subject = format!("{system} {}", nic.name);
+        if nic.is_infiniband && is_odd_partition(nic, nics) {
+            report.check(&nic.record.place, &subject, ODD_PARTITION);
+        } else if nic.is_infiniband {
+            by_port.entry(port_name(nic)).or_default().push(nic);
+        } else if nic.section() == "ethernets" && is_port_name(&nic.name) {
+            report.check(&nic.record.place, &subject, AS_ETHERNET);
         }
     }
     for (name, mut interfaces) in by_port {
         // The port comes before its partitions.
-        interfaces.sort_by_key(|card| &card.name);
+        interfaces.sort_by_key(|nic| &nic.name);
         let Some(first) = interfaces.first() else {
             continue;
         };
@@ -97,7 +90,7 @@ pub fn match_ports(
         if port.is_null() {
             *port = link(first).into();
         }
-        if let Some(address) = interfaces.iter().find_map(|card| PortAddress::of(card)) {
+        if let Some(address) = interfaces.iter().find_map(|nic| PortAddress::of(nic)) {
             port["match"] = json!({"macaddress": address.with_colons()});
             if is_kernel_name(name) {
                 report.differs(place, &subject, RENAMED);
@@ -109,16 +102,16 @@ pub fn match_ports(
 }
 
 /// The name of a port, or of the port of a partition.
-fn port_name(card: &Card) -> &str {
-    card.name.split('.').next().unwrap_or_default()
+fn port_name(nic: &Nic) -> &str {
+    nic.name.split('.').next().unwrap_or_default()
 }
 
 /// Whether it is a partition without a valid P_Key, or on something else than a port.
-fn is_odd_partition(card: &Card, cards: &[&Card]) -> bool {
-    card.name.split_once('.').is_some_and(|(port, pkey)| {
-        let is_no_port = |other: &&Card| other.name == port && !other.is_infiniband;
+fn is_odd_partition(nic: &Nic, nics: &[&Nic]) -> bool {
+    nic.name.split_once('.').is_some_and(|(port, pkey)| {
+        let is_no_port = |other: &&Nic| other.name == port && !other.is_infiniband;
         let is_valid = pkey.len() == 4 && matches!(u16::from_str_radix(pkey, 16), Ok(0x8001..));
-        !is_valid || cards.iter().any(is_no_port)
+        !is_valid || nics.iter().any(is_no_port)
     })
 }
 
@@ -129,13 +122,13 @@ fn is_kernel_name(name: &str) -> bool {
 }
 
 /// An interface has only one type, so the members of a bond are known by their addresses or their names.
-fn is_port(card: &Card) -> bool {
-    match card.kind().as_str() {
+fn is_port(nic: &Nic) -> bool {
+    match nic.kind().as_str() {
         "infiniband" => true,
-        "" | "na" | "slave" | "bond_slave" if card.text("mac_address").is_empty() => {
-            is_port_name(&card.name)
+        "" | "na" | "slave" | "bond_slave" if nic.text("mac_address").is_empty() => {
+            is_port_name(&nic.name)
         }
-        "" | "na" | "slave" | "bond_slave" => PortAddress::of(card).is_some(),
+        "" | "na" | "slave" | "bond_slave" => PortAddress::of(nic).is_some(),
         _ => false,
     }
 }

@@ -7,8 +7,8 @@ use muster_model::{Mac, is_host_name};
 use serde_json::{Map, Value, json};
 
 use super::blend::{Blend, field, field_texts, is_on};
-use super::cards::Card;
 use super::infiniband;
+use super::nics::Nic;
 use crate::report::MigrationReport;
 
 /// In the order of the numbers that Linux also takes for them.
@@ -33,81 +33,81 @@ type CobblerInterface = Map<String, Value>;
 /// Why a system has no param `network`.
 type Problem = &'static str;
 
-/// The param, unless DHCP on plain cards says it all.
+/// The param, unless DHCP on plain NICs says it all.
 pub fn param(
     system: &str,
-    cards: &[Card],
+    nics: &[Nic],
     blend: &Blend,
     report: &mut MigrationReport,
 ) -> Option<Value> {
-    let cards = Vec::from_iter(cards.iter().filter(|it| it.kind() != "bmc"));
-    if cards.iter().all(|it| is_plain(it)) {
+    let nics = Vec::from_iter(nics.iter().filter(|it| it.kind() != "bmc"));
+    if nics.iter().all(|it| is_plain(it)) {
         return None;
     }
     let mut network = json!({});
     let mut gateway = blend.text("gateway").parse::<IpAddr>().ok();
-    for card in cards.iter().filter(|it| !it.name.contains(':')) {
-        match link(card, &cards, blend, &mut gateway, report) {
-            Ok(link) => network[card.section()][&card.name] = link.into(),
+    for nic in nics.iter().filter(|it| !it.name.contains(':')) {
+        match link(nic, &nics, blend, &mut gateway, report) {
+            Ok(link) => network[nic.section()][&nic.name] = link.into(),
             Err(problem) => {
                 let text = format!("The machine has no param `network`: {problem}.");
-                report.left_out(&card.record.place, &format!("{system} {}", card.name), text);
+                report.left_out(&nic.record.place, &format!("{system} {}", nic.name), text);
                 return None;
             }
         }
     }
-    infiniband::match_ports(system, &cards, &mut network, report);
-    let with_address = cards
+    infiniband::match_ports(system, &nics, &mut network, report);
+    let with_address = nics
         .iter()
         .find(|it| is_static(it) && !it.text("ip_address").is_empty());
-    if let (Some(gateway), Some(card)) = (gateway, with_address) {
+    if let (Some(gateway), Some(nic)) = (gateway, with_address) {
         let text = "The gateway is in no network of a static address, and is left out.";
-        report.left_out(&card.record.place, &format!("{system} {gateway}"), text);
+        report.left_out(&nic.record.place, &format!("{system} {gateway}"), text);
     }
     network.get("ethernets").is_some().then_some(network)
 }
 
-fn is_static(card: &Card) -> bool {
-    is_on(&card.text("static"))
+fn is_static(nic: &Nic) -> bool {
+    is_on(&nic.text("static"))
 }
 
-fn is_plain(card: &Card) -> bool {
+fn is_plain(nic: &Nic) -> bool {
     let has_more = ["mtu", "static_routes"]
         .iter()
-        .any(|it| field(&card.record, it).is_some());
-    card.section() == "ethernets" && !card.is_infiniband && !is_static(card) && !has_more
+        .any(|it| field(&nic.record, it).is_some());
+    nic.section() == "ethernets" && !nic.is_infiniband && !is_static(nic) && !has_more
 }
 
 /// One interface. It takes the gateway of the system if it reaches it.
 fn link(
-    card: &Card,
-    cards: &[&Card],
+    nic: &Nic,
+    nics: &[&Nic],
     blend: &Blend,
     gateway: &mut Option<IpAddr>,
     report: &mut MigrationReport,
 ) -> Result<CobblerInterface, Problem> {
-    let mut link = device(card, cards, report)?;
-    if let Ok(mtu @ MTU_MIN..) = card.text("mtu").parse::<u16>() {
+    let mut link = device(nic, nics, report)?;
+    if let Ok(mtu @ MTU_MIN..) = nic.text("mtu").parse::<u16>() {
         link.insert("mtu".into(), mtu.into());
     }
     // A member of a bond or a bridge has no addresses.
-    if let Some(master) = card.master() {
-        if cards.iter().all(|it| it.name != master) {
+    if let Some(master) = nic.master() {
+        if nics.iter().all(|it| it.name != master) {
             return Err("its bond or bridge does not exist");
         }
         return Ok(link);
     }
     let mut addresses = Vec::new();
-    for alias in cards {
+    for alias in nics {
         // `eth0:1` is one more address of `eth0`.
-        if alias.name.split(':').next() == Some(card.name.as_str()) && is_static(alias) {
+        if alias.name.split(':').next() == Some(nic.name.as_str()) && is_static(alias) {
             let more = addresses_of(alias);
             addresses
                 .extend(more.ok_or("a static address or its netmask is missing or malformed")?);
         }
     }
-    let routes = routes(card, &addresses, gateway)?;
-    if !is_static(card) {
+    let routes = routes(nic, &addresses, gateway)?;
+    if !is_static(nic) {
         link.insert("dhcp4".into(), true.into());
     }
     if !routes.is_empty() {
@@ -125,11 +125,11 @@ fn link(
 
 /// What an interface is made of.
 fn device(
-    card: &Card,
-    cards: &[&Card],
+    nic: &Nic,
+    nics: &[&Nic],
     report: &mut MigrationReport,
 ) -> Result<CobblerInterface, Problem> {
-    let name = &card.name;
+    let name = &nic.name;
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "_.-".contains(c);
     if name.len() > NAME_MAX
         || !name.starts_with(|c: char| c.is_ascii_alphabetic())
@@ -137,16 +137,16 @@ fn device(
     {
         return Err("Linux takes no such name for an interface");
     }
-    if card.is_infiniband {
-        return Ok(infiniband::link(card));
+    if nic.is_infiniband {
+        return Ok(infiniband::link(nic));
     }
-    let members = cards.iter().filter(|it| it.master().as_ref() == Some(name));
+    let members = nics.iter().filter(|it| it.master().as_ref() == Some(name));
     let members = Vec::from_iter(members.map(|it| it.name.as_str()));
     let mut link = CobblerInterface::new();
-    match card.section() {
+    match nic.section() {
         "vlans" => {
             let (below, id) = name.rsplit_once('.').unwrap_or_default();
-            if cards.iter().all(|it| it.name != below) {
+            if nics.iter().all(|it| it.name != below) {
                 return Err("the VLAN has no interface");
             }
             let Ok(id @ 1..=4094) = id.parse::<u16>() else {
@@ -156,7 +156,7 @@ fn device(
             link.insert("link".into(), below.into());
         }
         "ethernets" => {
-            if let Ok(mac) = card.text("mac_address").parse::<Mac>() {
+            if let Ok(mac) = nic.text("mac_address").parse::<Mac>() {
                 link.insert("match".into(), json!({"macaddress": mac}));
                 link.insert("set-name".into(), name.as_str().into());
             }
@@ -165,7 +165,7 @@ fn device(
         _ => {
             link.insert(
                 "parameters".into(),
-                parameters(card, &members, report).into(),
+                parameters(nic, &members, report).into(),
             );
             link.insert("interfaces".into(), members.into());
         }
@@ -175,13 +175,13 @@ fn device(
 
 /// The routes of an interface. Its own gateway counts before that of the system.
 fn routes(
-    card: &Card,
+    nic: &Nic,
     addresses: &[IpNet],
     of_system: &mut Option<IpAddr>,
 ) -> Result<Vec<Value>, Problem> {
     let mut gateways = Vec::new();
     for field in ["if_gateway", "ipv6_default_gateway"] {
-        if let Ok(via) = card.text(field).parse::<IpAddr>()
+        if let Ok(via) = nic.text(field).parse::<IpAddr>()
             && addresses
                 .iter()
                 .any(|it| it.addr().is_ipv4() == via.is_ipv4())
@@ -198,7 +198,7 @@ fn routes(
             .iter()
             .map(|via| json!({"to": "default", "via": via})),
     );
-    for route in field_texts(&card.record, "static_routes") {
+    for route in field_texts(&nic.record, "static_routes") {
         let (to, via) = route.split_once(':').unwrap_or_default();
         let (Ok(to), Ok(via)) = (to.parse::<Ipv4Net>(), via.parse::<Ipv4Addr>()) else {
             return Err("a static route is malformed");
@@ -227,17 +227,17 @@ fn name_servers(blend: &Blend) -> Result<Option<Value>, Problem> {
 }
 
 /// None if one is malformed.
-fn addresses_of(card: &Card) -> Option<Vec<IpNet>> {
+fn addresses_of(nic: &Nic) -> Option<Vec<IpNet>> {
     let mut all = Vec::new();
-    let address = card.text("ip_address");
+    let address = nic.text("ip_address");
     if !address.is_empty() {
-        let mask = card.either("netmask", "subnet").parse().ok();
+        let mask = nic.either("netmask", "subnet").parse().ok();
         let prefix = mask.and_then(|it| ipnet::ipv4_mask_to_prefix(it).ok());
         all.push(with_prefix(&address, prefix)?);
     }
-    let prefix = card.text("ipv6_prefix").parse().unwrap_or(64);
-    let mut six = vec![card.text("ipv6_address")];
-    six.extend(field_texts(&card.record, "ipv6_secondaries"));
+    let prefix = nic.text("ipv6_prefix").parse().unwrap_or(64);
+    let mut six = vec![nic.text("ipv6_address")];
+    six.extend(field_texts(&nic.record, "ipv6_secondaries"));
     for address in six.iter().filter(|it| !it.is_empty()) {
         all.push(with_prefix(address, Some(prefix))?);
     }
@@ -251,8 +251,8 @@ fn with_prefix(address: &str, prefix: Option<u8>) -> Option<IpNet> {
 }
 
 /// The options of a bond or a bridge.
-fn parameters(card: &Card, members: &[&str], report: &mut MigrationReport) -> Map<String, Value> {
-    let is_bond = card.section() == "bonds";
+fn parameters(nic: &Nic, members: &[&str], report: &mut MigrationReport) -> Map<String, Value> {
+    let is_bond = nic.section() == "bonds";
     let parameter = |word: &str| -> Option<(&str, Value)> {
         let (key, value) = word.split_once('=')?;
         let number = value.parse::<usize>().ok();
@@ -281,14 +281,14 @@ fn parameters(card: &Card, members: &[&str], report: &mut MigrationReport) -> Ma
     } else {
         "bridge_opts"
     };
-    let options = card.text(field).to_lowercase();
+    let options = nic.text(field).to_lowercase();
     let mut all = Map::new();
     for word in options.split([' ', ',']).filter(|it| !it.is_empty()) {
         if let Some((key, value)) = parameter(word) {
             all.insert(key.to_owned(), value);
         } else {
             let text = "The param `network` has no such option for a bond or a bridge.";
-            report.left_out(&card.record.place, word, text);
+            report.left_out(&nic.record.place, word, text);
         }
     }
     all

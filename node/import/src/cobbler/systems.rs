@@ -4,7 +4,7 @@ use muster_model::ObjectKind;
 use serde_json::{Map, Value};
 
 use super::blend::{Blend, Variables, field_text};
-use super::cards::{self, Card};
+use super::nics::{self, Nic};
 use super::{CobblerReader, Install, SETTINGS, network, translated};
 use crate::machines::{self, Draft};
 use crate::record::SourceObject;
@@ -19,12 +19,12 @@ pub(super) struct System {
 }
 
 impl CobblerReader<'_, '_> {
-    /// Of its cards, the variable `interfaces` has the keys for which `keeps` holds.
+    /// Of its NICs, the variable `interfaces` has the keys for which `keeps` holds.
     pub(super) fn blend_system(
         &self,
         name: &str,
         record: &SourceObject,
-        cards: &[Card],
+        nics: &[Nic],
         keeps: impl Fn(&str) -> bool,
     ) -> System {
         let profile = field_text(record, "profile");
@@ -40,22 +40,22 @@ impl CobblerReader<'_, '_> {
         blend.set("name", name);
         blend.set("system_name", name);
         let mut interfaces = Map::new();
-        for card in cards {
-            let mut kept = card.values();
+        for nic in nics {
+            let mut kept = nic.values();
             // Templates also see each field as a variable such as `mac_address_eth0`.
             for (key, value) in &kept {
-                let flat = format!("{key}_{}", card.name);
+                let flat = format!("{key}_{}", nic.name);
                 if self.wanted.contains(&flat) {
                     blend.set(&flat, value.clone());
                 }
             }
             kept.retain(|key, _| keeps(key));
-            interfaces.insert(card.name.clone(), kept.into());
+            interfaces.insert(nic.name.clone(), kept.into());
         }
         let mut variables = blend.variables(self.source);
         variables.insert("interfaces".to_owned(), interfaces.into());
         // A map in Muster loses its order.
-        let names = cards.iter().map(|it| it.name.as_str());
+        let names = nics.iter().map(|it| it.name.as_str());
         variables.insert("interface_names".to_owned(), names.collect());
         System {
             level,
@@ -70,17 +70,17 @@ impl CobblerReader<'_, '_> {
     }
 
     pub(super) fn write_machine(&mut self, old: &str, record: &SourceObject) {
-        let cards = Card::all_of(record);
-        let system = self.blend_system(old, record, &cards, |key| self.texts.words.contains(key));
+        let nics = Nic::all_of(record);
+        let system = self.blend_system(old, record, &nics, |key| self.texts.words.contains(key));
         let mut record = record.clone();
         let is_ordered = record.flag("netboot_enabled") == Some(true);
         let earlier_hosts = self.texts.import.dhcp.hosts.len();
-        let Some(mut draft) = self.draft(old, &record, &cards, &system, is_ordered) else {
+        let Some(mut draft) = self.draft(old, &record, &nics, &system, is_ordered) else {
             return;
         };
         let report = &mut self.texts.import.report;
-        cards::controller(&mut draft, &mut record, &cards, report);
-        let network = network::param(old, &cards, &system.blend, report);
+        nics::bmc(&mut draft, &mut record, &nics, report);
+        let network = network::param(old, &nics, &system.blend, report);
         draft.machine.profiles = self.profiles_of(Some(system.level));
         draft.machine.params = self
             .params(&system.variables, Some(system.level), true, &record.place)
@@ -107,8 +107,8 @@ impl CobblerReader<'_, '_> {
         let hosts = self.texts.import.dhcp.hosts.get(earlier_hosts..);
         let fields = translated::of_system(&system.blend, &network, hosts.unwrap_or_default());
         self.finish(record, old, &fields);
-        for card in cards {
-            self.finish_card(old, card, &network);
+        for nic in nics {
+            self.finish_nic(old, nic, &network);
         }
     }
 
@@ -117,7 +117,7 @@ impl CobblerReader<'_, '_> {
         &mut self,
         old: &str,
         record: &SourceObject,
-        cards: &[Card],
+        nics: &[Nic],
         system: &System,
         is_ordered: bool,
     ) -> Option<Draft> {
@@ -129,7 +129,7 @@ impl CobblerReader<'_, '_> {
             import.report.left_out(place, old, text);
             return None;
         }
-        let macs = cards::macs(import, old, cards, &system.blend);
+        let macs = nics::macs(import, old, nics, &system.blend);
         let report = &mut import.report;
         if macs.is_empty() {
             let order = if is_ordered {
@@ -169,15 +169,15 @@ impl CobblerReader<'_, '_> {
         Some(installer.bootenv)
     }
 
-    fn finish_card(&mut self, system: &str, mut card: Card, network: &Value) {
-        let fields = translated::of_card(&card, network);
+    fn finish_nic(&mut self, system: &str, mut nic: Nic, network: &Value) {
+        let fields = translated::of_nic(&nic, network);
         let texts = &self.texts;
         let is_kept = |key: &str| {
-            texts.used.contains(&format!("{key}_{}", card.name))
+            texts.used.contains(&format!("{key}_{}", nic.name))
                 || texts.used.contains("interfaces") && texts.words.contains(key)
         };
-        card.record.fields.retain(|field| !is_kept(&field.name));
-        self.finish(card.record, &format!("{system} {}", card.name), &fields);
+        nic.record.fields.retain(|field| !is_kept(&field.name));
+        self.finish(nic.record, &format!("{system} {}", nic.name), &fields);
     }
 }
 

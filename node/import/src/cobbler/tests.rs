@@ -102,12 +102,12 @@ fn a_field_is_reported_unless_it_has_gone_into_the_site() {
         "netmask",
     ];
     for is_static in [true, false] {
-        let card = json!({
+        let nic = json!({
             "mac_address": "52:54:00:00:00:01", "static": is_static, "ip_address": "10.0.0.9", "netmask": "255.255.255.0",
             "if_gateway": "10.0.0.1", "ipv6_address": "fd00::9", "mtu": "100",
         });
         let system = json!({
-            "name": "m1", "profile": "web", "gateway": "10.0.0.1", "name_servers": ["10.0.0.53"], "interfaces": {"eth0": card},
+            "name": "m1", "profile": "web", "gateway": "10.0.0.1", "name_servers": ["10.0.0.53"], "interfaces": {"eth0": nic},
         });
         let imported = imported(&[
             ("var/lib/cobbler/collections/distros/rocky.json", DISTRO),
@@ -135,7 +135,7 @@ fn a_field_is_reported_unless_it_has_gone_into_the_site() {
 }
 
 #[test]
-fn each_card_of_a_bond_gets_its_address() {
+fn each_nic_of_a_bond_gets_its_address() {
     let member = |mac: &str| json!({"interface_type": "bond_slave", "interface_master": "bond0", "mac_address": mac});
     let system = json!({"name": "m1", "profile": "web", "interfaces": {
         "bond0": {"interface_type": "bond", "ip_address": "10.0.0.11"},
@@ -150,12 +150,12 @@ fn each_card_of_a_bond_gets_its_address() {
             &system.to_string(),
         ),
     ]);
-    let cards = imported.objects.iter().find_map(|object| match object {
+    let nics = imported.objects.iter().find_map(|object| match object {
         Object::Reservation(host) => Some(json!([host.mac, host.other_macs])),
         _ => None,
     });
     assert_eq!(
-        cards,
+        nics,
         Some(json!(["52:54:00:00:00:01", ["52:54:00:00:00:02"]]))
     );
 }

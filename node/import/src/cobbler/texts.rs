@@ -116,12 +116,12 @@ impl<'a, 'b> Texts<'a, 'b> {
             known.kind = common(known.kind, value);
             known.systems += usize::from(is_system);
         }
-        let cards = variables
+        let nics = variables
             .get("interfaces")
             .and_then(Value::as_object)
             .into_iter()
             .flat_map(|it| it.values());
-        for (key, value) in cards.filter_map(Value::as_object).flatten() {
+        for (key, value) in nics.filter_map(Value::as_object).flatten() {
             let kind = self.fields.entry(key.clone()).or_insert(kind_of(value));
             *kind = common(*kind, value);
         }

@@ -1,4 +1,4 @@
-//! Which fields have gone into the site. That the import reads a field is not enough: a card on DHCP has no use for its
+//! Which fields have gone into the site. That the import reads a field is not enough: a NIC on DHCP has no use for its
 //! gateway. So this looks at what was written, and all other fields are reported.
 
 use std::net::IpAddr;
@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use serde_json::{Value, json};
 
 use super::blend::{self, Blend, is_on};
-use super::cards::Card;
+use super::nics::Nic;
 use crate::dhcp::ImportedHost;
 
 pub const OF_REPO: [&str; 4] = ["mirror", "mirror_locally", "priority", "yumopts"];
@@ -41,7 +41,7 @@ pub fn of_system(blend: &Blend, network: &Value, hosts: &[ImportedHost]) -> Vec<
 }
 
 /// `network` is the param of its system, or null.
-pub fn of_card(card: &Card, network: &Value) -> Vec<&'static str> {
+pub fn of_nic(nic: &Nic, network: &Value) -> Vec<&'static str> {
     // These make MACs and reservations, or have findings of their own.
     let mut fields = vec![
         "bonding",
@@ -52,18 +52,18 @@ pub fn of_card(card: &Card, network: &Value) -> Vec<&'static str> {
         "management",
         "static",
     ];
-    let link = &network[card.section()][&card.name];
+    let link = &network[nic.section()][&nic.name];
     if link.get("mtu").is_some() {
         fields.push("mtu");
     }
     if link.get("infiniband-mode").is_some() {
         fields.push("connected_mode");
     }
-    if link.is_object() && card.master().is_some() {
+    if link.is_object() && nic.master().is_some() {
         fields.extend(["interface_master", "bonding_master"]);
     }
     if link.get("parameters").is_some() {
-        fields.push(match card.section() {
+        fields.push(match nic.section() {
             "bonds" => "bonding_opts",
             _ => "bridge_opts",
         });
@@ -71,13 +71,13 @@ pub fn of_card(card: &Card, network: &Value) -> Vec<&'static str> {
     if let Some(routes) = link["routes"].as_array() {
         fields.push("static_routes");
         for name in ["if_gateway", "ipv6_default_gateway"] {
-            let via = card.text(name).parse::<IpAddr>().ok();
+            let via = nic.text(name).parse::<IpAddr>().ok();
             if routes.contains(&json!({"to": "default", "via": via})) {
                 fields.push(name);
             }
         }
     }
-    if is_on(&card.text("static")) && has_addresses(card, network) {
+    if is_on(&nic.text("static")) && has_addresses(nic, network) {
         fields.extend([
             "netmask",
             "subnet",
@@ -89,9 +89,9 @@ pub fn of_card(card: &Card, network: &Value) -> Vec<&'static str> {
     fields
 }
 
-/// Whether the interface of a card has addresses. That of `eth0:1` is `eth0`.
-fn has_addresses(card: &Card, network: &Value) -> bool {
-    let name = card.name.split(':').next().unwrap_or_default();
+/// Whether the interface of a NIC has addresses. That of `eth0:1` is `eth0`.
+fn has_addresses(nic: &Nic, network: &Value) -> bool {
+    let name = nic.name.split(':').next().unwrap_or_default();
     let mut sections = network.as_object().into_iter().flat_map(|all| all.values());
     sections.any(|links| links[name].get("addresses").is_some())
 }

@@ -41,7 +41,7 @@ pub struct Definitions {
     pub known: Clients,
     /// The clients whose `host` counts in their network. Outside of pools, `deny unknown-clients` spares only these.
     pub with_host_here: Clients,
-    /// The cards of the hosts that have an address.
+    /// The NICs of the hosts that have an address.
     pub fixed_macs: BTreeSet<MacPattern>,
     /// Whether any statement tells known clients from others.
     pub asks_for_known: bool,
@@ -141,7 +141,7 @@ impl Definitions {
         // Those that can ask in a network in which they have no reservation.
         let mut away = Vec::new();
         for host in all.iter().filter(|statement| statement.first() == "host") {
-            let Some(mac) = host.inner().iter().find_map(card) else {
+            let Some(mac) = host.inner().iter().find_map(nic) else {
                 continue;
             };
             if host.has("fixed-address") {
@@ -167,7 +167,7 @@ pub fn network(statement: &Statement) -> Option<Ipv4Net> {
     (cidr.addr() == cidr.network()).then_some(cidr)
 }
 
-fn card(statement: &Statement) -> Option<MacPattern> {
+fn nic(statement: &Statement) -> Option<MacPattern> {
     let ["hardware", "ethernet", mac] = statement.words()[..] else {
         return None;
     };

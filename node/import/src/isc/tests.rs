@@ -12,7 +12,7 @@ const ONE_LEASE_TIME: &str = "max-lease-time 43200;";
 const SUBNET: &str = "subnet 10.0.0.0 netmask 255.255.255.0";
 const OTHER_SUBNET: &str = "subnet 10.0.1.0 netmask 255.255.255.0";
 const RANGE: &str = "range 10.0.0.100 10.0.0.149;";
-const CARD: &str = "hardware ethernet 02:00:00:00:00:01;";
+const NIC: &str = "hardware ethernet 02:00:00:00:00:01;";
 const PHONES: &str = r#"class "phones" { match if option vendor-class-identifier = "phone";"#;
 
 /// An import in which each subnet has all that counts in it.
@@ -75,7 +75,7 @@ fn phones_in(subnet: &Subnet) -> &Class {
 #[test]
 fn a_host_in_a_pool_keeps_its_address_and_inherits_from_the_pool() {
     let site = IscTestImport::exactly(&format!(
-        "{SUBNET} {{ pool {{ {RANGE} host a {{ {CARD} fixed-address 10.0.0.7; }} option ntp-servers 10.9.0.1; }} }}"
+        "{SUBNET} {{ pool {{ {RANGE} host a {{ {NIC} fixed-address 10.0.0.7; }} option ntp-servers 10.9.0.1; }} }}"
     ));
     let host = &site.reservations[0];
     assert_eq!(host.address.to_string(), "10.0.0.7");
@@ -147,7 +147,7 @@ fn a_class_chooses_the_vendor_space_and_each_subnet_has_its_values() {
 #[test]
 fn two_hosts_share_an_address() {
     let site = IscTestImport::exactly(&format!(
-        "{SUBNET} {{ }} host cable {{ {CARD} fixed-address 10.0.0.7; }}
+        "{SUBNET} {{ }} host cable {{ {NIC} fixed-address 10.0.0.7; }}
         host radio {{ hardware ethernet 02:00:00:00:00:02; fixed-address 10.0.0.7; }}"
     ));
     let macs = Vec::from_iter(site.reservations[0].macs().map(|mac| mac.to_string()));
@@ -158,7 +158,7 @@ fn two_hosts_share_an_address() {
 fn a_host_gets_its_label_as_name_if_its_subnet_says_so() {
     let site = IscTestImport::exactly(&format!(
         "{SUBNET} {{ use-host-decl-names on; }} {OTHER_SUBNET} {{ }}
-        host a {{ {CARD} fixed-address 10.0.0.7, 10.0.1.7; }}"
+        host a {{ {NIC} fixed-address 10.0.0.7, 10.0.1.7; }}"
     ));
     let names = Vec::from_iter(site.reservations.iter().map(|host| host.name.as_deref()));
     assert_eq!(names, [Some("a"), None]);
@@ -190,7 +190,7 @@ fn pools_differ_only_if_a_client_may_use_two() {
 
 #[test]
 fn what_is_not_exact_names_its_fields() {
-    let roaming = format!("{OTHER_SUBNET} {{ option routers 10.0.1.1; host a {{ {CARD} }} }}");
+    let roaming = format!("{OTHER_SUBNET} {{ option routers 10.0.1.1; host a {{ {NIC} }} }}");
     let routes =
         "option routes code 121 = array of unsigned integer 8; option routes 8, 10, 10, 0, 0, 1;";
     let unknown_condition =
@@ -252,13 +252,13 @@ fn a_condition_that_muster_only_comes_close_to_is_reported() {
     let ipxe = "option ipxe-options code 175 = string;";
     let ntp = "option ntp-servers 10.9.0.1;";
     let picked = "pick-first-value(option dhcp-client-identifier, hardware)";
-    let card = "1:2:0:0:0:0:1";
+    let nic = "1:2:0:0:0:0:1";
     for text in [
         format!("{arch} if exists arch {{ {ntp} }}"),
         format!("{ipxe} if exists ipxe-options {{ {ntp} }}"),
         format!(r#"{arch} class "a" {{ spawn with option arch; {ntp} }}"#),
-        format!("if {picked} = {card} {{ {ntp} }}"),
-        format!(r#"class "a" {{ match {picked}; {ntp} }} subclass "a" {card};"#),
+        format!("if {picked} = {nic} {{ {ntp} }}"),
+        format!(r#"class "a" {{ match {picked}; {ntp} }} subclass "a" {nic};"#),
     ] {
         let site = IscTestImport::of(&format!("{text} {SUBNET} {{ {RANGE} }}"));
         let expected = [(FindingKind::Differs, vec![Field::Option(42)])];

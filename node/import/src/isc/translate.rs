@@ -136,9 +136,9 @@ impl IscTranslator<'_, '_> {
         self.report_inherited(server, declared);
         let own = server.brought_everywhere(declared.block);
         let mut own_rules = rules.of_roaming_host(&own, declared, &mut self.import.report);
-        // Where the card has a host with an address, only that one counts.
-        let card = host.owner.mac.map(MacPattern::from);
-        if card.is_some_and(|card| self.definitions.fixed_macs.contains(&card)) {
+        // Where the NIC has a host with an address, only that one counts.
+        let nic = host.owner.mac.map(MacPattern::from);
+        if nic.is_some_and(|nic| self.definitions.fixed_macs.contains(&nic)) {
             for rule in &mut own_rules {
                 rule.clients = rule.clients.clone().and(Clients::reserved().negated());
             }

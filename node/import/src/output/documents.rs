@@ -78,9 +78,9 @@ fn drop_empty(value: &mut Value) {
 /// Hides the secrets of an object, and returns them in the same structure.
 fn take_secrets(fields: &mut Map<String, Value>, secure: &BTreeSet<String>) -> Map<String, Value> {
     let of_params = hide(fields.get_mut("params"), |name| secure.contains(name));
-    let of_controller = hide(fields.get_mut("bmc"), |name| name == "password");
+    let of_bmc = hide(fields.get_mut("bmc"), |name| name == "password");
     let mut secrets = Map::new();
-    for (outer, hidden) in [("params", of_params), ("bmc", of_controller)] {
+    for (outer, hidden) in [("params", of_params), ("bmc", of_bmc)] {
         if !hidden.is_empty() {
             secrets.insert(outer.to_owned(), hidden.into());
         }

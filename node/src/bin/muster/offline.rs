@@ -216,7 +216,7 @@ fn of_row(state: &State, row: StateRow) -> Option<(Revision, String, Value)> {
         StateRow::Agents(it) => (
             whole,
             "agents".into(),
-            json!({"machine": it.machine, "system": it.system.map(|_| SEALED), "memory": it.memory.map(|_| SEALED)}),
+            json!({"machine": it.machine, "system": it.os.map(|_| SEALED), "memory": it.memory.map(|_| SEALED)}),
         ),
         StateRow::JournalFile(file) => (whole, "journal_file".into(), json!(file)),
         StateRow::Delivery(delivery) => (whole, "delivery".into(), json!(delivery)),

@@ -253,7 +253,7 @@ fn local(script: &mut String, heading: &Heading, how: LocalBoot) {
             script,
             "    if search --no-floppy --file --set=disk /EFI/$file; then",
         );
-        // An unpatched `chainloader` tells the loader that it came from `root`, and fails if that is no disk or card.
+        // An unpatched `chainloader` tells the loader that it came from `root`, and fails if that is no disk or NIC.
         line(script, "      set root=$disk");
         line(script, "      chainloader ($disk)/EFI/$file");
         line(script, "      boot");

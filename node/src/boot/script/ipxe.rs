@@ -59,7 +59,7 @@ impl<'a> Script<'a> {
             nodes,
             mac: match heading.mac {
                 Some(mac) => mac.to_string(),
-                // netX is the card that iPXE opened last: the one that it boots from.
+                // netX is the NIC that iPXE opened last: the one that it boots from.
                 None => "${netX/mac}".to_owned(),
             },
             configure: if heading.is_ipv6() {
@@ -105,7 +105,7 @@ impl<'a> Script<'a> {
     }
 
     /// Loads the iPXE that was chosen, unless it is the one that runs. Both ask for this script in the
-    /// same way, but the name of the network card's driver differs. If the chosen one cannot be loaded,
+    /// same way, but the name of the NIC's driver differs. If the chosen one cannot be loaded,
     /// the script goes on without it.
     fn chained_ipxe(&mut self, heading: &Heading) {
         for (position, chained) in heading.chained_ipxe.iter().enumerate() {
@@ -276,11 +276,11 @@ impl<'a> Script<'a> {
         self.open(heading);
     }
 
-    /// Opens a network card if none is open: the one that the firmware booted from, or else any
+    /// Opens a NIC if none is open: the one that the firmware booted from, or else any
     /// that gets an address. UEFI builds since 2022 run their first script before they have opened
     /// one.
     ///
-    /// When this iPXE has loaded another one and that one gave up, the network card cannot be used
+    /// When this iPXE has loaded another one and that one gave up, the NIC cannot be used
     /// any more: the PXE stack is unloaded and does not come back. Then only a restart helps. If
     /// this iPXE has no command for that, it exits, and the firmware tries its next entry.
     fn open(&mut self, heading: &Heading) {
@@ -290,7 +290,7 @@ impl<'a> Script<'a> {
         self.line("isset ${net${card}/mac} || goto any");
         self.line(&match heading.mac {
             Some(mac) => format!("iseq ${{net${{card}}/mac}} {mac} && goto own ||"),
-            // The card that the firmware booted from has an address already.
+            // The NIC that the firmware booted from has an address already.
             None => "isset ${net${card}/ip} && goto own ||".to_owned(),
         });
         self.line("inc card && goto card || goto any");

@@ -36,7 +36,7 @@ pub(super) fn media_type(path: &str) -> &'static str {
 }
 
 impl Tree {
-    /// The script that iPXE runs before it has opened a network card. It only opens one and reads
+    /// The script that iPXE runs before it has opened a NIC. It only opens one and reads
     /// the machine's script, because that may depend on the address that iPXE gets.
     ///
     /// If DHCP tells iPXE to load something else, there is no such script. Then iPXE does what DHCP
@@ -91,9 +91,9 @@ impl Tree {
             Who::Uuid(uuid) => self.cluster.read(|state| {
                 let machine = |uuid| state.machine_with_uuid(uuid);
                 let machine = machine(uuid).or_else(|| machine(names::swapped(uuid)));
-                let cards = &machine?.macs;
-                let asking = leased_to(state, client.address).filter(|mac| cards.contains(mac));
-                asking.or(cards.first().copied())
+                let nics = &machine?.macs;
+                let asking = leased_to(state, client.address).filter(|mac| nics.contains(mac));
+                asking.or(nics.first().copied())
             }),
             Who::Address(address) => self.cluster.read(|state| leased_to(state, address.into())),
         };

@@ -56,7 +56,7 @@ impl Tree {
         }
         let (node, mut nodes) = template::nodes_for(&self.cluster, Some(client.address));
         let placement = self.cluster.placement();
-        if client.service_address.is_some() && confirmed {
+        if client.virtual_ip.is_some() && confirmed {
             // The holder makes all scripts, and must not send all kernels too. Nodes that drain stay last.
             let peers = self.cluster.peers();
             let is_draining = |node: &NodeView| {
@@ -108,7 +108,7 @@ impl Tree {
                 }
             }
         };
-        if let (Language::Pxelinux, Some(address)) = (language, client.service_address) {
+        if let (Language::Pxelinux, Some(address)) = (language, client.virtual_ip) {
             // pxelinux waits minutes for a dead node.
             nodes.iter_mut().for_each(|node| node.address = address);
         }
@@ -196,7 +196,7 @@ impl Tree {
     /// Does the part that does not need the state. If a template is wrong, its machines wait and
     /// say so.
     async fn task(&self, work: PlannedTask) -> Task {
-        let (kernel, initrds, named_initrds, jobs, case, card) = match work {
+        let (kernel, initrds, named_initrds, jobs, case, nic) = match work {
             PlannedTask::Ready(task) => return task,
             PlannedTask::Kernel {
                 kernel,
@@ -204,9 +204,9 @@ impl Tree {
                 named_initrds,
                 args,
                 case,
-                card,
+                nic,
                 ..
-            } => (kernel, initrds, named_initrds, args, case, card),
+            } => (kernel, initrds, named_initrds, args, case, nic),
         };
         let hold = |line: String| Task::Hold {
             lines: vec![line],
@@ -226,8 +226,8 @@ impl Tree {
                 return hold(format!("kernel arguments: {problem}"));
             }
         };
-        let line = |text: &String| match card {
-            Some(card) => Ok(KernelLine::read(text)?.booted_from(card)),
+        let line = |text: &String| match nic {
+            Some(nic) => Ok(KernelLine::read(text)?.booted_from(nic)),
             None => KernelLine::read(text),
         };
         match args.iter().map(line).collect() {
@@ -255,8 +255,8 @@ enum PlannedTask {
         args: Vec<RenderJob>,
         /// What the machine will fetch.
         case: Option<TrialCase>,
-        /// The card that `BOOTIF` is to name.
-        card: Option<Mac>,
+        /// The NIC that `BOOTIF` is to name.
+        nic: Option<Mac>,
     },
 }
 
@@ -339,9 +339,9 @@ fn plan(
         BootTarget::Bootenv(bootenv) => (bootenv, None),
     };
     let medium = bootenv
-        .system
+        .os
         .as_ref()
-        .map(|system| arch::medium(state, system, machine, build));
+        .map(|os| arch::medium(state, os, machine, build));
     let medium = match medium.transpose() {
         Ok(medium) => medium,
         Err(reason) => return Ok(hold(&reason)),
@@ -399,7 +399,7 @@ fn plan(
         kernel,
         initrds: files.collect(),
         named_initrds,
-        card: medium.map(|_| mac),
+        nic: medium.map(|_| mac),
         args: nodes.iter().map(argument).collect(),
         case: plan
             .machine

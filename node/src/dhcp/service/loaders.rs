@@ -55,7 +55,7 @@ impl DhcpService {
             let service = Arc::clone(&self);
             let look = move || service.loaders.look(&service.options.loader_dir);
             match tokio::task::spawn_blocking(look).await {
-                Ok(names) => self.options.service_addresses.set_loaders(names),
+                Ok(names) => self.options.virtual_ips.set_loaders(names),
                 Err(error) => tracing::error!(%error, "cannot read the loader directory"),
             }
             tokio::time::sleep(EVERY).await;

@@ -181,7 +181,7 @@ impl<'a> PacketView<'a> {
             node,
             identifier: None,
             address: Ipv4Addr::UNSPECIFIED,
-            service_address: None,
+            virtual_ip: None,
             holder_lacks: &|_| false,
             boot_port: self.service.options.boot_port,
             quorum: cluster_view.quorum,
@@ -231,16 +231,16 @@ impl<'a> PacketView<'a> {
             (_, _, Some(advertised)) => advertised,
             (_, identifier, None) => identifier.unwrap_or(Ipv4Addr::UNSPECIFIED),
         };
-        let service_address = self.service_address(address);
+        let virtual_ip = self.virtual_ip(address);
         then(&PeerView {
             identifier,
             address,
-            service_address,
+            virtual_ip,
             holder_lacks: &|name| {
-                service_address.is_some_and(|it| {
+                virtual_ip.is_some_and(|it| {
                     self.service
                         .options
-                        .service_addresses
+                        .virtual_ips
                         .holder_lacks(it.into(), name)
                 })
             },
@@ -248,11 +248,11 @@ impl<'a> PacketView<'a> {
         })
     }
 
-    /// The service address that the client reaches, if a node holds it: the one on its link. Behind a relay it can also
+    /// The virtual IP that the client reaches, if a node holds it: the one on its link. Behind a relay it can also
     /// be the one that the relay has asked, or the one beside `own`.
-    fn service_address(&self, own: Ipv4Addr) -> Option<Ipv4Addr> {
+    fn virtual_ip(&self, own: Ipv4Addr) -> Option<Ipv4Addr> {
         let (state, request, options) = (self.state, self.asked.request, &self.service.options);
-        let all = state.service_addresses();
+        let all = state.virtual_ipv4s();
         let asked = || {
             all.iter()
                 .find(|it| it.addr() == request.arrival.destination)
@@ -264,21 +264,19 @@ impl<'a> PacketView<'a> {
                 .filter(|_| request.relayed())
                 .map(|it| it.addr())
         };
-        let address = state
-            .service_address_on(&request.client.link)
-            .or_else(far)?;
+        let address = state.virtual_ip_on(&request.client.link).or_else(far)?;
         options
             .serves_firmware_at(state, address.into())
             .then_some(address)
     }
 
-    /// The registered address or service address from which this node answers: the one that the packet was sent to, or else one
+    /// The registered address or virtual IP from which this node answers: the one that the packet was sent to, or else one
     /// on the client's subnet, or else one on another subnet of the same link.
     fn identifier(&self, subnet: &Subnet) -> Option<Ipv4Addr> {
         let request = self.asked.request;
         let own = &self.state.member(self.service.node)?.identifiers;
         if own.contains(&request.arrival.destination)
-            || self.state.is_service_address(request.arrival.destination)
+            || self.state.is_virtual_ip(request.arrival.destination)
         {
             return Some(request.arrival.destination);
         }

@@ -116,7 +116,7 @@ fn providers(access: &Access) -> impl Iterator<Item = Finding> {
 }
 
 fn tokens(access: &Access) -> impl Iterator<Item = Finding> {
-    let ending = access.robot_tokens.iter().filter(|it| {
+    let ending = access.service_account_tokens.iter().filter(|it| {
         let (from, until) = (it.created_at.unwrap_or_default(), it.expires_at);
         // A token for one job is meant to end.
         until.secs_since(from) > DAY_SECS && ends_soon(access.now, from, until, TOKEN_DAYS)

@@ -35,7 +35,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
             "these machines cannot be powered on or off",
             &format!("see `muster machines power status --cached --where power.cause={cause}`"),
         )
-        .because(of_controllers(*cause, names))
+        .because(of_bmcs(*cause, names))
     });
     let sharing = facts.sharing.iter().take(MANY).map(|names| {
         let finding = format!(
@@ -257,7 +257,7 @@ fn of_set_aside((machine, pool): &(String, String)) -> Finding {
     found(Severity::Warning, "claims", finding, meaning, next).about("machine", machine)
 }
 
-fn of_controllers(cause: BmcCause, machines: &[String]) -> String {
+fn of_bmcs(cause: BmcCause, machines: &[String]) -> String {
     let what = match cause {
         BmcCause::Unreachable => "no answer from",
         BmcCause::Certificate => "unaccepted certificate at",

@@ -69,7 +69,7 @@ fn site() -> SiteFacts {
                 servers: vec!["a".to_owned()],
                 ..Subnet::default()
             }],
-            service_addresses: vec![muster_types::cluster::ServiceAddress {
+            virtual_ips: vec![muster_types::cluster::VirtualIp {
                 holders: vec!["a".to_owned()],
                 ..Default::default()
             }],
@@ -576,7 +576,7 @@ fn alerts_that_are_past_do_not_hide_one_that_is_not() {
 }
 
 #[test]
-fn controllers_with_the_same_problem_have_one_cause() {
+fn bmcs_with_the_same_problem_have_one_cause() {
     let names: Vec<String> = (0..40).map(|number| format!("m{number}")).collect();
     let mut site = site();
     let cause = muster_storage::model::BmcCause::Unreachable;

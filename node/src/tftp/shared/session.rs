@@ -155,7 +155,7 @@ impl TftpSession {
     async fn find(&self, path: &str, mode: Mode) -> Result<Content, End> {
         let client = Requester {
             address: self.client.ip(),
-            service_address: Some(self.server),
+            virtual_ip: Some(self.server),
             is_root: false,
             uefi_http: false,
             visit: Visit::now(Protocol::Tftp),

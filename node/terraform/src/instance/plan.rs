@@ -494,7 +494,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_after_an_import_is_empty_unless_it_wants_another_system() {
+    fn a_plan_after_an_import_is_empty_unless_it_wants_another_os() {
         let claim = json!({"pool": "lab", "holder": "web-0", "bootenv": "image", "has_user_data": true,
             "ssh_keys": [KEY], "params": {"key": "<secure>"}});
         let claim: Claim = serde_json::from_value(claim).unwrap();

@@ -13,7 +13,7 @@ pub enum InstanceProgress {
     Failed(String),
 }
 
-/// Whether a claimed machine is ready: installed, or switched on if it gets no system.
+/// Whether a claimed machine is ready: installed, or switched on if it gets no OS.
 pub fn of_claim(machine: &ClaimedMachine) -> InstanceProgress {
     let name = &machine.name;
     if let Some(why) = &machine.preparation_failure {

@@ -15,7 +15,7 @@ pub async fn serve(site: &BootTestSite) -> SocketAddr {
     let address = free.local_addr().unwrap();
     drop(free);
     let options = tftp::TftpServiceOptions {
-        service_addresses: Default::default(),
+        virtual_ips: Default::default(),
         isos: site.isos.clone(),
         tftp_port: address.port(),
         boot_port: site.address.port(),

@@ -48,8 +48,8 @@ pub struct World {
     /// Nodes that hold the bytes of all artifacts.
     pub holders: Vec<NodeId>,
     pub lacking: Vec<&'static str>,
-    /// The service address, and the loaders that its holder lacks.
-    pub service_address: Option<(Ipv4Addr, Vec<&'static str>)>,
+    /// The virtual IP, and the loaders that its holder lacks.
+    pub virtual_ip: Option<(Ipv4Addr, Vec<&'static str>)>,
     /// What is on offer to the client.
     pub offered: Option<Ipv4Addr>,
     /// What is on offer to others.
@@ -158,7 +158,7 @@ impl World {
             dead: None,
             holders: Vec::new(),
             lacking: Vec::new(),
-            service_address: None,
+            virtual_ip: None,
             offered: None,
             claimed: Vec::new(),
             claim: Claim::None,
@@ -265,10 +265,10 @@ impl World {
             node: self.node,
             identifier: self.identifier,
             address: NODE,
-            service_address: self.service_address.as_ref().map(|it| it.0),
+            virtual_ip: self.virtual_ip.as_ref().map(|it| it.0),
             holder_lacks: &|name| {
                 RHEL_LOADERS.contains(&name)
-                    || self.service_address.iter().any(|it| it.1.contains(&name))
+                    || self.virtual_ip.iter().any(|it| it.1.contains(&name))
             },
             boot_port: 8091,
             quorum: self.quorum,

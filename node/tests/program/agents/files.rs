@@ -120,7 +120,7 @@ fn a_file_that_cannot_be_stored_fails_its_step() {
 }
 
 #[test]
-fn the_file_of_a_delegate_needs_the_right_on_both_machines() {
+fn the_file_of_a_delegate_needs_the_permission_on_both_machines() {
     let lab = Lab::new();
     let own = lab.enrolled("web3");
     let delegate = lab.enrolled("web6");

@@ -12,14 +12,14 @@ const SUBNET: &str = "{kind: subnet, name: lo, cidr: 127.0.0.0/24, mode: proxy, 
 
 impl Lab {
     /// Writes the folder `SYSTEM-ARCH` with the files that a build leaves. Each contains its path.
-    fn built(&self, system: &str, arch: &str) -> String {
+    fn built(&self, os: &str, arch: &str) -> String {
         let kernel = if arch == "arm64" { "Image" } else { "vmlinuz" };
-        let main = match system {
+        let main = match os {
             "discovery" => "muster-agent",
             "rescue" => "root.squashfs",
             _ => "disk.img.gz",
         };
-        let folder = format!("{system}-{arch}");
+        let folder = format!("{os}-{arch}");
         for file in [kernel, main, "initrd.img", "shim.efi", "grub.efi"] {
             let path = format!("{folder}/{file}");
             self.write(&path, &path);
@@ -28,8 +28,8 @@ impl Lab {
         folder
     }
 
-    fn import(&self, system: &str, arch: &str) {
-        self.done(&format!("media import {}", self.built(system, arch)));
+    fn import(&self, os: &str, arch: &str) {
+        self.done(&format!("media import {}", self.built(os, arch)));
     }
 
     /// The boot script for an iPXE of this architecture.
@@ -53,12 +53,12 @@ impl Lab {
 #[test]
 fn the_media_of_both_architectures_are_recognised_and_kept_apart() {
     let lab = Lab::new();
-    for system in ["discovery", "rescue", "image"] {
-        lab.import(system, "x86_64");
-        lab.import(system, "arm64");
-        for (name, arch) in [(system, "x86_64"), (&format!("{system}-arm64"), "arm64")] {
+    for os in ["discovery", "rescue", "image"] {
+        lab.import(os, "x86_64");
+        lab.import(os, "arm64");
+        for (name, arch) in [(os, "x86_64"), (&format!("{os}-arm64"), "arm64")] {
             let initrd = lab.served(&format!("{name}/initrd.img"));
-            assert_eq!(initrd, format!("{system}-{arch}/initrd.img"));
+            assert_eq!(initrd, format!("{os}-{arch}/initrd.img"));
         }
     }
     assert_eq!(lab.json("media get rescue-arm64")["arch"], "arm64");

@@ -29,7 +29,7 @@ const KNOWN: &[(&str, &str, &str, &str)] = &[
 
 #[test]
 #[ignore = "needs the lab"]
-fn an_iso_of_each_system_is_recognised_and_served_from_within() {
+fn an_iso_of_each_os_is_recognised_and_served_from_within() {
     let lab = Lab::new();
     for (volume, files, name, version) in KNOWN {
         lab.iso("some.iso", volume, files);
@@ -198,7 +198,7 @@ fn another_build_replaces_a_medium_only_on_request() {
 }
 
 #[test]
-fn a_folder_of_an_own_system_stays_while_it_is_needed() {
+fn a_folder_of_an_own_os_stays_while_it_is_needed() {
     let lab = Lab::new();
     lab.write("own/boot/k", "kernel");
     lab.write("own/i", "initrd");

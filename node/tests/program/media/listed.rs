@@ -59,16 +59,16 @@ fn a_pack_without_a_download_site_needs_a_mirror_or_an_upgrade() {
 #[test]
 fn first_mirrors_set_at_the_same_time_are_all_kept() {
     let lab = &Lab::new();
-    let systems = ["rocky-9", "rocky-10", "alma-9", "alma-10", "debian-13"];
-    let url = |system| format!("http://mirror.example.org/{system}");
+    let oses = ["rocky-9", "rocky-10", "alma-9", "alma-10", "debian-13"];
+    let url = |os| format!("http://mirror.example.org/{os}");
     std::thread::scope(|scope| {
-        for system in systems {
-            scope.spawn(move || lab.done(&format!("media mirror {system} {}", url(system))));
+        for os in oses {
+            scope.spawn(move || lab.done(&format!("media mirror {os} {}", url(os))));
         }
     });
     let mirrors = &lab.json("profiles get global")["params"]["mirror"];
-    for system in systems {
-        assert_eq!(mirrors[system], url(system), "{mirrors}");
+    for os in oses {
+        assert_eq!(mirrors[os], url(os), "{mirrors}");
     }
 }
 
@@ -233,7 +233,7 @@ fn each_publisher_has_its_own_layout() {
 
 #[test]
 #[ignore = "needs gpg"]
-fn a_system_of_the_user_needs_no_code() {
+fn an_os_of_the_user_needs_no_code() {
     let lab = Lab::new();
     let mirror = Mirror::start(&lab);
     let docs = include_str!("../../../../docs/reference/media.md");

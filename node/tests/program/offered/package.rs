@@ -56,14 +56,14 @@ fn the_package_has_its_files() {
 }
 
 #[test]
-fn the_systems_take_their_arguments() {
-    for (system, names) in [("installer", ARGUMENTS), ("discovery", DISCOVERY_ARGUMENTS)] {
-        let script = read(&format!("../deploy/media/{system}.sh"));
+fn the_oses_take_their_arguments() {
+    for (os, names) in [("installer", ARGUMENTS), ("discovery", DISCOVERY_ARGUMENTS)] {
+        let script = read(&format!("../deploy/media/{os}.sh"));
         for name in names {
             let reads = format!("$(argument muster.{name}");
             assert!(
                 script.contains(&reads),
-                "{system}.sh does not read muster.{name}"
+                "{os}.sh does not read muster.{name}"
             );
         }
     }

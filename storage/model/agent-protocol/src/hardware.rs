@@ -11,14 +11,14 @@ const TEXT_MAX: usize = 96;
 /// The most items of a list.
 const ITEMS_MAX: usize = 128;
 
-/// The drivers of docks, and of the USB link to the controller. Many machines have the same MAC there.
+/// The drivers of docks, and of the USB link to the BMC. Many machines have the same MAC there.
 const JUNK_DRIVERS: [&str; 4] = ["cdc_ether", "rndis_host", "cdc_subset", "cdc_ncm"];
 
 /// Defines structs that older and newer agents can send. After `=` comes the example of a field.
 macro_rules! reported {
     ($($(#[$meta:meta])* pub struct $name:ident { $($(#[$about:meta])* pub $field:ident: $type:ty $(= $example:expr)?,)* })*) => {$(
-        $(#[$meta])*
         #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+        $(#[$meta])*
         #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(!default, inline))]
         #[serde(default)]
         pub struct $name {
@@ -59,7 +59,8 @@ reported! {
         /// The PCI ids of disk controllers that have no driver. Disks behind them are not listed.
         pub driverless: Vec<String> = ["1000:10e2"],
         /// Its NICs.
-        pub cards: Vec<NetworkCard>,
+        #[serde(rename = "cards")]
+        pub nics: Vec<Nic>,
         /// Whether the machine is still listening for its switches.
         pub awaits_lldp: bool = false,
         /// The IP address of its BMC.
@@ -114,7 +115,8 @@ reported! {
     }
 
     /// A NIC.
-    pub struct NetworkCard {
+    #[serde(rename = "NetworkCard")]
+    pub struct Nic {
         /// Its name during discovery.
         pub name: String = "eth0",
         /// Its MAC.
@@ -141,7 +143,7 @@ impl Hardware {
         self.modules.truncate(ITEMS_MAX);
         self.disks.truncate(ITEMS_MAX);
         self.driverless.truncate(ITEMS_MAX);
-        self.cards.truncate(ITEMS_MAX);
+        self.nics.truncate(ITEMS_MAX);
         let own = [
             &mut self.vendor,
             &mut self.model,
@@ -164,7 +166,7 @@ impl Hardware {
             .disks
             .iter_mut()
             .flat_map(|it| [&mut it.name, &mut it.model, &mut it.serial, &mut it.wwn]);
-        let cards = self.cards.iter_mut().flat_map(|it| {
+        let nics = self.nics.iter_mut().flat_map(|it| {
             [
                 &mut it.name,
                 &mut it.mac,
@@ -177,7 +179,7 @@ impl Hardware {
             .into_iter()
             .chain(modules)
             .chain(disks)
-            .chain(cards)
+            .chain(nics)
             .chain(&mut self.driverless)
         {
             *text = printable(text);
@@ -211,9 +213,9 @@ impl Hardware {
         !disk.serial.is_empty() && same.all(|other| other == disk || other.is_same_device(disk))
     }
 
-    /// The MACs of the cards that are a part of the machine.
+    /// The MACs of the NICs that are a part of the machine.
     pub fn macs(&self) -> impl Iterator<Item = Mac> {
-        self.cards.iter().filter_map(NetworkCard::own_mac)
+        self.nics.iter().filter_map(Nic::own_mac)
     }
 }
 
@@ -277,7 +279,7 @@ impl std::fmt::Display for Disk {
     }
 }
 
-impl NetworkCard {
+impl Nic {
     /// Its MAC, unless other machines may have the same one.
     pub fn own_mac(&self) -> Option<Mac> {
         let mac: Mac = self.mac.parse().ok()?;

@@ -12,7 +12,7 @@ pub mod messages;
 pub mod serials;
 mod sha256;
 
-pub use hardware::{Disk, Hardware, MemoryModule, NetworkCard, printable};
+pub use hardware::{Disk, Hardware, MemoryModule, Nic, printable};
 pub use mac::{BadMac, Mac, plain_dashes};
 pub use serials::parse_uuid;
 pub use sha256::{BadSha256, Sha256};

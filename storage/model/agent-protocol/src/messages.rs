@@ -18,7 +18,7 @@ pub const REPORT_MAX: usize = 128 << 10;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AgentReport {
-    /// The card that has its address.
+    /// The NIC that has its address.
     pub mac: String,
     /// A random text that it chose at its start. By this a node knows it again after its machine was accepted.
     pub secret: String,
@@ -124,7 +124,7 @@ pub struct HostIdentity {
     pub uuid: String,
     /// The serial that its firmware says.
     pub serial: String,
-    /// The MACs of its cards.
+    /// The MACs of its NICs.
     pub macs: Vec<String>,
 }
 

@@ -25,12 +25,12 @@ impl<'a> Dependents<'a> {
             let templates = template_names(object)
                 .into_iter()
                 .map(|it| (ObjectKind::Template, it.to_owned()));
-            // A bootenv boots whichever medium has its system.
-            let system = match object {
-                Object::Bootenv(it) => it.system.clone().map(|system| (ObjectKind::Medium, system)),
+            // A bootenv boots whichever medium has its OS.
+            let os = match object {
+                Object::Bootenv(it) => it.os.clone().map(|os| (ObjectKind::Medium, os)),
                 _ => None,
             };
-            for name in named.chain(templates).chain(system) {
+            for name in named.chain(templates).chain(os) {
                 users.entry(name).or_default().push(object);
             }
             // Content renders its hooks, whatever it calls them.
@@ -77,7 +77,7 @@ impl<'a> Dependents<'a> {
                 | Object::Reservation(_) => {
                     return None;
                 }
-                Object::Medium(it) => (ObjectKind::Medium, it.system.clone().unwrap_or_default()),
+                Object::Medium(it) => (ObjectKind::Medium, it.os.clone().unwrap_or_default()),
                 _ => (object.kind(), object.key()),
             };
             let users = self.users.get(&name).into_iter().flatten();

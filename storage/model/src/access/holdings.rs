@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::rights::{Rights, Rules};
+use super::permissions::{Permissions, Rules};
 use super::{AccessTarget, Scope, TargetPart, Verb};
 use crate::{Pooled, State};
 
@@ -81,7 +81,7 @@ impl Rules {
     }
 }
 
-impl Rights {
+impl Permissions {
     /// How many machines of a pool the user may hold. None if there is no limit.
     pub fn claim_limit(&self, pool: &str) -> Option<u32> {
         let limit = self.limit_on(&AccessTarget::named(Scope::POOLS, pool));

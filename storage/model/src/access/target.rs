@@ -1,4 +1,4 @@
-//! What a right is about: a kind, one thing of it, or one field.
+//! What a permission is about: a kind, one thing of it, or one field.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

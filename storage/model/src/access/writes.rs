@@ -1,4 +1,4 @@
-//! Which rights a write needs. Every way in ends in a command, so every way gets the same answer here.
+//! Which permissions a write needs. Every way in ends in a command, so every way gets the same answer here.
 
 mod accounts;
 mod claims;
@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use super::dependents::Dependents;
-use super::{AccessTarget, Rights, Scope, TargetPart, Verb};
+use super::{AccessTarget, Permissions, Scope, TargetPart, Verb};
 use crate::command::{DiscoveryCommand, PowerCommand, PutMode};
 use crate::{BmcChange, Command, Mac, Machine, Object, ObjectKind, Reference, State};
 
@@ -29,7 +29,7 @@ pub enum Denied {
         /// Its key.
         key: String,
     },
-    /// A right is missing.
+    /// A permission is missing.
     #[error("{why}")]
     Forbidden {
         /// What was tried.
@@ -59,8 +59,8 @@ impl Denied {
     }
 }
 
-impl Rights {
-    /// As [`Rights::may`], with the reason for the user.
+impl Permissions {
+    /// As [`Permissions::may`], with the reason for the user.
     pub fn require(&self, verb: Verb, target: &AccessTarget<'_>) -> Result<(), Denied> {
         if self.may(verb, target) {
             Ok(())
@@ -69,7 +69,7 @@ impl Rights {
         }
     }
 
-    /// As [`Rights::may_by_rule`], with the reason for the user.
+    /// As [`Permissions::may_by_rule`], with the reason for the user.
     fn require_by_rule(&self, verb: Verb, target: &AccessTarget<'_>) -> Result<(), Denied> {
         match self.may_by_rule(verb, target) {
             true => Ok(()),
@@ -81,8 +81,8 @@ impl Rights {
     pub fn check(&self, state: &State, command: &Command) -> Result<(), Denied> {
         Check::unless_administrator(self, state, |mut check| {
             check.created = created_by(state, command);
-            let cards = check.created.values().flat_map(|it| &it.macs);
-            check.new_cards = cards.copied().collect();
+            let nics = check.created.values().flat_map(|it| &it.macs);
+            check.new_nics = nics.copied().collect();
             check.command(command)
         })
     }
@@ -106,46 +106,46 @@ impl Rights {
 
 /// The check of one write by somebody who is no administrator. All parts are compared with the state before it.
 struct Check<'a> {
-    rights: &'a Rights,
+    permissions: &'a Permissions,
     state: &'a State,
     dependents: OnceCell<Dependents<'a>>,
     /// The machines that the write creates. Its other parts may name them.
     created: BTreeMap<Uuid, &'a Machine>,
     /// The MACs of these machines.
-    new_cards: BTreeSet<Mac>,
+    new_nics: BTreeSet<Mac>,
 }
 
 impl<'a> Check<'a> {
     fn unless_administrator(
-        rights: &'a Rights,
+        permissions: &'a Permissions,
         state: &'a State,
         check: impl FnOnce(Self) -> Result<(), Denied>,
     ) -> Result<(), Denied> {
-        match rights.is_administrator() {
+        match permissions.is_administrator() {
             true => Ok(()),
             false => check(Self {
-                rights,
+                permissions,
                 state,
                 dependents: OnceCell::new(),
                 created: BTreeMap::new(),
-                new_cards: BTreeSet::new(),
+                new_nics: BTreeSet::new(),
             }),
         }
     }
 
     fn command(&self, command: &Command) -> Result<(), Denied> {
-        let (rights, state) = (self.rights, self.state);
+        let (permissions, state) = (self.permissions, self.state);
         match command {
             Command::Many(commands) => commands.iter().try_for_each(|it| self.command(it)),
             Command::Put {
                 mode: PutMode::Reseal,
                 ..
-            } => rights.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
+            } => permissions.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
             Command::Put { object, mode } => self.put(object, *mode),
             Command::Apply { object, .. } => {
-                self.put(&state.merged(object, rights.user()), PutMode::Apply)?;
+                self.put(&state.merged(object, permissions.user()), PutMode::Apply)?;
                 // The cluster remembers the fields, and the next apply may take any of them back.
-                rights.require(Verb::Write, &self.target(object))
+                permissions.require(Verb::Write, &self.target(object))
             }
             Command::Delete { kind, key } | Command::Prune { kind, key, .. } => {
                 self.delete(*kind, key)
@@ -166,23 +166,23 @@ impl<'a> Check<'a> {
                 ))
             }
             Command::Expect { kind, key, .. } => match state.object(*kind, key) {
-                Some(record) if !rights.sees(&AccessTarget::object(state, &record.object)) => {
-                    Err(rights.lacks(Verb::Write, &AccessTarget::named(*kind, key)))
+                Some(record) if !permissions.sees(&AccessTarget::object(state, &record.object)) => {
+                    Err(permissions.lacks(Verb::Write, &AccessTarget::named(*kind, key)))
                 }
                 _ => Ok(()),
             },
             Command::ExpectLock { machine, .. } => self.machine(*machine).map(drop),
             Command::ImportLeases { .. } => {
-                rights.require(Verb::Write, &AccessTarget::all(Scope::Leases))
+                permissions.require(Verb::Write, &AccessTarget::all(Scope::Leases))
             }
             Command::EndLease { address } => {
-                rights.require(Verb::Delete, &AccessTarget::any(Scope::Leases))?;
+                permissions.require(Verb::Delete, &AccessTarget::any(Scope::Leases))?;
                 let lease = state
                     .lease(*address)
                     .map(|it| AccessTarget::lease(state, &it.object));
                 let lease = lease.unwrap_or_else(|| AccessTarget::all(Scope::Leases));
-                match rights.sees(&lease) {
-                    true => rights.require(Verb::Delete, &lease),
+                match permissions.sees(&lease) {
+                    true => permissions.require(Verb::Delete, &lease),
                     false => Err(Denied::Hidden {
                         kind: "lease",
                         key: address.to_string(),
@@ -192,21 +192,22 @@ impl<'a> Check<'a> {
             Command::OrderInstall {
                 machine, bootenv, ..
             } => {
-                rights.require(
+                permissions.require(
                     Verb::Install,
                     &AccessTarget::machine(self.machine(*machine)?),
                 )?;
                 Reference::to_bootenv(bootenv, true).map_or(Ok(()), |it| self.names(&it))
             }
-            Command::CancelInstall { machine } => rights.require(
+            Command::CancelInstall { machine } => permissions.require(
                 Verb::Install,
                 &AccessTarget::machine(self.machine(*machine)?),
             ),
-            Command::LockMachine { machine, .. } | Command::UnlockMachine { machine } => rights
-                .require(
+            Command::LockMachine { machine, .. } | Command::UnlockMachine { machine } => {
+                permissions.require(
                     Verb::Write,
                     &AccessTarget::machine(self.machine(*machine)?).field("locked"),
-                ),
+                )
+            }
             Command::LabelMachine {
                 machine,
                 set,
@@ -215,7 +216,7 @@ impl<'a> Check<'a> {
                 let mut machine = self.machine(*machine)?.clone();
                 // Also those that stay as they are, or the answer would tell their values.
                 for name in set.keys().chain(remove) {
-                    rights.require(
+                    permissions.require(
                         Verb::Write,
                         &AccessTarget::machine(&machine).field(format!("labels.{name}")),
                     )?;
@@ -231,7 +232,7 @@ impl<'a> Check<'a> {
                     ref change,
                     ..
                 } => {
-                    rights.require(
+                    permissions.require(
                         Verb::of_action(change.action()),
                         &AccessTarget::machine(self.machine(machine)?),
                     )?;
@@ -239,23 +240,23 @@ impl<'a> Check<'a> {
                         BmcChange::Firmware(update) => {
                             self.names(&Reference::needed(ObjectKind::Artifact, &update.artifact))
                         }
-                        BmcChange::Raid(raid) if raid.may_erase => rights.require_by_rule(
+                        BmcChange::Raid(raid) if raid.may_erase => permissions.require_by_rule(
                             Verb::Install,
                             &AccessTarget::machine(self.machine(machine)?),
                         ),
                         _ => Ok(()),
                     }
                 }
-                PowerCommand::ConfirmFlashEnded { machine } => rights.require(
+                PowerCommand::ConfirmFlashEnded { machine } => permissions.require(
                     Verb::Firmware,
                     &AccessTarget::machine(self.machine(machine)?),
                 ),
-                PowerCommand::Forget { machine } => rights
+                PowerCommand::Forget { machine } => permissions
                     .require_by_rule(Verb::Power, &AccessTarget::machine(self.machine(machine)?)),
                 PowerCommand::Order { machine, .. } | PowerCommand::Cancel { machine } => {
-                    rights.require(Verb::Power, &AccessTarget::machine(self.machine(machine)?))
+                    permissions.require(Verb::Power, &AccessTarget::machine(self.machine(machine)?))
                 }
-                _ => rights.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
+                _ => permissions.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
             },
             // It could become any machine.
             Command::Discovery(command)
@@ -264,21 +265,21 @@ impl<'a> Check<'a> {
                     DiscoveryCommand::Ignore { .. } | DiscoveryCommand::Forget { .. }
                 ) =>
             {
-                rights.require(Verb::Write, &AccessTarget::all(Scope::MACHINES))
+                permissions.require(Verb::Write, &AccessTarget::all(Scope::MACHINES))
             }
             Command::Job(command) => self.job(command),
             Command::Claim(command) => self.claim(command),
             Command::Lifecycle(command) => self.lifecycle(command),
             Command::AddToken(token) => self.add_token(token),
             Command::RevokeTokens { user } => self.manage_tokens(user),
-            Command::RevokeToken { hash } if rights.token == Some(*hash) => Ok(()),
+            Command::RevokeToken { hash } if permissions.token == Some(*hash) => Ok(()),
             Command::RevokeToken { hash } => {
                 let token = state.tokens().find(|it| it.hash == *hash);
                 self.manage_tokens(token.map_or("", |it| &it.user))
             }
             // Commands about members and keys, and those that only nodes write. A new command is among them until it
             // is listed above.
-            _ => rights.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
+            _ => permissions.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
         }
     }
 
@@ -289,23 +290,23 @@ impl<'a> Check<'a> {
         kind: ObjectKind,
         key: &str,
     ) -> Result<Option<&'a Object>, Denied> {
-        self.rights.require(verb, &AccessTarget::any(kind))?;
+        self.permissions.require(verb, &AccessTarget::any(kind))?;
         let object = self.state.object(kind, key).map(|record| &record.object);
         let target = object.map_or_else(
             || AccessTarget::named(kind, key),
             |it| AccessTarget::object(self.state, it),
         );
-        if !self.rights.sees(&target) {
+        if !self.permissions.sees(&target) {
             return Err(hidden(kind, key));
         }
-        self.rights.require(verb, &target).map(|()| object)
+        self.permissions.require(verb, &target).map(|()| object)
     }
 
     /// A machine that the user sees.
     fn machine(&self, uuid: Uuid) -> Result<&'a Machine, Denied> {
         let machine = self
             .known_machine(uuid)
-            .filter(|it| self.rights.sees(&AccessTarget::machine(it)));
+            .filter(|it| self.permissions.sees(&AccessTarget::machine(it)));
         machine.ok_or_else(|| hidden(ObjectKind::Machine, &uuid.to_string()))
     }
 

@@ -140,11 +140,11 @@ pub struct ClaimOrder {
     pub among: Option<Vec<Uuid>>,
     /// A label over whose values the machines are spread as evenly as possible.
     pub spread: Option<String>,
-    /// The most machines of the pool that the rights of the request allow its user.
+    /// The most machines of the pool that the permissions of the request allow its user.
     pub limit: Option<u32>,
     /// The bootenv that installs the machines.
     pub bootenv: Option<String>,
-    /// Whether machines that have a controller are switched on.
+    /// Whether machines that have a BMC are switched on.
     pub power: bool,
     /// Params that come before those of the machines.
     pub params: BTreeMap<String, Value>,

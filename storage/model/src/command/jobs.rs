@@ -77,7 +77,7 @@ pub enum JobCommand {
         /// The digest of the secret that the agent has chosen.
         secret: Sha256,
     },
-    /// Binds the credential of the system of a machine to its host, as that is now.
+    /// Binds the credential of the OS of a machine to its host, as that is now.
     Bind {
         /// The machine.
         machine: Uuid,
@@ -127,7 +127,7 @@ pub struct JobOrder {
     pub at_once: Option<u32>,
     /// How many machines may fail before the job pauses.
     pub tolerate: u32,
-    /// Whether `install` and `boot` restart machines by their controllers.
+    /// Whether `install` and `boot` restart machines by their BMCs.
     pub power: bool,
     /// The disks that a person has seen and agreed to, by the name of their machine.
     pub disks: BTreeMap<String, Vec<String>>,
@@ -206,7 +206,7 @@ pub struct StepReport {
     pub params: BTreeMap<String, Value>,
     /// Those that become secure params, encrypted for that object.
     pub sealed: BTreeMap<String, Sealed>,
-    /// The output that becomes its controller.
+    /// The output that becomes its BMC.
     pub bmc: Option<Bmc>,
     /// The files that it has sent back.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

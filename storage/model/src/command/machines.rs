@@ -34,7 +34,7 @@ pub enum PowerCommand {
         by: Claimant,
         /// What the node will send.
         step: PowerStep,
-        /// What the controller has just said of itself.
+        /// What the BMC has just said of itself.
         identity: BmcIdentity,
     },
     /// Ends an order.
@@ -45,10 +45,10 @@ pub enum PowerCommand {
         phase: PowerPhase,
         /// Why, for people.
         why: String,
-        /// What the controller said last.
+        /// What the BMC said last.
         reading: Option<Reading>,
     },
-    /// Stores what has changed at controllers.
+    /// Stores what has changed at BMCs.
     Saw(Vec<Reading>),
     /// Stores changes of hardware health and firmware.
     SawHealth {
@@ -57,7 +57,7 @@ pub enum PowerCommand {
         /// What they reported.
         readings: Vec<crate::HealthReading>,
     },
-    /// Forgets the identity of a machine's controller, because somebody has named the controller again.
+    /// Forgets the identity of a machine's BMC, because somebody has named the BMC again.
     Forget {
         /// The machine.
         machine: Uuid,

@@ -75,7 +75,7 @@ impl<'a> Lexer<'a> {
             "machine" | "job" => match (first, self.member()?) {
                 ("machine", "name") => Ok(Variable::MachineName),
                 ("machine", "has_agent") => Ok(Variable::HasAgent),
-                ("machine", "has_controller") => Ok(Variable::HasController),
+                ("machine", "has_controller") => Ok(Variable::HasBmc),
                 ("machine", "has_os") => Ok(Variable::HasOs),
                 ("machine", "labels") => Ok(Variable::Label(self.member()?.to_owned())),
                 ("job", "failed") => Ok(Variable::JobFailed),

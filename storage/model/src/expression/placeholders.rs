@@ -50,7 +50,7 @@ fn placeholder(text: &str) -> Result<Option<(Variable, &str)>, String> {
     match variable {
         Variable::Output(_)
         | Variable::HasAgent
-        | Variable::HasController
+        | Variable::HasBmc
         | Variable::HasOs
         | Variable::JobFailed => Err(format!(
             "{variable} is not known at the order; ask for it in `when`"

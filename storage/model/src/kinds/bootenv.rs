@@ -32,7 +32,8 @@ pub struct Bootenv {
     /// The OS whose install media have the kernel and the first initrds. Each machine gets the media for its architecture.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["debian-12"]))]
-    pub system: Option<String>,
+    #[serde(rename = "system")]
+    pub os: Option<String>,
     /// The kernel: the path of an artifact. With `system`, it replaces the kernel of the installer image.
     #[serde(default)]
     #[schemars(extend("examples" = ["debian/vmlinuz"]))]
@@ -216,7 +217,7 @@ impl Bootenv {
                 None => "with `source: file`, `path` must be the path of one of `files`",
             },
             (InitrdSource::Artifact | InitrdSource::File, None) => "this `source` needs a `path`",
-            (InitrdSource::Iso, None) if self.system.is_some() => return Ok(()),
+            (InitrdSource::Iso, None) if self.os.is_some() => return Ok(()),
             (InitrdSource::Iso, _) => "`source: iso` needs a bootenv with `system`, and no `path`",
         };
         Err(invalid("named_initrds", problem))
@@ -254,10 +255,10 @@ impl KindOfObject for Bootenv {
     fn problems(&self, state: &State) -> Vec<String> {
         let mut problems = state.broken(self.references());
         let lacking = self
-            .system
+            .os
             .iter()
             .filter(|it| state.media_of(it).next().is_none());
-        problems.extend(lacking.map(|system| no_medium(system, None)));
+        problems.extend(lacking.map(|os| no_medium(os, None)));
         problems
     }
 

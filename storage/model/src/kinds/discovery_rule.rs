@@ -128,11 +128,11 @@ impl HardwareMatch {
             && within(largest, self.min_disk_gb, self.max_disk_gb)
     }
 
-    /// Whether one card has the switch and the port.
+    /// Whether one NIC has the switch and the port.
     pub(crate) fn fits_link(&self, DiscoveryReport { hardware, .. }: &DiscoveryReport) -> bool {
-        let mut cards = hardware.cards.iter();
+        let mut nics = hardware.nics.iter();
         self.switch.is_none() && self.port.is_none()
-            || cards.any(|it| fits(&self.switch, &it.switch) && fits(&self.port, &it.port))
+            || nics.any(|it| fits(&self.switch, &it.switch) && fits(&self.port, &it.port))
     }
 }
 

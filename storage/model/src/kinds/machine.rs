@@ -85,7 +85,7 @@ impl Machine {
         self.next_server == Some(NextServer::Muster)
     }
 
-    /// Says that it has no controller, and how to name one.
+    /// Says that it has no BMC, and how to name one.
     pub fn lacks_bmc(&self) -> String {
         format!(
             "machine `{0}` has no BMC; run `muster machines bmc set {0} --address HOST --user USER --password-file FILE`",
@@ -224,7 +224,7 @@ impl KindOfObject for Machine {
             (self.macs.is_empty() && !self.has_real_bmc())
                 .then(|| invalid("macs", "a machine needs at least one MAC")),
         ];
-        let cards = self.macs.iter().filter_map(|mac| {
+        let nics = self.macs.iter().filter_map(|mac| {
             let owner = state.machines_by_mac.get(mac).filter(other)?;
             let why = format!("MAC {mac} belongs to machine `{owner}`");
             Some(Rejection::Conflict(why))
@@ -236,6 +236,6 @@ impl KindOfObject for Machine {
         let rules = rules.into_iter().flatten();
         let rules = rules.chain(against_labels(&self.labels));
         let bmc = self.bmc.iter().flat_map(|it| it.against());
-        rules.chain(cards).chain(uuid).chain(bmc).collect()
+        rules.chain(nics).chain(uuid).chain(bmc).collect()
     }
 }

@@ -23,7 +23,8 @@ pub struct Medium {
     /// The OS that it boots. Bootenvs with the same `system` use this installer image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["rocky-9"]))]
-    pub system: Option<String>,
+    #[serde(rename = "system")]
+    pub os: Option<String>,
     /// The processor architecture that it is for.
     #[serde(default)]
     #[schemars(extend("examples" = ["x86_64"]))]
@@ -98,10 +99,7 @@ impl Medium {
 
     /// What people call its OS: its title, or else a name that somebody has chosen for it.
     pub fn title(&self) -> Option<&str> {
-        let default_name = self
-            .system
-            .as_ref()
-            .map(|system| Self::default_name(system, self.arch));
+        let default_name = self.os.as_ref().map(|os| Self::default_name(os, self.arch));
         let own_name = Some(&self.name).filter(|name| default_name.as_ref() != Some(name));
         let title = self
             .facts
@@ -110,11 +108,11 @@ impl Medium {
         title.or(own_name).map(String::as_str)
     }
 
-    /// The name of the medium that machines get for a system, unless a param names another one.
-    pub fn default_name(system: &str, arch: Arch) -> String {
+    /// The name of the medium that machines get for an OS, unless a param names another one.
+    pub fn default_name(os: &str, arch: Arch) -> String {
         match arch {
-            Arch::X86_64 => system.to_owned(),
-            Arch::Arm64 => format!("{system}-{arch}"),
+            Arch::X86_64 => os.to_owned(),
+            Arch::Arm64 => format!("{os}-{arch}"),
         }
     }
 
@@ -130,7 +128,7 @@ impl Medium {
 
     /// Whether a machine gets the same files from both.
     pub(crate) fn is_same_build(&self, other: &Self) -> bool {
-        (&self.system, self.arch, &self.boot) == (&other.system, other.arch, &other.boot)
+        (&self.os, self.arch, &self.boot) == (&other.os, other.arch, &other.boot)
             && (&self.iso, &self.files) == (&other.iso, &other.files)
     }
 }
@@ -159,7 +157,7 @@ impl KindOfObject for Medium {
             let problem = "a medium's name must not contain `/` or end in `.iso`";
             found.push(invalid("name", problem));
         }
-        found.extend(self.system.iter().filter_map(|it| named("system", it)));
+        found.extend(self.os.iter().filter_map(|it| named("system", it)));
         found.extend(self.files.keys().filter_map(|it| named("files", it)));
         let boot = self.boot.iter().flat_map(BootFiles::paths);
         found.extend(boot.filter_map(|it| named("boot", it)));

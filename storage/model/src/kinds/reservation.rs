@@ -93,7 +93,7 @@ pub struct Reservation {
 }
 
 impl Reservation {
-    /// The most `other_macs`. No client has more cards on one link.
+    /// The most `other_macs`. No client has more NICs on one link.
     pub const OTHER_MACS_MAX: usize = 32;
 
     /// The most `groups`, and the most `classes`. Each packet of its client is tried against them.

@@ -42,7 +42,7 @@ pub struct SecretField<'a> {
 
 impl<'a> SecretField<'a> {
     /// The name of its encrypted value in [`Object::sealed`]. No param has a space in its name, so the password of a
-    /// controller can never be decrypted as one.
+    /// BMC can never be decrypted as one.
     pub fn sealed_name(&self) -> String {
         self.name.replace('.', " ")
     }
@@ -68,7 +68,7 @@ impl Bmc {
 }
 
 impl Object {
-    /// The controller of a machine, or of an expected one.
+    /// The BMC of a machine, or of an expected one.
     pub fn bmc(&self) -> Option<&Bmc> {
         match self {
             Self::Machine(it) => it.bmc.as_deref(),

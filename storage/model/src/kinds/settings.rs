@@ -106,7 +106,8 @@ pub struct Settings {
         deserialize_with = "crate::values::address::maybe_networks"
     )]
     #[schemars(with = "Option<Vec<String>>", extend("examples" = [["10.77.0.10/24"]]))]
-    pub service_addresses: Option<Vec<Ipv4Net>>,
+    #[serde(rename = "service_addresses")]
+    pub virtual_ips: Option<Vec<Ipv4Net>>,
     /// DHCP options and classes for all subnets.
     #[serde(default, skip_serializing_if = "SiteDhcp::is_empty")]
     #[schemars(extend("examples" = [{"options": {"ntp-servers": "10.77.0.1"}}]))]
@@ -320,7 +321,7 @@ impl Default for Settings {
             balancers: Vec::new(),
             journal: JournalSettings::default(),
             syslog: None,
-            service_addresses: None,
+            virtual_ips: None,
             dhcp: SiteDhcp::default(),
             dns_forwarders: Vec::new(),
             protect_in_use: false,
@@ -421,11 +422,7 @@ impl KindOfObject for Settings {
                 "dns_forwarders",
                 &self.dns_forwarders,
             ))
-            .chain(
-                state.against_service_addresses(
-                    self.service_addresses.as_deref().unwrap_or_default(),
-                ),
-            )
+            .chain(state.against_virtual_ips(self.virtual_ips.as_deref().unwrap_or_default()))
             .collect()
     }
 }

@@ -66,7 +66,8 @@ pub struct Subnet6 {
         deserialize_with = "address::maybe6"
     )]
     #[schemars(extend("examples" = ["2001:db8:77::10"]))]
-    pub service_address: Option<Ipv6Addr>,
+    #[serde(rename = "service_address")]
+    pub virtual_ip: Option<Ipv6Addr>,
     /// The file that firmware loads first, for each platform.
     #[serde(default, skip_serializing_if = "Loaders::is_empty")]
     #[schemars(extend("examples" = [{"uefi-x64": "ipxe.efi"}]))]
@@ -172,7 +173,7 @@ impl Subnet6 {
 
     /// The virtual IP with the length of the prefix.
     pub fn virtual_ip(&self) -> Option<Ipv6Net> {
-        Ipv6Net::new(self.service_address?, self.cidr.prefix_len()).ok()
+        Ipv6Net::new(self.virtual_ip?, self.cidr.prefix_len()).ok()
     }
 
     fn against_cidr(&self, state: &State) -> Option<Rejection> {
@@ -193,14 +194,14 @@ impl Subnet6 {
         Some(invalid("cidr", &problem))
     }
 
-    fn against_service_address(&self, state: &State) -> Option<Rejection> {
-        let address = self.service_address?;
+    fn against_virtual_ip(&self, state: &State) -> Option<Rejection> {
+        let address = self.virtual_ip?;
         let is_new = state
             .get::<Self>(&self.name)
-            .is_none_or(|stored| stored.service_address != self.service_address);
+            .is_none_or(|stored| stored.virtual_ip != self.virtual_ip);
         let others = self
             .others(state)
-            .filter(|other| other.service_address.is_some());
+            .filter(|other| other.virtual_ip.is_some());
         let problem = if !self.cidr.contains(&address) {
             format!("{address} is not inside {}", self.cidr)
         } else if address == self.cidr.network() {
@@ -272,7 +273,7 @@ impl KindOfObject for Subnet6 {
     fn against(&self, state: &State) -> Vec<Rejection> {
         let mut found: Vec<Rejection> = check_name("name", &self.name).err().into_iter().collect();
         found.extend(self.against_cidr(state));
-        found.extend(self.against_service_address(state));
+        found.extend(self.against_virtual_ip(state));
         found.extend(self.against_relay_interfaces(state));
         if self.options.len() > OPTIONS_MAX {
             let problem = format!("can have at most {OPTIONS_MAX} items");

@@ -93,13 +93,14 @@ pub struct Task {
 pub enum Environment {
     /// In the OS on the disk of the machine.
     #[default]
-    System,
+    #[serde(rename = "system")]
+    Os,
     /// In an OS that leaves the disks alone, such as `rescue`.
     Memory,
 }
 
 impl Task {
-    /// The output that becomes the controller of the machine.
+    /// The output that becomes the BMC of the machine.
     pub const BMC: &str = "bmc";
 
     /// For how long it may run, in seconds.

@@ -21,7 +21,7 @@ pub struct User {
     /// The password. The cluster stores only an Argon2id hash of it (PHC string format), and no answer shows it. A user
     /// that is created with `roles` and without a password is a service account, which uses tokens only.
     #[serde(default)]
-    // An empty text is how a robot is stored, and no default that clients should send.
+    // An empty text is how a service account is stored, and no default that clients should send.
     #[schemars(skip_serializing_if = "String::is_empty")]
     #[schemars(rename = "password", extend("writeOnly" = true))]
     #[schemars(extend("examples" = ["correct horse battery staple"]))]
@@ -72,7 +72,7 @@ impl User {
     }
 
     /// Whether it gets in by tokens only.
-    pub fn is_robot(&self) -> bool {
+    pub fn is_service_account(&self) -> bool {
         !self.has_password() && self.identity.is_none()
     }
 }

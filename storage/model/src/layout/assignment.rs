@@ -53,8 +53,8 @@ impl StoragePlan {
         for (group, found) in self.groups.iter().zip(self.assign_disks(hardware).ok()?) {
             let role = match group {
                 GroupPlan {
-                    is_system: true, ..
-                } => &mut disks.system,
+                    is_for_os: true, ..
+                } => &mut disks.os,
                 GroupPlan { keep: true, .. } => &mut disks.kept,
                 _ => &mut disks.data,
             };

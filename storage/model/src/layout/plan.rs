@@ -54,7 +54,8 @@ pub struct GroupPlan {
     /// Whether the layout gives the name. Otherwise that of its volume group has the machine's name too.
     pub has_own_name: bool,
     /// Whether the machine boots from it.
-    pub is_system: bool,
+    #[serde(rename = "is_system")]
+    pub is_for_os: bool,
     /// Whether its disks are written only if they are blank.
     pub keep: bool,
     /// Whether the layout says `encrypt: true`.
@@ -337,7 +338,7 @@ impl Planner {
             .unwrap_or(1) as i64;
         let name = self.group_names.like(&group.name());
 
-        let mut partitions = if group.is_system() {
+        let mut partitions = if group.is_for_os() {
             boot_partitions(group)
         } else {
             Vec::new()
@@ -361,7 +362,7 @@ impl Planner {
             number,
             name,
             has_own_name: group.name.is_some(),
-            is_system: group.is_system(),
+            is_for_os: group.is_for_os(),
             keep: group.keep,
             needs_passphrase: group.encrypt == Some(true),
             takes_remaining: disks.is_some_and(|disks| disks == REMAINING_DISKS),

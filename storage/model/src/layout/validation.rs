@@ -33,7 +33,7 @@ pub(super) fn problems(groups: &[DiskGroup]) -> Vec<String> {
         )];
     }
     let mut problems = Vec::new();
-    if !groups.iter().any(DiskGroup::is_system) {
+    if !groups.iter().any(DiskGroup::is_for_os) {
         problems.push("no volume has `mount: /`".to_owned());
     }
     let mut mounts = BTreeSet::new();
@@ -73,7 +73,7 @@ fn disk_problems(group: &DiskGroup) -> Vec<String> {
     }
     match &group.disks {
         Some(disks) => problems.extend(selectors(group, Some(disks)).err()),
-        None if group.is_system() => {}
+        None if group.is_for_os() => {}
         None => problems.push(
             "`disks` is missing; only the group with `/` can take them from param `install-disk`"
                 .to_owned(),
@@ -126,7 +126,7 @@ fn mount_problem(group: &DiskGroup, volume: &Volume) -> Option<String> {
         "has `fs: swap`, which is not mounted"
     } else if mount == BOOT {
         let is_fixed = matches!(volume.size, VolumeSize::Fixed(_));
-        if is_fixed && group.is_system() {
+        if is_fixed && group.is_for_os() {
             return None;
         }
         "needs a fixed size, and must be in the group with `/`; without it, Muster adds one"

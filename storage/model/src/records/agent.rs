@@ -8,22 +8,23 @@ use uuid::Uuid;
 
 use crate::{Actor, Arch, Environment, Mac, Revision, Sha256, Timestamp};
 
-/// The agents of one machine. A boot of `rescue` must not end the credential of the installed system, so there are two.
+/// The agents of one machine. A boot of `rescue` must not end the credential of the installed OS, so there are two.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Agents {
     /// The machine. This is the key.
     pub machine: Uuid,
-    /// That of the system on its disk.
-    pub system: Option<Credential>,
-    /// The host to which `system` is bound. None until an agent has said where it runs.
+    /// That of the OS on its disk.
+    #[serde(rename = "system")]
+    pub os: Option<Credential>,
+    /// The host to which `os` is bound. None until an agent has said where it runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host: Option<AgentHost>,
-    /// That of the system that it last booted into memory.
+    /// That of the OS that it last booted into memory.
     pub memory: Option<Credential>,
     /// The digest of the token of `machines enroll`, and its end.
     pub invitation: Option<(Sha256, Timestamp)>,
-    /// The user with whose right that token ends.
+    /// The user with whose permission that token ends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invited_by: Option<Actor>,
     /// The last install whose token was traded for a credential.
@@ -45,7 +46,7 @@ pub struct Credential {
     pub since: Timestamp,
     /// At which revision.
     pub revision: Revision,
-    /// Whether the agent runs in a diskless OS. That is in memory, but counts as the machine's system.
+    /// Whether the agent runs in a diskless OS. That is in memory, but counts as the machine's OS.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_diskless: bool,
 }
@@ -58,7 +59,7 @@ pub struct AgentHost {
     pub uuid: Option<String>,
     /// The serial that its firmware says.
     pub serial: Option<String>,
-    /// The MACs of its cards.
+    /// The MACs of its NICs.
     pub macs: BTreeSet<Mac>,
 }
 
@@ -66,23 +67,23 @@ impl AgentHost {
     /// The most MACs that are kept of a host. Large servers have a dozen ports.
     pub const MACS_MAX: usize = 32;
 
-    /// Whether both are one host, perhaps with other cards or with other firmware.
+    /// Whether both are one host, perhaps with other NICs or with other firmware.
     pub fn is_same(&self, other: &Self) -> bool {
         if self.firmware_differs(other) {
-            // Clones of a virtual machine may have one of their cards in common.
-            let has_kept_cards =
+            // Clones of a virtual machine may have one of their NICs in common.
+            let has_kept_nics =
                 self.macs.is_subset(&other.macs) || other.macs.is_subset(&self.macs);
-            return self.shares_card(other) && has_kept_cards;
+            return self.shares_nic(other) && has_kept_nics;
         }
-        self.shares_card(other) || self.firmware_beside(other).next().is_some()
+        self.shares_nic(other) || self.firmware_beside(other).next().is_some()
     }
 
     /// Whether both are one host, and nothing speaks against it.
     pub fn is_surely(&self, other: &Self) -> bool {
-        self.shares_card(other) && !self.firmware_differs(other)
+        self.shares_nic(other) && !self.firmware_differs(other)
     }
 
-    fn shares_card(&self, other: &Self) -> bool {
+    fn shares_nic(&self, other: &Self) -> bool {
         !self.macs.is_disjoint(&other.macs)
     }
 
@@ -116,7 +117,7 @@ impl fmt::Display for AgentHost {
 pub struct AgentProcess {
     /// Where it runs.
     pub environment: Environment,
-    /// Whether that system is a diskless OS.
+    /// Whether that OS is a diskless OS.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_diskless: bool,
     /// The id of this boot of its machine.
@@ -142,13 +143,13 @@ impl Agents {
     /// Where the agent with this secret runs.
     pub fn environment_of(&self, hash: &Sha256) -> Option<Environment> {
         let both = [
-            (self.system, Environment::System),
+            (self.os, Environment::Os),
             (self.memory, Environment::Memory),
         ];
         both.into_iter().find_map(|(credential, environment)| {
             let credential = credential.filter(|known| known.hash == *hash)?;
             Some(if credential.is_diskless {
-                Environment::System
+                Environment::Os
             } else {
                 environment
             })

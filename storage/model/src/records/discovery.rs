@@ -12,7 +12,7 @@ use crate::{Mac, Revision, Sha256, Timestamp};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename = "Sighting")]
 pub struct DiscoveryReport {
-    /// The card from which it booted. This is the only MAC that its address vouches for.
+    /// The NIC from which it booted. This is the only MAC that its address vouches for.
     pub mac: Mac,
     /// Its address, or 0.0.0.0 if it has reported by IPv6.
     pub address: Ipv4Addr,
@@ -168,23 +168,23 @@ impl Inventory {
         self.sighting == self.with_links(sighting.clone())
     }
 
-    /// A report with the links of cards that are still listening.
+    /// A report with the links of NICs that are still listening.
     pub(crate) fn with_links(&self, mut sighting: DiscoveryReport) -> DiscoveryReport {
         let is_listening = sighting.hardware.awaits_lldp;
-        for card in sighting
+        for nic in sighting
             .hardware
-            .cards
+            .nics
             .iter_mut()
             .filter(|it| is_listening && it.port.is_empty())
         {
             if let Some(known) = self
                 .sighting
                 .hardware
-                .cards
+                .nics
                 .iter()
-                .find(|it| it.mac == card.mac)
+                .find(|it| it.mac == nic.mac)
             {
-                (card.switch, card.port) = (known.switch.clone(), known.port.clone());
+                (nic.switch, nic.port) = (known.switch.clone(), known.port.clone());
             }
         }
         sighting
@@ -217,9 +217,9 @@ impl DiscoveryReport {
         std::iter::once(self.mac).chain(self.hardware.macs().filter(|it| *it != self.mac))
     }
 
-    /// The card that says where it is: the one that it booted from, or else any that has heard its switch.
-    pub fn link(&self) -> Option<&super::hardware::NetworkCard> {
-        let linked = self.hardware.cards.iter().filter(|it| !it.port.is_empty());
+    /// The NIC that says where it is: the one that it booted from, or else any that has heard its switch.
+    pub fn link(&self) -> Option<&super::hardware::Nic> {
+        let linked = self.hardware.nics.iter().filter(|it| !it.port.is_empty());
         linked.min_by_key(|it| it.mac.parse::<Mac>().ok() != Some(self.mac))
     }
 }

@@ -42,7 +42,8 @@ pub struct DiskState {
     pub may_be_written: bool,
     /// Whether the last install has chosen it for the OS.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_system: bool,
+    #[serde(rename = "is_system")]
+    pub is_for_os: bool,
     /// Whether a storage layout keeps its data.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_kept: bool,
@@ -124,7 +125,7 @@ words!(DiskContents: Unknown = "unknown", Erased = "erased", PartlyWritten = "pa
 #[derive(Clone, Debug, Default)]
 pub struct InstallDisks<'a> {
     /// Those of the OS.
-    pub system: Vec<&'a Disk>,
+    pub os: Vec<&'a Disk>,
     /// The others that it erases.
     pub data: Vec<&'a Disk>,
     /// Those whose data it keeps.
@@ -134,7 +135,7 @@ pub struct InstallDisks<'a> {
 impl<'a> InstallDisks<'a> {
     /// Those that it erases.
     pub fn erased(&self) -> impl Iterator<Item = &'a Disk> {
-        self.system.iter().chain(&self.data).copied()
+        self.os.iter().chain(&self.data).copied()
     }
 }
 
@@ -184,7 +185,7 @@ impl DiskState {
     /// Gives it new contents. It stays the same disk of its machine.
     fn replace(&mut self, new: Self) {
         *self = Self {
-            is_system: self.is_system,
+            is_for_os: self.is_for_os,
             is_external: self.is_external,
             ..new
         };
@@ -204,7 +205,7 @@ impl Lifecycle {
     /// One state for all disks of the OS. It is `erased` only if no other disk has the data of an install either.
     pub fn disk_summary(&self, hardware: Option<&Hardware>) -> DiskState {
         let unknown = DiskState::default();
-        let mut counted = Vec::from_iter(self.disks.values().filter(|disk| disk.is_system));
+        let mut counted = Vec::from_iter(self.disks.values().filter(|disk| disk.is_for_os));
         if counted.is_empty() && self.disk.contents != DiskContents::Unknown {
             counted.push(&self.disk);
         } else if counted.is_empty() {
@@ -226,8 +227,8 @@ impl Lifecycle {
     }
 
     /// The disks that may have the OS: those of the last install, or else all that it can have taken.
-    pub fn system_disks<'a>(&'a self, hardware: Option<&'a Hardware>) -> BTreeSet<&'a str> {
-        let flagged = self.disks.iter().filter(|(_, disk)| disk.is_system);
+    pub fn os_disks<'a>(&'a self, hardware: Option<&'a Hardware>) -> BTreeSet<&'a str> {
+        let flagged = self.disks.iter().filter(|(_, disk)| disk.is_for_os);
         let flagged = BTreeSet::from_iter(flagged.map(|(serial, _)| serial.as_str()));
         if flagged.is_empty() {
             self.unnamed_candidates(hardware).map(Disk::key).collect()
@@ -236,7 +237,7 @@ impl Lifecycle {
         }
     }
 
-    /// The disks that may have the data of the machine's last user. A user has its system disks even without an install.
+    /// The disks that may have the data of the machine's last user. A user has its OS disks even without an install.
     /// `planned` are those that the params name, which count until an install is on record.
     pub fn used_disks<'a>(
         &'a self,
@@ -247,9 +248,9 @@ impl Lifecycle {
             .disks
             .iter()
             .filter(|(_, disk)| disk.contents != DiskContents::Erased);
-        let has_install = self.disk.is_in_use() || self.disks.values().any(|disk| disk.is_system);
+        let has_install = self.disk.is_in_use() || self.disks.values().any(|disk| disk.is_for_os);
         let mut used = if has_install || planned.is_empty() {
-            self.system_disks(hardware)
+            self.os_disks(hardware)
         } else {
             planned.iter().map(|disk| disk.key()).collect()
         };
@@ -301,28 +302,28 @@ impl Lifecycle {
         at: Timestamp,
     ) {
         let Some(targets) = targets else {
-            // The system disks may be those of a cancelled install, which has left the OS on the unnamed disk.
-            let system = match self.disk.last_os() {
+            // The OS disks may be those of a cancelled install, which has left the OS on the unnamed disk.
+            let os = match self.disk.last_os() {
                 Some(_) => self.disk.clone(),
                 None => self.disk_summary(hardware),
             };
             self.disk = DiskState {
-                is_system: false,
+                is_for_os: false,
                 is_external: false,
-                ..system.started(Some(bootenv), at)
+                ..os.started(Some(bootenv), at)
             };
-            for disk in self.disks.values_mut().filter(|disk| disk.is_system) {
+            for disk in self.disks.values_mut().filter(|disk| disk.is_for_os) {
                 *disk = disk.started(Some(bootenv), at);
             }
-            return self.forget_system_disks();
+            return self.forget_os_disks();
         };
         self.disks
             .values_mut()
-            .for_each(|disk| disk.is_system = false);
+            .for_each(|disk| disk.is_for_os = false);
         for disk in targets.erased() {
             if let Some(entry) = self.entry_of(disk) {
                 *entry = entry.started(Some(bootenv), at);
-                entry.is_system = targets.system.contains(&disk);
+                entry.is_for_os = targets.os.contains(&disk);
             }
         }
         // Until this install succeeds, the unnamed disk stays, and may be any of the others.
@@ -349,14 +350,14 @@ impl Lifecycle {
         }
     }
 
-    /// Whether the last installer has started on just these system disks.
+    /// Whether the last installer has started on just these OS disks.
     pub fn has_started_on(&self, targets: &InstallDisks<'_>) -> bool {
-        let flagged = self.disks.iter().filter(|(_, disk)| disk.is_system);
-        let planned = BTreeSet::from_iter(targets.system.iter().map(|disk| &disk.serial));
+        let flagged = self.disks.iter().filter(|(_, disk)| disk.is_for_os);
+        let planned = BTreeSet::from_iter(targets.os.iter().map(|disk| &disk.serial));
         flagged.map(|(serial, _)| serial).eq(planned)
     }
 
-    /// An installer has succeeded. `os` is the state of its system disks.
+    /// An installer has succeeded. `os` is the state of its OS disks.
     pub fn finish_install(
         &mut self,
         targets: Option<&InstallDisks<'_>>,
@@ -364,7 +365,7 @@ impl Lifecycle {
         os: &DiskState,
     ) {
         let Some(targets) = targets else {
-            self.forget_system_disks();
+            self.forget_os_disks();
             for disk in self.disks.values_mut() {
                 disk.replace(DiskState {
                     is_kept: disk.is_kept,
@@ -383,7 +384,7 @@ impl Lifecycle {
         }
         self.disk = DiskState::default();
         for disk in self.disks.values_mut() {
-            (disk.is_system, disk.has_static_addresses) = (false, false);
+            (disk.is_for_os, disk.has_static_addresses) = (false, false);
         }
         let data = DiskState {
             contents: DiskContents::Data,
@@ -391,25 +392,24 @@ impl Lifecycle {
             ..os.clone()
         };
         for disk in targets.erased().chain(targets.kept.iter().copied()) {
-            let (is_system, is_kept) =
-                (targets.system.contains(&disk), targets.kept.contains(&disk));
+            let (is_for_os, is_kept) = (targets.os.contains(&disk), targets.kept.contains(&disk));
             if let Some(entry) = self
                 .entry_of(disk)
                 .filter(|entry| !(is_kept && entry.is_kept && entry.contents == DiskContents::Data))
             {
-                entry.replace(if is_system { os.clone() } else { data.clone() });
-                (entry.is_system, entry.is_kept) = (is_system, is_kept);
+                entry.replace(if is_for_os { os.clone() } else { data.clone() });
+                (entry.is_for_os, entry.is_kept) = (is_for_os, is_kept);
             }
         }
     }
 
     /// The unnamed disk may be any disk, so none is known to be erased any more.
-    fn forget_system_disks(&mut self) {
+    fn forget_os_disks(&mut self) {
         self.disks
             .retain(|_, disk| disk.contents != DiskContents::Erased);
         self.disks
             .values_mut()
-            .for_each(|disk| disk.is_system = false);
+            .for_each(|disk| disk.is_for_os = false);
     }
 
     /// Gives each disk that may be the unnamed one an entry, so that it counts as used until it is erased.

@@ -9,7 +9,7 @@ pub(crate) use marks::HardwareMarks;
 pub use marks::Mark;
 pub(crate) use muster_agent_protocol::serials::is_same_uuid;
 pub use muster_agent_protocol::serials::{real_serial, real_uuid};
-pub use muster_agent_protocol::{Disk, Hardware, MemoryModule, NetworkCard, printable};
+pub use muster_agent_protocol::{Disk, Hardware, MemoryModule, Nic, printable};
 
 use serde::{Deserialize, Serialize};
 
@@ -68,16 +68,16 @@ impl HardwarePart {
                 format!("{} GB {}", it.size_mb / 1000, it.model),
             )
         });
-        let cards = hardware
-            .cards
+        let nics = hardware
+            .nics
             .iter()
             .map(|it| part("card", &it.mac, it.driver.clone()));
-        let links = hardware.cards.iter().filter(|it| !it.port.is_empty());
+        let links = hardware.nics.iter().filter(|it| !it.port.is_empty());
         let links = links.map(|it| part("link", &it.mac, format!("{} {}", it.switch, it.port)));
         own.into_iter()
             .chain(modules)
             .chain(disks)
-            .chain(cards)
+            .chain(nics)
             .chain(links)
             .collect()
     }

@@ -40,7 +40,7 @@ pub struct Job {
     /// Whether a machine that does not answer fails, and does not pause the job.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_independent: bool,
-    /// Whether `install` and `boot` restart machines by their controllers.
+    /// Whether `install` and `boot` restart machines by their BMCs.
     pub power: bool,
     /// When it was ordered.
     pub ordered_at: Timestamp,
@@ -189,7 +189,7 @@ pub struct JobStatus {
     pub why: String,
     /// Since when.
     pub since: Timestamp,
-    /// Who has taken it over from a user who lost the rights for it.
+    /// Who has taken it over from a user who lost the permissions for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken_by: Option<Actor>,
     /// Whether it was cancelled, and has gone on only for the steps of `always`.
@@ -374,7 +374,7 @@ impl Job {
         }
     }
 
-    /// Whether a step uses the controller of the machine.
+    /// Whether a step uses the BMC of the machine.
     pub fn needs_power(&self, step: usize) -> bool {
         self.power_action(step).is_some()
     }

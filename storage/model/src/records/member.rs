@@ -33,7 +33,7 @@ pub struct Member {
     pub key_hash: Sha256,
     /// The addresses that it can send as its server identifier (DHCP option 54).
     pub identifiers: Vec<Ipv4Addr>,
-    /// The MACs of its network cards that have addresses. A DHCP client with one of these MACs is the node itself, so
+    /// The MACs of its NICs that have addresses. A DHCP client with one of these MACs is the node itself, so
     /// it can have the node's addresses.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub macs: Vec<Mac>,
@@ -105,7 +105,7 @@ pub struct JoinToken {
     pub hash: Sha256,
     /// When it expires.
     pub expires_at: Timestamp,
-    /// The user with whose right it ends. The state sets this.
+    /// The user with whose permission it ends. The state sets this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub made_by: Option<crate::Actor>,
 }

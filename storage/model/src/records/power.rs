@@ -1,4 +1,4 @@
-//! The power of machines: what their controllers last said, and the orders to switch them.
+//! The power of machines: what their BMCs last said, and the orders to switch them.
 
 use std::fmt;
 
@@ -14,23 +14,23 @@ use crate::{
     parse_uuid,
 };
 
-/// What the cluster knows of the power of a machine that has a controller.
+/// What the cluster knows of the power of a machine that has a BMC.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Power {
     /// The machine. This is the key.
     pub machine: Uuid,
-    /// The last state that its controller said.
+    /// The last state that its BMC said.
     pub state: Option<PowerState>,
     /// When it said so. Polls that find no change do not move this.
     pub seen_at: Option<Timestamp>,
-    /// What the controller said of itself when it first answered.
+    /// What the BMC said of itself when it first answered.
     pub identity: BmcIdentity,
-    /// Why the controller could not be used the last time.
+    /// Why the BMC could not be used the last time.
     pub problem: Option<BmcProblem>,
     /// The present or last order.
     pub order: Option<PowerOrder>,
-    /// The node that may be sending to the controller. It outlives an order that is cancelled.
+    /// The node that may be sending to the BMC. It outlives an order that is cancelled.
     pub turn: Option<Turn>,
     /// Whether a firmware update was sent, and not seen to end. It outlives its order.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -59,7 +59,7 @@ pub enum PowerState {
     Off,
 }
 
-/// Tells a controller from one that got its address later.
+/// Tells a BMC from one that got its address later.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BmcIdentity {
@@ -69,7 +69,7 @@ pub struct BmcIdentity {
     pub serial: Option<String>,
 }
 
-/// Why a controller cannot be used.
+/// Why a BMC cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(deny_unknown_fields)]
 #[error("{detail}")]
@@ -80,7 +80,7 @@ pub struct BmcProblem {
     pub detail: String,
 }
 
-/// The kinds of problems with controllers.
+/// The kinds of problems with BMCs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BmcCause {
@@ -182,7 +182,7 @@ pub enum PowerAction {
     Raid,
 }
 
-/// What is sent to a controller. An order never goes back to an earlier step.
+/// What is sent to a BMC. An order never goes back to an earlier step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PowerStep {
@@ -212,13 +212,13 @@ pub enum PowerPhase {
     Done,
     /// It is not.
     Failed,
-    /// Nobody knows whether the controller did it.
+    /// Nobody knows whether the BMC did it.
     Unknown,
     /// The order was cancelled.
     Cancelled,
 }
 
-/// The permission of one node to send to a controller.
+/// The permission of one node to send to a BMC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Turn {
@@ -230,15 +230,15 @@ pub struct Turn {
     pub at: Timestamp,
 }
 
-/// What a node found when it asked a controller.
+/// What a node found when it asked a BMC.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Reading {
     /// The machine.
     pub machine: Uuid,
-    /// The address of its controller. A reading of an earlier address is ignored.
+    /// The address of its BMC. A reading of an earlier address is ignored.
     pub address: String,
-    /// The last state that the controller said, and when.
+    /// The last state that the BMC said, and when.
     pub state: Option<(PowerState, Timestamp)>,
     /// What it said of itself.
     pub identity: BmcIdentity,
@@ -405,7 +405,7 @@ impl Power {
             .any(|it| it.name == batch.name)
     }
 
-    /// The problem, if a controller with this identity is not the recorded one.
+    /// The problem, if a BMC with this identity is not the recorded one.
     pub fn check_identity(&self, found: &BmcIdentity) -> Result<(), BmcProblem> {
         if self.identity.is_respelled_as(found) {
             return Ok(());
@@ -430,7 +430,7 @@ impl Power {
 }
 
 impl BmcIdentity {
-    /// Whether a controller has this GUID, in either byte order. None if there is nothing to compare.
+    /// Whether a BMC has this GUID, in either byte order. None if there is nothing to compare.
     pub(crate) fn has_guid(&self, guid: &str) -> Option<bool> {
         let own = real_uuid(self.guid.as_ref()?)?;
         Some(is_same_uuid(&own, &real_uuid(guid)?))

@@ -43,7 +43,8 @@ pub struct RaidVolume {
     /// Its name in the controller.
     pub name: String,
     /// The id of its controller, or a part of the id or the name. Not needed if the machine has only one.
-    pub controller: Option<String>,
+    #[serde(rename = "controller")]
+    pub raid_controller: Option<String>,
     /// Its RAID level, such as 10.
     pub level: u8,
     /// Its drives.
@@ -137,7 +138,7 @@ impl RaidVolume {
         let drives = read_drives(&item["drives"])?;
         Ok(Self {
             name,
-            controller: text_in(fields, "controller")?,
+            raid_controller: text_in(fields, "controller")?,
             level: read_level(&item["level"], drives.count())?,
             drives,
             media: media.transpose()?,

@@ -92,7 +92,7 @@ impl State {
         let effect = self.execute(context, command)?;
         self.check_administrator_stays()?;
         Self::check_protection(is_protecting, proposal, &risks)?;
-        self.follow_rights(context);
+        self.follow_permissions(context);
         self.follow_releases(context);
         self.audit_risks(context, is_protecting, risks);
         self.audit(context, command);

@@ -29,7 +29,7 @@ use uuid::Uuid;
 use super::budgets::{Budget, row_cost};
 use super::row::{RowKey, StateRow};
 use super::table::{Context, State};
-use crate::access::{ADMIN, Rights};
+use crate::access::{ADMIN, Permissions};
 use crate::command::{ClaimCommand, Effect, Rejection};
 use crate::event::{ChangeAction, Subject};
 use crate::journal::Act;
@@ -169,8 +169,8 @@ impl State {
     }
 
     /// None for nodes, and for root on the socket of a node, who has the name `admin`.
-    pub(in crate::state) fn rights_of_actor(&self, actor: &Actor) -> Option<Rights> {
-        Rights::of_user(self, &actor.0).filter(|_| actor.0 != ADMIN)
+    pub(in crate::state) fn permissions_of_actor(&self, actor: &Actor) -> Option<Permissions> {
+        Permissions::of_user(self, &actor.0).filter(|_| actor.0 != ADMIN)
     }
 
     fn named_pool(&self, name: &str) -> Result<&MachinePool, Rejection> {

@@ -12,5 +12,5 @@ pub(super) mod lease_import;
 pub(super) mod offer;
 pub(super) mod ports;
 mod same_client;
-pub(super) mod service_addresses;
+pub(super) mod virtual_ips;
 pub(super) mod without_quorum;

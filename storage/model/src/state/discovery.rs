@@ -64,8 +64,8 @@ impl State {
             .map(Arc::as_ref)
     }
 
-    /// The entry that a report is about. A machine that boots from another card is the same if each report has the
-    /// other's card.
+    /// The entry that a report is about. A machine that boots from another NIC is the same if each report has the
+    /// other's NIC.
     pub fn discovered_as(&self, sighting: &DiscoveryReport) -> Option<&Discovered> {
         self.discovered(sighting.mac)
             .filter(|it| sighting.macs().any(|mac| mac == it.sighting.mac))
@@ -348,7 +348,7 @@ fn differences(old: &Hardware, new: &Hardware, at: Timestamp) -> Vec<HardwareCha
             None if part.kind == "link"
                 && old.awaits_lldp
                 && old
-                    .cards
+                    .nics
                     .iter()
                     .any(|it| it.mac == part.id && it.port.is_empty()) => {}
             None => got.push(part),

@@ -183,7 +183,7 @@ impl State {
     ) -> impl Iterator<Item = (&'a str, Mac)> + use<'a> {
         let inventory = self.inventory(machine.uuid).into_iter();
         inventory
-            .flat_map(|inventory| &inventory.sighting.hardware.cards)
+            .flat_map(|inventory| &inventory.sighting.hardware.nics)
             .filter_map(|nic| Some((nic.name.as_str(), Mac::in_octets(&nic.mac)?)))
     }
 

@@ -178,7 +178,7 @@ impl State {
         self.overdue(now).next().is_some() || self.outdated_job(now).is_some()
     }
 
-    /// The user on whose rights a job runs.
+    /// The user on whose permissions a job runs.
     pub fn user_of_job<'a>(&'a self, job: &'a Job) -> &'a Actor {
         let status = self.jobs.statuses.get(&job.id);
         let successor = status.and_then(|it| it.taken_by.as_ref());
@@ -454,7 +454,7 @@ fn no_job(job: u64) -> Rejection {
     }
 }
 
-/// For a right that was taken away after a node had checked it.
+/// For a permission that was taken away after a node had checked it.
 fn lost_on_the_way(actor: &Actor) -> Rejection {
     Rejection::Conflict(format!(
         "user `{}` no longer has the permissions for this job; ask an administrator",

@@ -75,7 +75,7 @@ impl State {
         for (_, migration) in MIGRATIONS.iter().filter(|(since, _)| from < *since) {
             migration(self, context);
         }
-        self.follow_rights(context);
+        self.follow_permissions(context);
         self.follow_releases(context);
         self.audit(context, &Command::RaiseSchema { to: schema::OLDEST });
         self.undo.clear();

@@ -117,7 +117,7 @@ impl State {
                 }
             }
             PowerCommand::Forget { machine } => {
-                self.forget_controller(context, *machine);
+                self.forget_bmc(context, *machine);
                 self.try_given_password(context, *machine);
             }
             PowerCommand::Resume => self.set_paused(false),
@@ -207,7 +207,7 @@ impl State {
             Some(_) => machine.driver().map(|_| Bmc::ONLY_POWER.to_owned()),
             None => self.driver_refusal(machine, order.action),
         };
-        if let Some(why) = unfit.or_else(|| self.foreign_controller(machine)) {
+        if let Some(why) = unfit.or_else(|| self.foreign_bmc(machine)) {
             return Err(Rejection::Conflict(format!("machine `{name}`: {why}")));
         }
         // Nobody has asked for an eject, so it gives way.
@@ -281,7 +281,7 @@ impl State {
             return refuse("as many power actions of the batch are running as its limit allows");
         }
         if order.step.is_none()
-            && let Some(problem) = self.foreign_controller_as(by.machine, identity)
+            && let Some(problem) = self.foreign_bmc_as(by.machine, identity)
         {
             // Unlike a conflict, this does not pass.
             let field = "bmc".to_owned();
@@ -484,7 +484,7 @@ impl State {
         }
     }
 
-    /// Follows a change of a machine's controller. Each machine that has one has a row, by which it is polled.
+    /// Follows a change of a machine's BMC. Each machine that has one has a row, by which it is polled.
     pub(super) fn follow_bmc(
         &mut self,
         context: Context<'_>,
@@ -507,7 +507,7 @@ impl State {
                 self.put(RowKey::Power(machine), None);
             }
             Some(_) if old_place != new_place => {
-                self.forget_controller(context, machine);
+                self.forget_bmc(context, machine);
                 // The clean-up was for the former BMC.
                 self.write_power(
                     context,
@@ -528,7 +528,7 @@ impl State {
         }
     }
 
-    fn forget_controller(&mut self, context: Context<'_>, machine: Uuid) {
+    fn forget_bmc(&mut self, context: Context<'_>, machine: Uuid) {
         self.forget_health(machine);
         self.abandon_power(context, machine, "the BMC of the machine was changed");
         let power = Power {
@@ -571,7 +571,7 @@ impl State {
         })
     }
 
-    /// What is known after a reading. One of another address or controller, or an older one, says nothing.
+    /// What is known after a reading. One of another address or BMC, or an older one, says nothing.
     pub fn power_after(&self, mut power: Power, reading: &Reading) -> Power {
         let bmc = self
             .machine_with_uuid(power.machine)

@@ -117,7 +117,7 @@ pub struct BmcAddress {
     pub system: Option<String>,
 }
 
-/// How a controller is found.
+/// How a BMC is found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BmcHost {
     /// By a host name or an IP address.
@@ -146,7 +146,7 @@ impl FromStr for BmcAddress {
             .next()
             .unwrap_or_default()
             .trim_end_matches('/');
-        let is_system = path.starts_with("/redfish/v1/Systems/");
+        let is_for_os = path.starts_with("/redfish/v1/Systems/");
         if protocol.is_none() && !path.is_empty() && !path.starts_with("/redfish")
             || !path.chars().all(|c| c.is_ascii_graphic())
         {
@@ -156,7 +156,7 @@ impl FromStr for BmcAddress {
             host,
             port,
             protocol: protocol.or((!path.is_empty()).then_some(BmcProtocol::Redfish)),
-            system: is_system.then(|| path.to_owned()),
+            system: is_for_os.then(|| path.to_owned()),
         })
     }
 }

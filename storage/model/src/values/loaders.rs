@@ -50,7 +50,7 @@ impl Platform {
         )
     }
 
-    /// The architecture of the systems that it boots.
+    /// The architecture of the OSes that it boots.
     pub fn arch(self) -> Arch {
         match self {
             Self::UefiArm64 | Self::HttpArm64 | Self::IpxeArm64 => Arch::Arm64,
@@ -132,7 +132,7 @@ impl Loader {
     }
 
     /// For builds of iPXE that use only the network driver of the firmware: the names that they can give to the chip of
-    /// the network card. By these names, a script can tell them from other builds. None for all other loaders.
+    /// the NIC. By these names, a script can tell them from other builds. None for all other loaders.
     pub fn ipxe_chips(&self) -> Option<&'static [&'static str]> {
         chips(self.file_name())
     }

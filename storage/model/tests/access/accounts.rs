@@ -1,6 +1,6 @@
 //! Which roles users get, and what ends with them.
 
-use muster_model::access::Rights;
+use muster_model::access::Permissions;
 use muster_model::journal::{Origin, Proof};
 use muster_model::{Actor, Command, Identity, Rejection, Revision, SignOnSession, Token};
 use serde_json::json;
@@ -22,7 +22,7 @@ fn only_a_new_user_with_a_password_gets_the_default_roles() {
         user("eve"),
     ]));
     let is_admin = |name| {
-        Rights::of_user(&site.state, name)
+        Permissions::of_user(&site.state, name)
             .unwrap()
             .is_administrator()
     };
@@ -107,7 +107,7 @@ fn nobody_signs_on_under_the_name_of_another() {
     };
     site.run(sign_on("1", "sso:admin"));
     assert!(
-        !Rights::of_user(&site.state, "sso:admin")
+        !Permissions::of_user(&site.state, "sso:admin")
             .unwrap()
             .is_administrator()
     );

@@ -1,6 +1,6 @@
 //! Running a task is root on a machine, and so is writing one. Older rules gain neither.
 
-use muster_model::access::Rights;
+use muster_model::access::Permissions;
 use muster_model::command::{JobCommand, JobOrder, Steering};
 use muster_model::{Agents, Arch, Command, Sha256};
 use serde_json::json;
@@ -44,7 +44,7 @@ fn order(site: &ModelSite, name: &str, machines: &[&str]) -> Command {
 
 #[test]
 #[rustfmt::skip]
-fn running_and_writing_tasks_need_rights_of_their_own() {
+fn running_and_writing_tasks_need_permissions_of_their_own() {
     let mut site = site();
     site.run(order(&site, "ask", &["m1", "m2"]));
     let machine = site.state.machine("m1").unwrap().uuid;
@@ -122,12 +122,12 @@ fn of_the_built_in_roles_one_runs_what_others_wrote() {
             "user",
             json!({"name": "eve", "password_hash": "x", "roles": [role]}),
         ));
-        let rights = Rights::of_user(&site.state, "eve").unwrap();
+        let permissions = Permissions::of_user(&site.state, "eve").unwrap();
         let allowed = commands
             .each_ref()
-            .map(|it| rights.check(&site.state, it).is_ok());
+            .map(|it| permissions.check(&site.state, it).is_ok());
         assert_eq!(allowed, [runs, runs, false, false], "{role}");
-        assert!(rights.sees_job(&site.state, 1), "{role}");
+        assert!(permissions.sees_job(&site.state, 1), "{role}");
     }
     assert!(site.try_run(delete("role", "operator:jobs")).is_err());
 }

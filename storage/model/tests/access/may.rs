@@ -1,7 +1,7 @@
 //! The decision itself, as a table.
 
 use muster_model::access::Verb::{Admin, Delete, Install, Power, Read, Secrets, Use, Write};
-use muster_model::access::{AccessTarget, Rights, Scope, Verb};
+use muster_model::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_model::{Command, Token};
 use serde_json::json;
 
@@ -73,23 +73,23 @@ fn rules_allow_what_they_name_and_nothing_else() {
 }
 
 #[test]
-fn no_role_means_no_right() {
+fn no_role_means_no_permission() {
     let mut site = racks();
     site.run(put("user", json!({"name": "Admin", "password_hash": "x"})));
     let empty = Token {
         roles: Some(Vec::new()),
         ..token(1, "admin")
     };
-    for rights in [
-        Rights::of_user(&site.state, "Admin"),
-        Rights::of_token(&site.state, &empty),
+    for permissions in [
+        Permissions::of_user(&site.state, "Admin"),
+        Permissions::of_token(&site.state, &empty),
     ]
     .map(Option::unwrap)
     {
         assert!(Scope::all().all(|scope| {
             Verb::ALL
                 .iter()
-                .all(|verb| !rights.may(*verb, &AccessTarget::any(scope)))
+                .all(|verb| !permissions.may(*verb, &AccessTarget::any(scope)))
         }));
     }
 }
@@ -113,9 +113,11 @@ fn a_token_may_what_it_and_its_user_may_now() {
     ];
     for (step, expected) in steps {
         site.run(step.clone());
-        let rights = Rights::of_token(&site.state, site.state.tokens().next().unwrap()).unwrap();
+        let permissions =
+            Permissions::of_token(&site.state, site.state.tokens().next().unwrap()).unwrap();
         assert_eq!(
-            [Read, Write, Delete].map(|verb| rights.may(verb, &AccessTarget::all(Scope::MACHINES))),
+            [Read, Write, Delete]
+                .map(|verb| permissions.may(verb, &AccessTarget::all(Scope::MACHINES))),
             expected,
             "{step:?}"
         );

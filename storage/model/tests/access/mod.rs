@@ -8,7 +8,7 @@ mod subnets6;
 mod teams;
 mod writes;
 
-use muster_model::access::Rights;
+use muster_model::access::Permissions;
 use muster_model::command::PutMode;
 use muster_model::{Command, ObjectKind, Sha256, Timestamp, Token};
 use serde_json::{Value, json};
@@ -97,11 +97,11 @@ fn role(name: &str, text: &str) -> Command {
 }
 
 /// Gives the user `eve` these rules and no others.
-fn eve(site: &mut ModelSite, text: &str) -> Rights {
+fn eve(site: &mut ModelSite, text: &str) -> Permissions {
     site.run(role("own", text));
     site.run(put(
         "user",
         json!({"name": "eve", "password_hash": "x", "roles": ["own"]}),
     ));
-    Rights::of_user(&site.state, "eve").unwrap()
+    Permissions::of_user(&site.state, "eve").unwrap()
 }

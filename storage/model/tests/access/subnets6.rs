@@ -28,8 +28,8 @@ fn rules_of_older_versions_read_ipv6_subnets_but_do_not_write_them() {
         ("write subnets6", true, true),
         ("admin *", true, true),
     ] {
-        let rights = eve(&mut site, rules);
-        let may = |verb| rights.may(verb, &AccessTarget::all(ObjectKind::Subnet6));
+        let permissions = eve(&mut site, rules);
+        let may = |verb| permissions.may(verb, &AccessTarget::all(ObjectKind::Subnet6));
         assert_eq!(
             (may(Verb::Read), may(Verb::Write)),
             (reads, writes),
@@ -42,7 +42,7 @@ fn rules_of_older_versions_read_ipv6_subnets_but_do_not_write_them() {
 fn only_administrators_change_a_virtual_ip() {
     let mut site = racks();
     site.run(lab());
-    let rights = eve(&mut site, "write,delete subnets6; read *");
+    let permissions = eve(&mut site, "write,delete subnets6; read *");
     for (command, is_allowed) in [
         (
             change(&site, "subnet6", "lab", json!({"lease_secs": 60})),
@@ -69,7 +69,7 @@ fn only_administrators_change_a_virtual_ip() {
         (delete("subnet6", "lab"), false),
     ] {
         assert_eq!(
-            rights.check(&site.state, &command).is_ok(),
+            permissions.check(&site.state, &command).is_ok(),
             is_allowed,
             "{command:?}"
         );

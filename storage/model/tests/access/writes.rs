@@ -1,6 +1,6 @@
-//! The rights that writes need, as a table.
+//! The permissions that writes need, as a table.
 
-use muster_model::access::{Denied, Rights};
+use muster_model::access::{Denied, Permissions};
 use muster_model::command::{DiscoveryCommand, PowerCommand, PutMode};
 use muster_model::{Command, Mac, PowerAction, Token};
 use serde_json::json;
@@ -9,7 +9,7 @@ use super::{change, delete, eve, put, racks, role, token};
 
 #[test]
 #[rustfmt::skip]
-fn rights_follow_labels_fields_and_references() {
+fn permissions_follow_labels_fields_and_references() {
     let site = racks();
     let m1 = |fields| change(&site, "machine", "m1", fields);
     let new = |labels| put("machine", json!({"name": "m3", "macs": ["52:54:00:00:00:03"], "labels": labels}));
@@ -91,7 +91,7 @@ fn rights_follow_labels_fields_and_references() {
 
 #[test]
 #[rustfmt::skip]
-fn power_and_discovery_need_rights_of_their_own() {
+fn power_and_discovery_need_permissions_of_their_own() {
     let mut site = racks();
     let bmc = json!({"address": "10.0.1.1", "user": "root", "password_sealed": {"key": 1, "octets": "01"}});
     site.run(change(&site, "machine", "m2", json!({"bmc": bmc})));
@@ -153,36 +153,36 @@ fn machines_use_what_their_texts_and_loaders_lead_to() {
         let mut site = racks();
         site.run(artifact("pxe/pxelinux.0"));
         site.run(change(&site, kind, key, fields.clone()));
-        let rights = eve(&mut site, "write machines rack=r1; write artifacts,templates");
-        assert_eq!(rights.check(&site.state, &command).is_ok(), is_allowed, "{fields}: {command:?}");
+        let permissions = eve(&mut site, "write machines rack=r1; write artifacts,templates");
+        assert_eq!(permissions.check(&site.state, &command).is_ok(), is_allowed, "{fields}: {command:?}");
     }
 }
 
 #[test]
-fn a_robot_revokes_only_the_token_that_it_uses() {
+fn a_service_account_revokes_only_the_token_that_it_uses() {
     let mut site = racks();
     site.run(put("user", json!({"name": "ci", "roles": ["viewer"]})));
     let [own, other] = [1, 2].map(|number| token(number, "ci"));
     site.run(Command::AddToken(other.clone()));
-    let rights = Rights::of_token(&site.state, &own).unwrap();
+    let permissions = Permissions::of_token(&site.state, &own).unwrap();
     let commands = [
         Command::RevokeToken { hash: own.hash },
         Command::RevokeToken { hash: other.hash },
         Command::RevokeTokens { user: own.user },
     ];
-    let allowed = commands.map(|it| rights.check(&site.state, &it).is_ok());
+    let allowed = commands.map(|it| permissions.check(&site.state, &it).is_ok());
     assert_eq!(allowed, [true, false, false]);
 }
 
 #[test]
-fn a_narrow_token_does_not_reach_the_rights_of_its_user() {
+fn a_narrow_token_does_not_reach_the_permissions_of_its_user() {
     let mut site = racks();
     site.run(role("hooks", "write webhooks"));
     let narrow = Token {
         roles: Some(vec!["hooks".to_owned()]),
         ..token(1, "admin")
     };
-    let rights = Rights::of_token(&site.state, &narrow).unwrap();
+    let permissions = Permissions::of_token(&site.state, &narrow).unwrap();
     for command in [
         Command::AddToken(token(2, "admin")),
         change(&site, "user", "admin", json!({"password_hash": "y"})),
@@ -190,7 +190,7 @@ fn a_narrow_token_does_not_reach_the_rights_of_its_user() {
     ] {
         assert!(
             matches!(
-                rights.check(&site.state, &command),
+                permissions.check(&site.state, &command),
                 Err(Denied::Forbidden { .. })
             ),
             "{command:?}"
@@ -221,14 +221,14 @@ fn a_named_token_makes_nothing_that_outlasts_it() {
             ..token(1, "eve")
         };
         site.run(Command::AddToken(own.clone()));
-        let rights = Rights::of_token(&site.state, &own).unwrap();
+        let permissions = Permissions::of_token(&site.state, &own).unwrap();
         let commands = [
             Command::AddToken(token(2, "eve")),
             password.clone(),
             Command::RevokeToken { hash: own.hash },
         ];
         assert_eq!(
-            commands.map(|it| rights.check(&site.state, &it).is_ok()),
+            commands.map(|it| permissions.check(&site.state, &it).is_ok()),
             [may, may, true],
             "{own:?}"
         );
@@ -255,11 +255,14 @@ fn writing_a_machine_reaches_neither_its_install_nor_the_reservation_of_a_mac() 
         "reservation",
         json!({"address": "10.1.0.9", "mac": "52:54:00:00:00:01"}),
     ));
-    let rights = eve(&mut site, "write,delete machines,reservations rack=r1");
+    let permissions = eve(&mut site, "write,delete machines,reservations rack=r1");
     for command in [
         change(&site, "machine", "m1", json!({"bootenv": "local"})),
         delete("reservation", "10.1.0.9"),
     ] {
-        assert!(rights.check(&site.state, &command).is_err(), "{command:?}");
+        assert!(
+            permissions.check(&site.state, &command).is_err(),
+            "{command:?}"
+        );
     }
 }

@@ -1,7 +1,7 @@
 //! Firmware updates, BIOS settings and virtual media as power actions.
 
 use muster_model::PowerPhase::{Done, Failed, Running, Unknown};
-use muster_model::access::Rights;
+use muster_model::access::Permissions;
 use muster_model::command::{Actor, Claimant, PowerCommand};
 use muster_model::{
     BmcChange, ChangeNote, Cleanup, Command, ObjectKind, PowerAction, PowerStep, Turn,
@@ -174,8 +174,8 @@ fn only_its_own_permission_allows_an_update() {
             json!({"name": "r", "rules": [{"verbs": verbs, "kinds": kinds}]}),
         );
         world.put("user", json!({"name": "ann", "roles": ["r"]}));
-        let rights = Rights::of_user(&world.state, "ann").unwrap();
-        let checked = rights.check(&world.state, &update(machine).into());
+        let permissions = Permissions::of_user(&world.state, "ann").unwrap();
+        let checked = permissions.check(&world.state, &update(machine).into());
         assert_eq!(checked.is_ok(), is_allowed, "{verbs} on {kinds}");
         world.refuses(order(machine, PowerAction::Firmware), "must be on, off");
     }
@@ -204,8 +204,8 @@ fn volumes_and_passwords_have_permissions_of_their_own() {
             json!({"name": "r", "rules": [{"verbs": verbs, "kinds": ["machines"]}]}),
         );
         world.put("user", json!({"name": "ann", "roles": ["r"]}));
-        let rights = Rights::of_user(&world.state, "ann").unwrap();
-        let checked = rights.check(&world.state, &change(machine, wanted.clone()).into());
+        let permissions = Permissions::of_user(&world.state, "ann").unwrap();
+        let checked = permissions.check(&world.state, &change(machine, wanted.clone()).into());
         assert_eq!(checked.is_ok(), is_allowed, "{verbs} for {wanted}");
     }
 }
@@ -424,7 +424,7 @@ fn only_administrators_choose_what_bmcs_fetch_and_run() {
     ] {
         let put =
             serde_json::from_value(json!({"put": {"object": object, "mode": "apply"}})).unwrap();
-        let checked = Rights::of_user(&world.state, "ann")
+        let checked = Permissions::of_user(&world.state, "ann")
             .unwrap()
             .check(&world.state, &put);
         assert_eq!(checked.is_ok(), is_allowed, "{object}");

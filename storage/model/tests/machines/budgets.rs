@@ -2,10 +2,10 @@
 
 use muster_model::command::DiscoveryCommand;
 use muster_model::state::Budget;
-use muster_model::{Command, DiscoveryReport, Disk, MemoryModule, NetworkCard, ObjectKind, cost};
+use muster_model::{Command, DiscoveryReport, Disk, MemoryModule, Nic, ObjectKind, cost};
 use serde_json::{Value, json};
 
-use super::{World, card, disk, mac, put, server_with};
+use super::{World, disk, mac, nic, put, server_with};
 
 /// Each is stored in 3 bytes, and takes about 700 in memory.
 pub fn small_maps(count: usize) -> Value {
@@ -27,16 +27,16 @@ fn largest(number: u16) -> DiscoveryReport {
             wwn: text(),
             ..disk(&text(), 1, &text())
         };
-        let card = NetworkCard {
+        let nic = Nic {
             name: text(),
             driver: text(),
             switch: text(),
             port: text(),
-            ..card(number)
+            ..nic(number)
         };
         hardware.modules = vec![module; 128];
         hardware.disks = vec![disk; 128];
-        hardware.cards = vec![card; 128];
+        hardware.nics = vec![nic; 128];
     })
 }
 

@@ -5,18 +5,18 @@ use muster_model::state::{BootClient, BootTarget, DISCOVERED_MAX, DISCOVERED_PER
 use muster_model::{Command, DiscoveryReport, Hardware, ObjectKind, Sha256};
 use serde_json::json;
 
-use super::{DAY, World, bmc, card, disk, mac, put, server, server_with};
+use super::{DAY, World, bmc, disk, mac, nic, put, server, server_with};
 
 fn found(number: u16) -> DiscoveryCommand {
     DiscoveryCommand::Found(server(number))
 }
 
 fn link(hardware: &mut Hardware) {
-    (hardware.cards[0].switch, hardware.cards[0].port) = ("tor-r12".into(), "Ethernet1/7".into());
+    (hardware.nics[0].switch, hardware.nics[0].port) = ("tor-r12".into(), "Ethernet1/7".into());
 }
 
 #[test]
-fn the_first_rule_that_matches_gives_profiles_labels_and_a_system() {
+fn the_first_rule_that_matches_gives_profiles_labels_and_an_os() {
     let mut world = World::new();
     world.waits(&server(1), "no rule matches");
     world.put("profile", json!({"name": "web"}));
@@ -181,9 +181,9 @@ fn a_machine_leaves_the_list_after_30_days_unseen_unless_it_is_ignored() {
 }
 
 #[test]
-fn an_ignored_machine_boots_its_disk_from_any_card_and_no_rule_takes_it() {
+fn an_ignored_machine_boots_its_disk_from_any_nic_and_no_rule_takes_it() {
     let mut world = World::new();
-    let first = server_with(1, |it| it.cards.push(card(2)));
+    let first = server_with(1, |it| it.nics.push(nic(2)));
     let second = DiscoveryReport {
         mac: mac(2),
         ..first.clone()
@@ -302,7 +302,7 @@ fn a_machine_does_not_get_the_mac_of_another_that_waits() {
     world.put("rule", json!({"name": "all", "bootenv": "deb"}));
     world.waits(&server_with(2, |it| it.disks[0].blank = false), "has data");
     world
-        .boot(&server_with(1, |it| it.cards.extend([2, 3].map(card))))
+        .boot(&server_with(1, |it| it.nics.extend([2, 3].map(nic))))
         .unwrap();
     assert_eq!(
         [1, 2, 3].map(|it| world.installs(mac(it))),

@@ -143,7 +143,7 @@ fn the_history_keeps_only_the_newest_changes() {
 fn a_switch_that_has_not_spoken_yet_is_no_change() {
     let mut world = World::new();
     let listening = || server_with(1, |it| it.awaits_lldp = true);
-    let at = |port: &str| server_with(1, |it| it.cards[0].port = port.into());
+    let at = |port: &str| server_with(1, |it| it.nics[0].port = port.into());
     for sighting in [listening(), at("7"), listening(), at("7")] {
         assert_eq!(world.history_after(sighting), [""; 0]);
     }

@@ -6,7 +6,7 @@ use muster_model::journal::Stream::Audit;
 use muster_model::{Command, DiscoveryReport, Disk, Hardware};
 use serde_json::json;
 
-use super::{World, card, disk, mac, server, server_with};
+use super::{World, disk, mac, nic, server, server_with};
 
 /// A cluster whose rule installs all that it may.
 fn eager() -> World {
@@ -84,7 +84,7 @@ fn any_one_part_is_enough_to_recognise_a_machine() {
         |new, old| new.uuid = old.uuid.to_uppercase(),
         |new, _| new.uuid = "44454c4c-5800-104b-8032-b7c04f513533".into(),
         |new, old| new.disks = old.disks,
-        |new, old| new.cards.extend(old.cards),
+        |new, old| new.nics.extend(old.nics),
     ];
     for keep in parts {
         let mut world = eager();
@@ -105,7 +105,7 @@ fn a_new_mac_joins_a_known_machine_only_when_a_person_confirms_it() {
     world.waits(
         &DiscoveryReport {
             mac: mac(2),
-            ..server_with(1, |it| it.cards = vec![card(2)])
+            ..server_with(1, |it| it.nics = vec![nic(2)])
         },
         "may be machine `tag1`",
     );
@@ -125,7 +125,7 @@ fn a_new_mac_joins_a_known_machine_only_when_a_person_confirms_it() {
 }
 
 #[test]
-fn a_card_or_disk_that_a_machine_has_lost_stays_known() {
+fn a_nic_or_disk_that_a_machine_has_lost_stays_known() {
     let mut world = eager();
     world.put("machine", json!({"name": "m1", "macs": [mac(1), mac(2)]}));
     world.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
@@ -150,8 +150,8 @@ fn machines_that_share_only_junk_are_not_the_same() {
                 ("To Be Filled By O.E.M.".into(), "Default string".into());
             it.uuid = "03000200-0400-0500-0006-000700080009".into();
             it.disks[0].serial = "QM00001".into();
-            it.cards.push(card(9));
-            it.cards[1].driver = "cdc_ether".into();
+            it.nics.push(nic(9));
+            it.nics[1].driver = "cdc_ether".into();
             *it = it.clone().tidied();
         });
         assert_eq!(
@@ -235,15 +235,15 @@ fn a_serial_from_a_sheet_makes_a_machine_known() {
 fn no_rule_takes_the_parts_of_an_ignored_machine() {
     let mut world = eager();
     world.run(DiscoveryCommand::Found(server_with(1, |it| {
-        it.cards.push(super::card(2))
+        it.nics.push(super::nic(2))
     })));
     world.run(DiscoveryCommand::Ignore { mac: mac(1) });
-    let other_card = server_with(3, |it| it.serial = "TAG1".into());
-    let claims_its_card = server_with(4, |it| it.cards.push(super::card(2)));
-    for sighting in [other_card, claims_its_card.clone()] {
+    let other_nic = server_with(3, |it| it.serial = "TAG1".into());
+    let claims_its_nic = server_with(4, |it| it.nics.push(super::nic(2)));
+    for sighting in [other_nic, claims_its_nic.clone()] {
         world.waits(&sighting, "the ignored machine");
     }
-    assert_eq!(world.state.free_macs(&claims_its_card, None), [mac(4)]);
+    assert_eq!(world.state.free_macs(&claims_its_nic, None), [mac(4)]);
 }
 
 #[test]

@@ -22,8 +22,8 @@ use muster_model::journal::JournalEntry;
 use muster_model::journal::Stream::Audit;
 use muster_model::state::Budget;
 use muster_model::{
-    Command, DiscoveryReport, Disk, Effect, Hardware, Mac, NetworkCard, ObjectKind, Octets,
-    Rejection, Revision, Sha256, State, Timestamp, schema,
+    Command, DiscoveryReport, Disk, Effect, Hardware, Mac, Nic, ObjectKind, Octets, Rejection,
+    Revision, Sha256, State, Timestamp, schema,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -188,16 +188,16 @@ fn mac(number: u16) -> Mac {
     Mac([0x52, 0x54, 0, 0, high, low])
 }
 
-/// A controller with a password.
+/// A BMC with a password.
 fn bmc(address: &str) -> Value {
     json!({"address": address, "user": "root", "password_sealed": {"key": 1, "octets": "01"}})
 }
 
-fn card(number: u16) -> NetworkCard {
-    NetworkCard {
+fn nic(number: u16) -> Nic {
+    Nic {
         mac: mac(number).to_string(),
         driver: "ice".into(),
-        ..NetworkCard::default()
+        ..Nic::default()
     }
 }
 
@@ -211,7 +211,7 @@ fn disk(name: &str, size_gb: u64, serial: &str) -> Disk {
     }
 }
 
-/// A new server with one card, one blank disk, and the serial `TAG` and its number.
+/// A new server with one NIC, one blank disk, and the serial `TAG` and its number.
 fn server(number: u16) -> DiscoveryReport {
     DiscoveryReport {
         mac: mac(number),
@@ -224,7 +224,7 @@ fn server(number: u16) -> DiscoveryReport {
             serial: format!("TAG{number}"),
             memory_gb: 256,
             disks: vec![disk("sda", 960, &format!("DISK{number}"))],
-            cards: vec![card(number)],
+            nics: vec![nic(number)],
             ..Hardware::default()
         },
     }

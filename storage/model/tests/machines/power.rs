@@ -16,7 +16,7 @@ use super::{World, bmc, has, mac};
 
 const ANOTHERS: &str = "is using the BMC";
 
-/// A cluster with the machine `m1`, which has a controller.
+/// A cluster with the machine `m1`, which has a BMC.
 pub(super) fn world() -> (World, Uuid) {
     let mut world = World::new();
     let machine = world.add(1);
@@ -282,7 +282,7 @@ fn a_locked_machine_is_not_switched() {
 }
 
 #[test]
-fn a_machine_without_a_controller_is_refused_with_the_command_that_names_one() {
+fn a_machine_without_a_bmc_is_refused_with_the_command_that_names_one() {
     let mut world = World::new();
     world.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
     world.refuses(order(world.uuid("m1"), On), "muster machines bmc set m1");
@@ -375,7 +375,7 @@ fn a_stall_cycles_nothing_after_the_kernel() {
 }
 
 #[test]
-fn a_stall_cycles_nothing_after_the_controller_was_removed() {
+fn a_stall_cycles_nothing_after_the_bmc_was_removed() {
     let (mut world, m1) = world();
     world.install(m1, 3);
     world.run(order(m1, Netboot));
@@ -410,7 +410,7 @@ fn an_order_and_its_end_are_in_the_audit_record() {
 }
 
 #[test]
-fn a_controller_with_the_serial_of_another_machine_gets_no_order() {
+fn a_bmc_with_the_serial_of_another_machine_gets_no_order() {
     let (mut world, m1) = world();
     world.put(
         "machine",

@@ -1,4 +1,4 @@
-//! What is known of controllers: their state, their identity and their password.
+//! What is known of BMCs: their state, their identity and their password.
 
 use muster_model::PowerState::{Off, On};
 use muster_model::command::PowerCommand;
@@ -12,7 +12,7 @@ use super::power::{identity, order, take, world};
 use super::{World, bmc, mac, put};
 
 impl World {
-    /// The controller of `m1` says this now.
+    /// The BMC of `m1` says this now.
     fn reading(&self, state: PowerState, serial: &str) -> Reading {
         Reading {
             login: None,
@@ -68,7 +68,7 @@ fn only_polls_with_news_are_written() {
 }
 
 #[test]
-fn a_controller_with_another_identity_is_neither_believed_nor_switched() {
+fn a_bmc_with_another_identity_is_neither_believed_nor_switched() {
     let (mut world, m1) = world();
     world.poll(world.reading(On, "S0"));
     world.poll(world.reading(Off, "S1"));
@@ -96,7 +96,7 @@ const OTHER_GUID: &str = "4c4c4544-0058-4b10-8032-b7c04f513534";
 const PLACEHOLDER: &str = "01234567890123456789AB";
 
 #[test]
-fn a_controller_with_the_serial_of_a_chassis_or_a_placeholder_gets_orders() {
+fn a_bmc_with_the_serial_of_a_chassis_or_a_placeholder_gets_orders() {
     for (serial, others_guid, is_switched) in [
         (PLACEHOLDER, None, true),
         ("CHASSIS7", Some(OTHER_GUID), true),

@@ -226,7 +226,7 @@ fn leases() -> Vec<Value> {
     ]
 }
 
-/// Cards that there are not, names that nobody has, and what is left of the deleted.
+/// NICs that there are not, names that nobody has, and what is left of the deleted.
 fn machines() -> Vec<Value> {
     let macs = |number: u8, macs: Value| machine(number, json!({"macs": macs}));
     let label = |machine: u8, set: Value, remove: Value| json!({"label_machine": {"machine": uuid(machine), "set": set, "remove": remove}});

@@ -144,7 +144,7 @@ impl ConsoleConnection {
             let machine = state.machine_with_uuid(self.id.machine);
             let machine = machine.filter(|machine| machine.bmc.as_deref() == Some(&self.bmc))?;
             let power = state.power_or_blank(machine.uuid);
-            Some((machine.clone(), power, state.foreign_controller(machine)))
+            Some((machine.clone(), power, state.foreign_bmc(machine)))
         });
         let (machine, power, foreign) =
             found.ok_or_else(|| failed("the BMC was changed".to_owned()))?;

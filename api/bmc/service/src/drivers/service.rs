@@ -1,4 +1,4 @@
-//! The drivers that can read the state of a machine, as controllers for power actions.
+//! The drivers that can read the state of a machine, as BMCs for power actions.
 
 use std::time::Duration;
 

@@ -49,7 +49,7 @@ pub fn obstacle(state: &State, machine: &Machine) -> Option<BmcProblem> {
     let known = state.power(machine.uuid)?.problem.clone();
     known
         .filter(|known| known.cause == BmcCause::Login)
-        .or_else(|| state.foreign_controller(machine).map(failed))
+        .or_else(|| state.foreign_bmc(machine).map(failed))
 }
 
 impl BmcReader {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::{MAC, Profile, SERIAL, SERVICE_TAG, UUID};
 use crate::Simulated;
 use crate::account::ForcedChange;
-use crate::server::raid::{ControllerKind, SimulatedRaid};
+use crate::server::raid::{RaidControllerKind, SimulatedRaid};
 
 /// What the labels of a delivered machine say.
 #[derive(Clone, Debug)]
@@ -100,7 +100,7 @@ impl Profile {
         self.set_account(&mut bmc, delivery);
         bmc.system()["PowerState"] = "Off".into();
         bmc.with_server(|server, bmc| {
-            (server.is_blank, server.controllers) = (true, self.controllers());
+            (server.is_blank, server.raid_controllers) = (true, self.raid_controllers());
             server.unseen_nic = Some(muster_model::Mac(delivery.mac).to_string());
             server.pxe_setting = delivery.pxe.map(|(name, _)| name);
             if let Some((name, enabled)) = delivery.pxe {
@@ -148,28 +148,33 @@ impl Profile {
         bmc.list_account();
     }
 
-    fn controllers(self) -> Vec<SimulatedRaid> {
+    fn raid_controllers(self) -> Vec<SimulatedRaid> {
         let (boot, data) = (vec![(480, "SSD"); 2], vec![(2400, "HDD"); 4]);
         let both = [boot.clone(), data.clone()].concat();
         match self.vendor() {
             Vendor::Dell => vec![
-                SimulatedRaid::new(ControllerKind::Perc, "RAID.SL.3-1", "PERC H755 Front", data),
-                SimulatedRaid::new(ControllerKind::Boss, "AHCI.SL.6-1", "BOSS-S2", boot),
+                SimulatedRaid::new(
+                    RaidControllerKind::Perc,
+                    "RAID.SL.3-1",
+                    "PERC H755 Front",
+                    data,
+                ),
+                SimulatedRaid::new(RaidControllerKind::Boss, "AHCI.SL.6-1", "BOSS-S2", boot),
             ],
             Vendor::Hpe => vec![SimulatedRaid::new(
-                ControllerKind::Hpe,
+                RaidControllerKind::Hpe,
                 "DE00B000",
                 "HPE MR416i-o Gen11",
                 both,
             )],
             Vendor::Lenovo => vec![SimulatedRaid::new(
-                ControllerKind::Standard,
+                RaidControllerKind::Standard,
                 "M.2",
                 "M.2 NVMe 2-Bay RAID Kit",
                 boot,
             )],
             Vendor::Supermicro => vec![SimulatedRaid::new(
-                ControllerKind::Standard,
+                RaidControllerKind::Standard,
                 "HA-RAID",
                 "SAS 3908",
                 both,

@@ -15,7 +15,7 @@ use crate::{Simulated, SimulatedBmcCall, SimulatedBmcReply, link};
 const REAL_TIME: Duration = Duration::from_secs(8);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ControllerKind {
+pub enum RaidControllerKind {
     /// It acts at once, and makes no task.
     Standard,
     /// The same, but it needs `DisplayName`, and lists its volumes only after a POST.
@@ -51,7 +51,7 @@ struct RaidJob {
 }
 
 pub struct SimulatedRaid {
-    pub kind: ControllerKind,
+    pub kind: RaidControllerKind,
     pub id: &'static str,
     pub model: &'static str,
     pub levels: &'static [&'static str],
@@ -63,7 +63,7 @@ pub struct SimulatedRaid {
 
 impl SimulatedRaid {
     pub fn new(
-        kind: ControllerKind,
+        kind: RaidControllerKind,
         id: &'static str,
         model: &'static str,
         drives: Vec<(u64, &'static str)>,
@@ -106,12 +106,12 @@ impl SimulatedRaid {
         let chip = json!({"Model": self.model, "SupportedRAIDTypes": self.levels});
         bmc.add_member(&path, json!({"Name": self.model, "StorageControllers": [chip], "Drives": drives, "Volumes": link(&list)}));
         bmc.resources.retain(|path, _| !path.starts_with(&list));
-        if self.kind == ControllerKind::Hpe && !is_found {
+        if self.kind == RaidControllerKind::Hpe && !is_found {
             return;
         }
         let times = match self.kind {
-            ControllerKind::Perc => json!({"SupportedValues": ["Immediate", "OnReset"]}),
-            ControllerKind::Boss => json!({"SupportedValues": ["OnReset"]}),
+            RaidControllerKind::Perc => json!({"SupportedValues": ["Immediate", "OnReset"]}),
+            RaidControllerKind::Boss => json!({"SupportedValues": ["OnReset"]}),
             _ => Value::Null,
         };
         bmc.add(
@@ -140,10 +140,10 @@ impl SimulatedRaid {
         wwn: String,
     ) -> Result<Volume, SimulatedBmcReply> {
         let drives = match self.kind {
-            ControllerKind::Boss | ControllerKind::Perc => &body["Drives"],
+            RaidControllerKind::Boss | RaidControllerKind::Perc => &body["Drives"],
             _ => &body["Links"]["Drives"],
         };
-        let name = if self.kind == ControllerKind::Hpe {
+        let name = if self.kind == RaidControllerKind::Hpe {
             "DisplayName"
         } else {
             "Name"
@@ -164,7 +164,7 @@ impl SimulatedRaid {
         let has_level = self.levels.iter().any(|level| body["RAIDType"] == *level);
         if is_used
             || !has_level
-            || self.kind == ControllerKind::Boss && !body["CapacityBytes"].is_null()
+            || self.kind == RaidControllerKind::Boss && !body["CapacityBytes"].is_null()
         {
             return Err(SimulatedBmcReply::explained(
                 400,
@@ -205,34 +205,34 @@ impl SimulatedRaid {
 impl SimulatedServer {
     pub(super) fn advance_raid(&mut self, bmc: &mut Simulated) {
         let is_found = self.has_finished_post(bmc);
-        for controller in &mut self.controllers {
-            if let Some(job) = controller
+        for raid_controller in &mut self.raid_controllers {
+            if let Some(job) = raid_controller
                 .job
                 .take_if(|job| job.ends_at.is_some_and(|at| at <= Instant::now()))
             {
-                controller.show_job(bmc, &job.id, Phase::Active);
-                controller.apply(job.change, &mut self.harm);
+                raid_controller.show_job(bmc, &job.id, Phase::Active);
+                raid_controller.apply(job.change, &mut self.harm);
             }
-            controller.show(bmc, &self.system, is_found);
+            raid_controller.show(bmc, &self.system, is_found);
         }
     }
 
     pub(super) fn begin_raid_jobs(&mut self, bmc: &mut Simulated) {
-        for controller in &mut self.controllers {
-            let Some(job) = controller.job.as_mut() else {
+        for raid_controller in &mut self.raid_controllers {
+            let Some(job) = raid_controller.job.as_mut() else {
                 continue;
             };
             job.ends_at = self.post_ends_at;
             let id = job.id.clone();
-            controller.show_job(bmc, &id, Phase::Writing);
+            raid_controller.show_job(bmc, &id, Phase::Writing);
         }
     }
 
     pub(super) fn runs_raid_job(&self) -> bool {
         let mut jobs = self
-            .controllers
+            .raid_controllers
             .iter()
-            .filter_map(|controller| controller.job.as_ref());
+            .filter_map(|raid_controller| raid_controller.job.as_ref());
         jobs.any(|job| job.ends_at.is_some())
     }
 
@@ -245,13 +245,16 @@ impl SimulatedServer {
             return self.delete_raid_job(bmc, call.body["JobID"].as_str()?);
         }
         let (is_found, system) = (self.has_finished_post(bmc), &self.system);
-        let (controller, rest) = self.controllers.iter_mut().find_map(|controller| {
-            let rest = call
-                .path
-                .strip_prefix(&format!("{}/Volumes", controller.path(system)))?;
-            Some((controller, rest))
-        })?;
-        if !is_found || controller.job.is_some() {
+        let (raid_controller, rest) =
+            self.raid_controllers
+                .iter_mut()
+                .find_map(|raid_controller| {
+                    let rest = call
+                        .path
+                        .strip_prefix(&format!("{}/Volumes", raid_controller.path(system)))?;
+                    Some((raid_controller, rest))
+                })?;
+        if !is_found || raid_controller.job.is_some() {
             return Some(SimulatedBmcReply::explained(
                 400,
                 "IDRAC.2.8.STOR023",
@@ -261,7 +264,7 @@ impl SimulatedServer {
         let number = bmc.done.len();
         let (change, word) = match (call.method, rest.strip_prefix('/')) {
             ("DELETE", Some(wwn)) => (SimulatedRaidChange::Delete(wwn.to_owned()), "DeleteVolume"),
-            ("POST", None) => match controller.judge_creation(
+            ("POST", None) => match raid_controller.judge_creation(
                 system,
                 &call.body,
                 format!("6d0946606b2c7a00{number:016x}"),
@@ -272,18 +275,18 @@ impl SimulatedServer {
             _ => return None,
         };
         bmc.done.push(word.to_owned());
-        let (ends_at, phase) = match controller.kind {
-            ControllerKind::Perc => (Some(Instant::now() + REAL_TIME), Phase::Writing),
-            ControllerKind::Boss => (None, Phase::Staged),
+        let (ends_at, phase) = match raid_controller.kind {
+            RaidControllerKind::Perc => (Some(Instant::now() + REAL_TIME), Phase::Writing),
+            RaidControllerKind::Boss => (None, Phase::Staged),
             _ => {
-                controller.apply(change, &mut self.harm);
+                raid_controller.apply(change, &mut self.harm);
                 return Some(SimulatedBmcReply::new(201, Value::Null));
             }
         };
         let id = format!("JID_3000000000{number:02}");
-        controller.show_job(bmc, &id, phase);
+        raid_controller.show_job(bmc, &id, phase);
         let location = format!("{TASKS}/{id}");
-        controller.job = Some(RaidJob {
+        raid_controller.job = Some(RaidJob {
             id,
             change,
             ends_at,
@@ -293,9 +296,9 @@ impl SimulatedServer {
 
     fn delete_raid_job(&mut self, bmc: &mut Simulated, id: &str) -> Option<SimulatedBmcReply> {
         let mut jobs = self
-            .controllers
+            .raid_controllers
             .iter_mut()
-            .map(|controller| &mut controller.job);
+            .map(|raid_controller| &mut raid_controller.job);
         jobs.find_map(|job| job.take_if(|job| job.id == id && job.ends_at.is_none()))?;
         for list in [TASKS, JOBS] {
             bmc.remove_member(&format!("{list}/{id}"));

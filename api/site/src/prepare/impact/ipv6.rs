@@ -14,7 +14,7 @@ pub fn subnet6_asks_nodes(state: &State, subnet: &Subnet6) -> bool {
     subnet.dns_servers.iter().any(|server| {
         let home = state.subnet6_with(*server);
         state.node_with6(*server).is_some()
-            || home.is_some_and(|home| home.service_address == Some(*server))
+            || home.is_some_and(|home| home.virtual_ip == Some(*server))
     })
 }
 
@@ -65,7 +65,7 @@ fn lost_by_machines(site: &SiteImpact<'_>, old: &Subnet6, mode: Subnet6Mode) -> 
     let names = losers
         .iter()
         .filter(|(machine, _)| {
-            visible::field(site.rights, &AccessTarget::machine(machine), "address")
+            visible::field(site.permissions, &AccessTarget::machine(machine), "address")
         })
         .map(|(machine, address)| format!("{} ({address})", machine.name));
     let names = some_of(names, losers.len());
@@ -90,15 +90,15 @@ fn lost_by_discovered(site: &SiteImpact<'_>, old: &Subnet6, mode: Subnet6Mode) -
         })
         .map(|sighting| sighting.mac.to_string())
         .collect();
-    let (count, is_readable) = (macs.len(), visible::all(site.rights, Scope::MACHINES));
+    let (count, is_readable) = (macs.len(), visible::all(site.permissions, Scope::MACHINES));
     let names = some_of(macs.into_iter().filter(|_| is_readable), count);
     (count > 0).then(|| format!("these discovered machines lose their addresses: {names}"))
 }
 
 /// Nobody knows which relays and programs use a virtual IP, so this is always said.
 fn lost_virtual_ip(old: &Subnet6, heir: Option<&Subnet6>) -> Option<String> {
-    let address = old.service_address?;
-    if heir.is_some_and(|heir| heir.service_address == Some(address)) {
+    let address = old.virtual_ip?;
+    if heir.is_some_and(|heir| heir.virtual_ip == Some(address)) {
         return None;
     }
     let place = if heir.is_some_and(|heir| heir.dns_servers.contains(&address)) {

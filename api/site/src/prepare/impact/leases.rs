@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use muster_raft::Cluster;
 use muster_storage::State;
-use muster_storage::access::{Rights, Scope};
+use muster_storage::access::{Permissions, Scope};
 use muster_storage::model::{
     ClientKey, Lease, LeaseState, Listed as _, Machine, Match, ObjectKind, Pool, Reservation,
     Subnet, SubnetMode,
@@ -143,7 +143,7 @@ fn change_of(state: &State, proposed: &Proposed<'_>, key: &str) -> Option<(Subne
 
 /// The clients that can renew their leases now, and then no longer.
 pub(super) async fn of_subnet(
-    rights: &Rights,
+    permissions: &Permissions,
     cluster: &Cluster,
     proposed: &Proposed<'_>,
     key: &str,
@@ -156,7 +156,7 @@ pub(super) async fn of_subnet(
     if losses.count == 0 {
         return None;
     }
-    if !visible::all(rights, Scope::Leases) {
+    if !visible::all(permissions, Scope::Leases) {
         return Some(format!("{cause}, clients cannot renew their leases"));
     }
     let clients = some_of(losses.named, losses.count);
@@ -169,7 +169,9 @@ pub(super) async fn of_subnet(
 /// The client that has the address now, if the address is no longer kept for it, or is kept for another one.
 pub(super) fn of_reservation(site: &SiteImpact<'_>, key: &str) -> Option<String> {
     let lease = &site.state.lease(key.parse().ok()?)?.object;
-    if lease.state != LeaseState::Bound || !visible::leases_of(site.rights, site.state, lease.mac) {
+    if lease.state != LeaseState::Bound
+        || !visible::leases_of(site.permissions, site.state, lease.mac)
+    {
         return None;
     }
     if let Some(old) = site.state.get::<Reservation>(key) {
@@ -219,11 +221,11 @@ fn is_for_another(reservation: &Reservation, machine: Option<&Machine>, lease: &
     if let Some(id) = &reservation.client_id {
         return lease.client_id.as_deref() != Some(id);
     }
-    let cards = match machine {
+    let nics = match machine {
         Some(machine) => machine.macs.as_slice(),
         None => reservation.mac.as_slice(),
     };
-    !cards.is_empty() && lease.mac.is_some_and(|mac| !cards.contains(&mac))
+    !nics.is_empty() && lease.mac.is_some_and(|mac| !nics.contains(&mac))
 }
 
 fn stays_in_pool(site: &SiteImpact<'_>, lease: &Lease) -> bool {

@@ -1,4 +1,4 @@
-//! What no longer answers after a change of a zone or of the settings: names, forwarders, service addresses and classes.
+//! What no longer answers after a change of a zone or of the settings: names, forwarders, virtual IPs and classes.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -9,7 +9,7 @@ use muster_storage::model::{Class, NextServer, Object, ObjectKind, PublishMode, 
 use super::super::dhcp;
 use super::{SiteImpact, some_of, subnet6_asks_nodes};
 
-/// The kinds that can name a service address. The most important ones come first, because a text names only a few.
+/// The kinds that can name a virtual IP. The most important ones come first, because a text names only a few.
 const NAMING: [ObjectKind; 5] = [
     ObjectKind::Subnet,
     ObjectKind::Settings,
@@ -53,7 +53,7 @@ pub(super) fn of_zone(site: &SiteImpact<'_>, key: &str) -> Option<String> {
 
 pub(super) fn of_settings(site: &SiteImpact<'_>, key: &str) -> Vec<String> {
     let new = site.after::<Settings>(key);
-    let mut texts = of_service_addresses(site, new);
+    let mut texts = of_virtual_ips(site, new);
     texts.extend(of_forwarders(site, new));
     texts.extend(of_classes(site, new));
     texts
@@ -99,10 +99,10 @@ fn of_forwarders(site: &SiteImpact<'_>, new: Option<&Settings>) -> Option<String
     ))
 }
 
-fn of_service_addresses(site: &SiteImpact<'_>, new: Option<&Settings>) -> Vec<String> {
-    let old = site.state.service_addresses();
+fn of_virtual_ips(site: &SiteImpact<'_>, new: Option<&Settings>) -> Vec<String> {
+    let old = site.state.virtual_ipv4s();
     // Settings without the field leave the list as it is.
-    let kept = new.map(|it| it.service_addresses.as_deref().unwrap_or(old));
+    let kept = new.map(|it| it.virtual_ips.as_deref().unwrap_or(old));
     let kept = kept.unwrap_or_default();
     // The places that name each removed address. `None` stands for a hidden one.
     let mut removed: BTreeMap<Ipv4Addr, Vec<Option<String>>> = old

@@ -17,7 +17,10 @@ pub(super) fn of_machine(site: &SiteImpact<'_>, key: &str) -> Vec<String> {
     let Some((old, new)) = before.zip(site.after::<Machine>(key)) else {
         return Vec::new();
     };
-    if !site.rights.may(Verb::Read, &AccessTarget::machine(old)) {
+    if !site
+        .permissions
+        .may(Verb::Read, &AccessTarget::machine(old))
+    {
         return Vec::new();
     }
     let only_in = |one: &Machine, other: &Machine| {
@@ -40,7 +43,7 @@ pub(super) fn of_machine(site: &SiteImpact<'_>, key: &str) -> Vec<String> {
         MachineReference::Network(mac) => {
             is_same_network.then(|| machine_references::network_warning(mac))
         }
-        _ if !visible::site(site.rights) => None,
+        _ if !visible::site(site.permissions) => None,
         MachineReference::ReservedFor(address, mac) => {
             stale_reservation(site, new, (address, mac), successor)
         }

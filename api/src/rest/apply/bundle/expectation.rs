@@ -1,7 +1,7 @@
 //! Conditions inside a bundle: the field `if` of an object. If one does not hold, nothing is written.
 
 use muster_site::query::{self, Condition, Item, ItemReader};
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, Revision};
 use muster_types::apply::Expectation;
@@ -13,11 +13,15 @@ use crate::App;
 use crate::rest::lookup::stored;
 
 /// Checks all conditions. Returns commands that fail if one of these objects changes before the bundle is applied.
-pub fn guards(app: &App, rights: &Rights, sent: &[Sent]) -> Result<Vec<Command>, Problem> {
+pub fn guards(
+    app: &App,
+    permissions: &Permissions,
+    sent: &[Sent],
+) -> Result<Vec<Command>, Problem> {
     let (mut guards, mut unmet) = (Vec::new(), Vec::new());
     for it in sent {
         if let Some((expectation, (kind, key))) = it.expectation.as_ref().zip(it.key()) {
-            match check(expectation, app, rights, kind, key) {
+            match check(expectation, app, permissions, kind, key) {
                 Ok(revision) => guards.push(Command::Expect {
                     kind,
                     key: key.to_owned(),
@@ -33,13 +37,13 @@ pub fn guards(app: &App, rights: &Rights, sent: &[Sent]) -> Result<Vec<Command>,
 fn check(
     expected: &Expectation,
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     kind: ObjectKind,
     key: &str,
 ) -> Result<Revision, Problem> {
     let resource = Resource::Objects(kind);
     let condition = Condition::selector(resource, expected.r#where.as_deref(), None)?;
-    query::require(rights, resource, condition.fields())?;
+    query::require(permissions, resource, condition.fields())?;
     if let Some(field) = condition
         .fields()
         .iter()
@@ -59,7 +63,7 @@ fn check(
     };
     let Some(record) = app
         .cluster
-        .read(|state| stored(rights, state, kind, key).cloned())
+        .read(|state| stored(permissions, state, kind, key).cloned())
     else {
         let is_needed =
             expected.exists == Some(true) || expected.revision.is_some() || !condition.is_empty();
@@ -74,7 +78,7 @@ fn check(
         unmet("the object exists")
     } else if expected.revision.is_some_and(|wanted| wanted != revision.0) {
         unmet(&format!("the object is at revision {revision}"))
-    } else if !ItemReader::new(rights, &app.cluster, resource, condition.fields()).matches(
+    } else if !ItemReader::new(permissions, &app.cluster, resource, condition.fields()).matches(
         &app.cluster,
         &Item::Object(record),
         &condition,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_input::{Draft, SOURCE_ID_LABEL};
-use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::model::{KindOfObject as _, Mac, Machine, ObjectKind, SetName};
 use muster_storage::{Rejection, State};
 use serde_json::Value;
@@ -44,7 +44,7 @@ pub fn has_source_id(draft: &Draft) -> bool {
 
 /// Compares the machines of a bundle with the stored ones.
 pub struct MachineMatcher<'a> {
-    rights: &'a Rights,
+    permissions: &'a Permissions,
     state: &'a State,
     set: &'a SetName,
     prunes: bool,
@@ -56,7 +56,7 @@ pub struct MachineMatcher<'a> {
 impl<'a> MachineMatcher<'a> {
     /// Reads all stored machines, to find those with the ids of the bundle.
     pub fn new(
-        rights: &'a Rights,
+        permissions: &'a Permissions,
         state: &'a State,
         set: &'a SetName,
         prunes: bool,
@@ -70,13 +70,13 @@ impl<'a> MachineMatcher<'a> {
         }
         for machine in state.all::<Machine>() {
             if let Some((_, stored)) = source_id(machine).and_then(|id| by_id.get_mut(id))
-                && rights.sees(&AccessTarget::machine(machine))
+                && permissions.sees(&AccessTarget::machine(machine))
             {
                 stored.push(machine);
             }
         }
         Self {
-            rights,
+            permissions,
             state,
             set,
             prunes,
@@ -164,7 +164,7 @@ impl<'a> MachineMatcher<'a> {
     fn owners(&self, machine: &FileMachine<'_>) -> impl Iterator<Item = &'a Machine> {
         let macs = machine.macs.iter();
         let owners = macs.filter_map(|mac| self.state.machine_with_mac(*mac));
-        owners.filter(|owner| self.rights.sees(&AccessTarget::machine(owner)))
+        owners.filter(|owner| self.permissions.sees(&AccessTarget::machine(owner)))
     }
 
     fn is_in_set(&self, machine: &Machine) -> bool {

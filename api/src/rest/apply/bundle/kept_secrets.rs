@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use muster_site::prepare::Warning;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{Machine, ObjectKind};
 use muster_storage::{State, Timestamp};
 use muster_types::apply::AppliedObject;
@@ -42,7 +42,11 @@ pub fn of_pruned(state: &State, now: Timestamp, deleted: &[(ObjectKind, String)]
 }
 
 /// A warning for each created machine that has a MAC of a deleted one with secrets. `state` has the writes of the apply.
-pub fn of_created(rights: &Rights, state: &State, items: &[AppliedObject]) -> Vec<Warning> {
+pub fn of_created(
+    permissions: &Permissions,
+    state: &State,
+    items: &[AppliedObject],
+) -> Vec<Warning> {
     let created = items
         .iter()
         .filter(|item| item.created && item.kind == KIND.singular());
@@ -57,7 +61,7 @@ pub fn of_created(rights: &Rights, state: &State, items: &[AppliedObject]) -> Ve
     for deleted in state.deleted_machines() {
         if let Some(name) = deleted.macs.iter().find_map(|mac| by_mac.get(mac))
             && deleted.secrets().next().is_some()
-            && rights.may_by_rule(Verb::Read, &AccessTarget::machine(&deleted.machine()))
+            && permissions.may_by_rule(Verb::Read, &AccessTarget::machine(&deleted.machine()))
         {
             former_names.insert(*name, &deleted.name);
         }

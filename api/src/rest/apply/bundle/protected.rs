@@ -4,14 +4,14 @@
 use std::collections::BTreeSet;
 
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::model::{Machine, Object, ObjectKind, Reservation, SetName};
 
 use super::identity::source_id;
 
 /// Decides for the objects of one bundle.
 pub struct Protection<'a> {
-    pub rights: &'a Rights,
+    pub permissions: &'a Permissions,
     /// The set, if the bundle prunes it.
     pub pruned: Option<&'a SetName>,
     /// The names of the bundle's machines.
@@ -41,7 +41,7 @@ impl Protection<'_> {
         source_id(machine).and(state.applied(ObjectKind::Machine, name, self.pruned?))?;
         let is_taken = owner(state, new).is_none_or(|new| new.uuid != machine.uuid);
         let is_dropped =
-            !self.machines.contains(name) && self.rights.sees(&AccessTarget::machine(machine));
+            !self.machines.contains(name) && self.permissions.sees(&AccessTarget::machine(machine));
         if !is_dropped || !is_taken {
             return None;
         }

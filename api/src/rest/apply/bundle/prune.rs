@@ -8,7 +8,7 @@ use muster_input::{Draft, PASSWORD, required};
 use muster_site::prepare::{Digests, became};
 use muster_site::query::{Condition, Item, Order, Scan};
 use muster_site::visible;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::command::LifecycleCommand;
 use muster_storage::model::{
     Applied, LeaseState, Listed as _, Machine, Object, ObjectKind, SetName, Subnet, Subnet6, Task,
@@ -77,10 +77,10 @@ impl<'a> Pruning<'a> {
             .iter()
             .map(|it| (it.kind(), it.key()))
             .collect();
-        let rights = caller.rights();
+        let permissions = caller.permissions();
         let (mut shared, own) = app
             .cluster
-            .read(|state| dropped(rights, state, set, &present));
+            .read(|state| dropped(permissions, state, set, &present));
         if shared.is_empty() && own.is_empty() {
             return Ok(());
         }
@@ -98,11 +98,11 @@ impl<'a> Pruning<'a> {
             });
         permit::command(
             app,
-            rights,
+            permissions,
             &Command::Many(deletions.chain(leavings).collect()),
         )?;
         let mut in_use = in_use(app, &own, prepared).await?;
-        if !visible::site(rights) {
+        if !visible::site(permissions) {
             // The reasons tell of leases.
             in_use
                 .values_mut()
@@ -162,7 +162,7 @@ impl<'a> Pruning<'a> {
                 let reason = match rejection {
                     Rejection::InUse { by, .. } => format!(
                         "it is used by {}",
-                        rejected::without_hidden(rights, pruning.copy.state(), &by)
+                        rejected::without_hidden(permissions, pruning.copy.state(), &by)
                     ),
                     Rejection::Stale { .. } => return Err(rejection.into()),
                     other => pruning.problem(other).detail,
@@ -174,7 +174,7 @@ impl<'a> Pruning<'a> {
     }
 
     fn problem(&self, rejection: Rejection) -> Problem {
-        rejected::problem(self.caller.rights(), self.copy.state(), rejection)
+        rejected::problem(self.caller.permissions(), self.copy.state(), rejection)
     }
 
     /// Keeps an object that is in use. A machine is marked once, so that no claim gets it.
@@ -212,15 +212,18 @@ impl<'a> Pruning<'a> {
         key: &str,
         digests: &Digests,
     ) -> Result<AppliedObject, Problem> {
-        let rights = self.caller.rights();
+        let permissions = self.caller.permissions();
         let empty = Draft::of_fields(kind, Map::new())?.with_key(key)?;
         let merged = self
             .app
             .cluster
-            .read(|state| merged(rights, state, self.set, vec![empty]).pop());
+            .read(|state| merged(permissions, state, self.set, vec![empty]).pop());
         let (applying, draft) =
             merged.ok_or_else(|| Problem::not_found(kind.singular(), key))??;
-        let object = self.copy.state().merged(&draft.parse()?, rights.user());
+        let object = self
+            .copy
+            .state()
+            .merged(&draft.parse()?, permissions.user());
         let step = applying.step(object.clone(), digests);
         let leave = Command::LeaveSet {
             kind,
@@ -248,13 +251,13 @@ impl<'a> Pruning<'a> {
 /// The objects of a set that are not `present`: those that it shares with others, with the reason, and its own.
 /// Hidden ones stay in the set.
 pub fn dropped(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     set: &SetName,
     present: &BTreeSet<PruneKey>,
 ) -> (Vec<(PruneKey, String)>, BTreeSet<PruneKey>) {
     let (mut shared, mut own) = (Vec::new(), BTreeSet::new());
-    for applied in members(rights, state, set) {
+    for applied in members(permissions, state, set) {
         let key = (applied.kind, applied.key.clone());
         if !present.contains(&key) {
             match why_shared(state, applied) {
@@ -292,7 +295,7 @@ async fn in_use(
     let written = &prepared.objects;
     let new_subnets: Vec<&Subnet> = written.iter().filter_map(Subnet::of).collect();
     let mut by_id = BTreeMap::new();
-    let (mut found, mut cards) = (BTreeMap::new(), BTreeMap::new());
+    let (mut found, mut nics) = (BTreeMap::new(), BTreeMap::new());
     app.cluster.read(|state| {
         for it @ (kind, key) in objects
             .iter()
@@ -303,7 +306,7 @@ async fn in_use(
                 .or_else(|| why_addressed6(state, key))
             {
                 Some(reason) => drop(found.insert(it.clone(), reason)),
-                None => cards.extend(
+                None => nics.extend(
                     state
                         .get::<Machine>(key)
                         .iter()
@@ -315,7 +318,7 @@ async fn in_use(
     });
     // The state has no index from a machine to the leases that are stored under its client id.
     // A machine is in use even if its lease is hidden.
-    let all = Rights::of_root();
+    let all = Permissions::of_root();
     let mut leases = Scan::new(
         &all,
         &app.cluster,
@@ -324,11 +327,11 @@ async fn in_use(
         Order::default(),
         None,
     );
-    while let Some(items) = leases.next().await?.filter(|_| !cards.is_empty()) {
+    while let Some(items) = leases.next().await?.filter(|_| !nics.is_empty()) {
         for (_, item) in items {
             if let Item::Lease(record) = item
                 && record.object.state == LeaseState::Bound
-                && let Some(machine) = record.object.mac.and_then(|mac| cards.get(&mac))
+                && let Some(machine) = record.object.mac.and_then(|mac| nics.get(&mac))
             {
                 by_id.insert(&machine.1, record.object.address);
                 found.insert(

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use muster_input::Draft;
 use muster_site::prepare::{self, Warning};
 use muster_storage::State;
-use muster_storage::access::Rights;
+use muster_storage::access::Permissions;
 use muster_storage::model::{ObjectKind, SetName};
 use muster_types::apply::{Applied, Became, Pruning};
 use muster_types::{Code, Problem};
@@ -40,14 +40,14 @@ impl Rename {
 
 /// Gives the sent machines, and the reservations that name them, their current names. Returns the renames that remain.
 pub fn postpone(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     set: &SetName,
     prunes: bool,
     sent: &mut [Sent],
 ) -> Vec<Rename> {
     let drafts = sent.iter().filter_map(|item| item.draft.as_ref().ok());
-    let matcher = MachineMatcher::new(rights, state, set, prunes, drafts);
+    let matcher = MachineMatcher::new(permissions, state, set, prunes, drafts);
     let current_names = matcher.current_names();
     let spares = current_names.values();
     let mut spares: BTreeMap<&String, String> = spares

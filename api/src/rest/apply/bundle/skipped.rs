@@ -80,6 +80,6 @@ fn why_protected(caller: &Caller, state: &State, machine: &Machine) -> Option<St
         object: Object::Machine(machine.clone()),
         mode: PutMode::Apply,
     };
-    let assessment = Assessment::of(caller, caller.rights(), state, &write);
+    let assessment = Assessment::of(caller, caller.permissions(), state, &write);
     assessment.refusal.map(|_| assessment.warnings.join(". "))
 }

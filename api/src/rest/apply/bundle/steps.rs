@@ -37,7 +37,7 @@ pub async fn write_all(
         let whole = Command::Many(step.clone());
         let assessment = app
             .cluster
-            .read(|state| Assessment::of(&caller, caller.rights(), state, &whole));
+            .read(|state| Assessment::of(&caller, caller.permissions(), state, &whole));
         assessment.refusal.map_or(Ok(()), Err)?;
     }
     for step in steps {
@@ -81,7 +81,7 @@ fn deletions_last(
         !deletes && try_out(app, caller, &mut copy, std::slice::from_ref(command)).is_ok()
     });
     try_out(app, caller, &mut copy, &last)
-        .map_err(|rejection| rejected::problem(caller.rights(), copy.state(), rejection))?;
+        .map_err(|rejection| rejected::problem(caller.permissions(), copy.state(), rejection))?;
     first.extend(last);
     Ok(first)
 }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use muster_render::template::trial::varied;
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::model::{Bootenv, Machine, ObjectKind, Token};
 
@@ -118,17 +118,24 @@ fn tokens(state: &State) -> Vec<ContentUse> {
     let limited = distinct.filter_map(|token| {
         Some((
             token,
-            Rights::of_token(state, token).filter(|rights| !rights.is_administrator())?,
+            Permissions::of_token(state, token)
+                .filter(|permissions| !permissions.is_administrator())?,
         ))
     });
     let mut uses = Vec::new();
-    for (token, rights) in limited.take(TOKENS_MAX) {
-        let may_run = |machine: &&Machine| rights.may(Verb::Run, &AccessTarget::machine(machine));
+    for (token, permissions) in limited.take(TOKENS_MAX) {
+        let may_run =
+            |machine: &&Machine| permissions.may(Verb::Run, &AccessTarget::machine(machine));
         let Some(machine) = state.all().find(may_run) else {
             continue;
         };
         let is_permitted = |order: &JobOrder| {
-            permit::check(&rights, state, &JobCommand::Order(order.clone()).into()).is_ok()
+            permit::check(
+                &permissions,
+                state,
+                &JobCommand::Order(order.clone()).into(),
+            )
+            .is_ok()
         };
         let orders = runnable(state).map(|(_, name)| order(name, Some(machine)));
         uses.extend(

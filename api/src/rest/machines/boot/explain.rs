@@ -9,7 +9,7 @@ use muster_render::template::{self, NodeView, RenderContext, RenderJob};
 use muster_render::{machine_token, virtual_media};
 use muster_site::node::About;
 use muster_site::{view, visible};
-use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::model::{
     Arch, Bootenv, ClientKey, Mac, Machine, Medium, ObjectKind, Platform, Sha256, iso_path,
 };
@@ -53,19 +53,20 @@ pub async fn get(
         let detail = "no machine is given; add ?machine= with its name, UUID, MAC or address";
         return Err(Problem::new(Code::Malformed, detail));
     };
-    let rights = &access.rights;
+    let permissions = &access.permissions;
     let mac = app
         .cluster
-        .read(|state| lookup::card(rights, state, &key))?;
+        .read(|state| lookup::nic(permissions, state, &key))?;
     let (node, nodes) = nodes_of(&app, |state| state.machine_with_mac(mac));
     let location = Location::of(&app.cluster, mac).await;
     let (mut answer, arguments) = app.cluster.read(|state| {
-        require(rights, state, &key, mac).map(|()| explain_in(state, mac, location, &node, &nodes))
+        require(permissions, state, &key, mac)
+            .map(|()| explain_in(state, mac, location, &node, &nodes))
     })?;
     let heard = app.node.explain(About::Mac(mac), Vec::new()).await.notes;
     app.cluster
-        .read(|state| dhcp::add_notes(rights, state, mac, heard, &mut answer));
-    if !visible::booted(rights) {
+        .read(|state| dhcp::add_notes(permissions, state, mac, heard, &mut answer));
+    if !visible::booted(permissions) {
         answer.reason = answer.reason.map(|_| visible::HIDDEN_REASON.to_owned());
         answer.last_wait = answer.last_wait.map(|_| visible::HIDDEN_REASON.to_owned());
         answer.summary = summary::of(&answer);
@@ -77,7 +78,7 @@ pub async fn get(
     }
     answer.dhcp6 = app
         .cluster
-        .read(|state| view::dhcp6_answers(rights, state, mac));
+        .read(|state| view::dhcp6_answers(permissions, state, mac));
     if let Some(arguments) = arguments {
         match may_render(&app, &access, mac).await {
             Ok(()) => arguments.add_to(&mut answer).await,
@@ -108,39 +109,44 @@ async fn add_virtual_media(app: &App, mac: Mac, node: &NodeView, answer: &mut Bo
     }
 }
 
-/// The machine that has a MAC. Only who has a right on all machines has it on an unknown one.
+/// The machine that has a MAC. Only who has a permission on all machines has it on an unknown one.
 fn target(state: &muster_storage::State, mac: Mac) -> AccessTarget<'_> {
     state
         .machine_with_mac(mac)
         .map_or_else(|| AccessTarget::all(Scope::MACHINES), AccessTarget::machine)
 }
 
-/// Checks that the boot of this card may be read. A hidden machine gets the same answer as an unknown MAC.
+/// Checks that the boot of this NIC may be read. A hidden machine gets the same answer as an unknown MAC.
 fn require(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &muster_storage::State,
     key: &str,
     mac: Mac,
 ) -> Result<(), Problem> {
     let target = target(state, mac);
-    if !visible::field(rights, &target, "macs") {
-        return Err(lookup::not_found(rights, state, ObjectKind::Machine, key));
+    if !visible::field(permissions, &target, "macs") {
+        return Err(lookup::not_found(
+            permissions,
+            state,
+            ObjectKind::Machine,
+            key,
+        ));
     }
     if state.machine_with_mac(mac).is_none() {
-        rights.require(
+        permissions.require(
             Verb::Read,
             &AccessTarget::any(ObjectKind::Settings).field("unknown_bootenv"),
         )?;
     }
-    Ok(rights.require(Verb::Read, &target)?)
+    Ok(permissions.require(Verb::Read, &target)?)
 }
 
 async fn may_render(app: &App, access: &Access, mac: Mac) -> Result<(), Problem> {
     auth::informed_for(app, access).await?;
-    let rights = &access.rights;
+    let permissions = &access.permissions;
     Ok(app
         .cluster
-        .read(|state| rights.require(Verb::Render, &target(state, mac)))?)
+        .read(|state| permissions.require(Verb::Render, &target(state, mac)))?)
 }
 
 /// The arguments of a kernel.
@@ -316,7 +322,7 @@ fn medium_of<'a>(
 ) -> Option<&'a Medium> {
     match (machine, known_arch) {
         (None, Some((arch, _))) => state
-            .medium_for_arch(bootenv.system.as_ref()?, None, Some(arch))
+            .medium_for_arch(bootenv.os.as_ref()?, None, Some(arch))
             .ok(),
         _ => state.medium_of(&bootenv.name, machine),
     }

@@ -65,14 +65,9 @@ pub fn reason_code(state: &State, machine: Option<&Machine>) -> WaitReason {
     if machine.bootenv == Settings::hold() {
         return WaitReason::Held;
     }
-    match state
-        .bootenv(&machine.bootenv)
-        .map(|bootenv| &bootenv.system)
-    {
+    match state.bootenv(&machine.bootenv).map(|bootenv| &bootenv.os) {
         None => WaitReason::NoBootenv,
-        Some(Some(system)) if state.medium_for(system, Some(machine)).is_err() => {
-            WaitReason::NoMedium
-        }
+        Some(Some(os)) if state.medium_for(os, Some(machine)).is_err() => WaitReason::NoMedium,
         Some(_) => WaitReason::Unavailable,
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights};
+use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::model::{Lease, LeaseState, Mac};
 
 /// A shorter serial could end any name.
@@ -13,7 +13,11 @@ const SERIAL_MIN: usize = 5;
 pub struct BmcLeases(BTreeMap<String, BTreeSet<Mac>>);
 
 impl BmcLeases {
-    pub fn of<'a>(rights: &Rights, state: &State, serials: impl Iterator<Item = &'a str>) -> Self {
+    pub fn of<'a>(
+        permissions: &Permissions,
+        state: &State,
+        serials: impl Iterator<Item = &'a str>,
+    ) -> Self {
         let serials = serials.filter(|serial| serial.len() >= SERIAL_MIN);
         let mut found =
             BTreeMap::from_iter(serials.map(|serial| (serial.to_uppercase(), BTreeSet::new())));
@@ -27,7 +31,7 @@ impl BmcLeases {
             // A name that is only the serial is that of an OS.
             for end in (1..name.len()).filter_map(|start| name.get(start..)) {
                 if let Some(macs) = found.get_mut(end)
-                    && rights.sees(&AccessTarget::lease(state, lease))
+                    && permissions.sees(&AccessTarget::lease(state, lease))
                 {
                     macs.insert(mac);
                 }

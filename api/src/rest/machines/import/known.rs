@@ -4,22 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use muster_sheet::SheetEntry;
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{Bmc, Expected, Machine, Mark};
 
 pub struct KnownMachines<'a> {
-    rights: &'a Rights,
+    permissions: &'a Permissions,
     state: &'a State,
     /// By the serial in upper case. The nodes of one chassis can have the same.
     by_serial: BTreeMap<String, Vec<&'a Machine>>,
-    /// By the address of the controller.
-    by_controller: BTreeMap<&'a str, &'a Machine>,
+    /// By the address of the BMC.
+    by_bmc: BTreeMap<&'a str, &'a Machine>,
 }
 
 impl<'a> KnownMachines<'a> {
-    pub fn of(rights: &'a Rights, state: &'a State) -> Self {
+    pub fn of(permissions: &'a Permissions, state: &'a State) -> Self {
         let mut by_serial = BTreeMap::<String, Vec<&Machine>>::new();
-        let mut by_controller = BTreeMap::new();
+        let mut by_bmc = BTreeMap::new();
         for machine in state.all::<Machine>() {
             let inventory = state.inventory(machine.uuid);
             let reported = inventory.map(|it| &it.sighting.hardware.serial);
@@ -30,14 +30,14 @@ impl<'a> KnownMachines<'a> {
                 by_serial.entry(serial).or_default().push(machine);
             }
             if let Some(bmc) = machine.bmc.as_ref().filter(|bmc| bmc.driver.is_none()) {
-                by_controller.insert(bmc.address.as_str(), machine);
+                by_bmc.insert(bmc.address.as_str(), machine);
             }
         }
         Self {
-            rights,
+            permissions,
             state,
             by_serial,
-            by_controller,
+            by_bmc,
         }
     }
 
@@ -48,7 +48,8 @@ impl<'a> KnownMachines<'a> {
     }
 
     fn may_read(&self, machine: &Machine) -> bool {
-        self.rights.may(Verb::Read, &AccessTarget::machine(machine))
+        self.permissions
+            .may(Verb::Read, &AccessTarget::machine(machine))
     }
 
     /// Whether the serial of a row does not say which machine it is.
@@ -90,16 +91,14 @@ impl<'a> KnownMachines<'a> {
         let by_mac = entry.macs.iter().find_map(|it| state.machine_with_mac(*it));
         let by_serial = self.with_serial_of(entry).first().copied();
         let place = entry.bmc.place();
-        let by_controller = place
-            .as_deref()
-            .and_then(|it| self.by_controller.get(it).copied());
+        let by_bmc = place.as_deref().and_then(|it| self.by_bmc.get(it).copied());
         by_mac
             .or(by_serial.filter(|_| !self.is_shared(entry)))
-            .or(by_controller)
+            .or(by_bmc)
     }
 }
 
-/// A row with other cards and another controller than the machine with its serial is a further node of its chassis.
+/// A row with other NICs and another BMC than the machine with its serial is a further node of its chassis.
 fn is_neighbour(entry: &SheetEntry, machine: &Machine) -> bool {
     let (Some(known), Some(address)) = (&machine.bmc, entry.bmc.place()) else {
         return false;
@@ -108,6 +107,6 @@ fn is_neighbour(entry: &SheetEntry, machine: &Machine) -> bool {
         address,
         ..Bmc::default()
     };
-    let shares_card = entry.macs.iter().any(|mac| machine.macs.contains(mac));
-    !entry.macs.is_empty() && !shares_card && said.key() != known.key()
+    let shares_nic = entry.macs.iter().any(|mac| machine.macs.contains(mac));
+    !entry.macs.is_empty() && !shares_nic && said.key() != known.key()
 }

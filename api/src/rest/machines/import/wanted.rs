@@ -1,4 +1,4 @@
-//! Which objects the rows of a sheet stand for. A row without MACs gets them from its controller.
+//! Which objects the rows of a sheet stand for. A row without MACs gets them from its BMC.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -12,7 +12,7 @@ use muster_bmc_service::{login, readings};
 use muster_sheet::{Sheet, SheetEntry, SheetFault, SheetNetwork};
 use muster_site::prepare::open_secret;
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Scope, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::model::{
     Bmc, BmcCause, BmcProtocol, DiscoveryRule, Expected, Mac, Machine, Mark, Object, ObjectKind,
     Reservation,
@@ -26,7 +26,7 @@ use super::bmc_leases::BmcLeases;
 use super::known::KnownMachines;
 use crate::App;
 
-/// How many controllers are asked at a time, and for how long each.
+/// How many BMCs are asked at a time, and for how long each.
 const ASKED: (usize, Duration) = (128, Duration::from_secs(90));
 
 /// What should become of one object.
@@ -49,7 +49,7 @@ pub enum Wish {
     Skip,
 }
 
-/// A row, with what the cluster and its controller add to it.
+/// A row, with what the cluster and its BMC add to it.
 struct ImportRow {
     entry: SheetEntry,
     /// The stored machine, or else what the stored expected one becomes.
@@ -59,7 +59,7 @@ struct ImportRow {
     expected_password: Option<String>,
     /// Another machine that has its serial.
     twin: Option<String>,
-    /// Why its controller gave no MACs or no certificate.
+    /// Why its BMC gave no MACs or no certificate.
     problem: Option<String>,
     /// Whether its BMC was found by a host name, which any client can claim.
     is_found_by_lease: bool,
@@ -72,14 +72,14 @@ pub type Unanswered = BTreeMap<usize, String>;
 
 pub async fn of(
     app: &App,
-    rights: &Rights,
+    permissions: &Permissions,
     request: &Import,
     sheet: &mut Sheet,
     unanswered: &mut Unanswered,
 ) -> (Vec<WantedObject>, Vec<SheetFault>) {
     let entries = std::mem::take(&mut sheet.machines);
     let rows = app.read_for(entries.len(), |state| {
-        let known = KnownMachines::of(rights, state);
+        let known = KnownMachines::of(permissions, state);
         let mut rows = Vec::from_iter(entries.into_iter().map(|mut entry| {
             entry.shares_serial = known.is_shared(&entry);
             ImportRow {
@@ -89,13 +89,13 @@ pub async fn of(
             }
         }));
         let sought = rows.iter().filter_map(|row| row.serial_to_seek(request));
-        let leases = BmcLeases::of(rights, state, sought);
+        let leases = BmcLeases::of(permissions, state, sought);
         rows.iter_mut()
             .for_each(|row| row.find_bmc(&leases, request));
         rows
     });
     let asked = futures::stream::iter(rows)
-        .map(|row| row.ask_controller(app, rights, request.accept_certificate));
+        .map(|row| row.ask_bmc(app, permissions, request.accept_certificate));
     let mut rows: Vec<ImportRow> = asked.buffered(ASKED.0).collect().await;
     unanswered.extend(
         rows.iter()
@@ -128,7 +128,7 @@ pub async fn of(
         );
         for row in rows {
             let number = row.entry.row;
-            if let Err(why) = row.add_to(&mut wanted, rights, state, &mut sheet.notes) {
+            if let Err(why) = row.add_to(&mut wanted, permissions, state, &mut sheet.notes) {
                 faults.push(SheetFault::at(number, why));
             }
         }
@@ -267,7 +267,7 @@ impl ImportRow {
         self.entry.macs.is_empty() && self.known.as_ref().is_none_or(|it| it.macs.is_empty())
     }
 
-    async fn ask_controller(mut self, app: &App, rights: &Rights, accepts: bool) -> Self {
+    async fn ask_bmc(mut self, app: &App, permissions: &Permissions, accepts: bool) -> Self {
         let needs_login = self.needs_macs() || self.is_found_by_lease;
         let name = self
             .entry
@@ -279,7 +279,7 @@ impl ImportRow {
             .known
             .as_ref()
             .map_or(&self.entry.labels, |it| &it.labels);
-        let may = rights.may(
+        let may = permissions.may(
             Verb::Power,
             &AccessTarget::named(Scope::MACHINES, name).labelled(Some(labels)),
         );
@@ -386,13 +386,13 @@ impl ImportRow {
     fn add_to(
         mut self,
         wanted: &mut Vec<WantedObject>,
-        rights: &Rights,
+        permissions: &Permissions,
         state: &State,
         notes: &mut Vec<String>,
     ) -> Result<(), String> {
         let is_expected = self.is_expected();
         self.join_twin(notes)?;
-        self.find_by_macs(rights, state);
+        self.find_by_macs(permissions, state);
         if let Some(problem) = &self.problem
             && is_expected
             && self.own_serial().is_none()
@@ -409,7 +409,7 @@ impl ImportRow {
             wanted.push(self.expected(&name));
             return Ok(());
         }
-        self.add_machine(wanted, &name, rights, state)
+        self.add_machine(wanted, &name, permissions, state)
     }
 
     /// If another machine has its serial, both count as the nodes of one chassis.
@@ -431,8 +431,8 @@ impl ImportRow {
         Ok(())
     }
 
-    /// MACs from its controller may show only now which machine it is.
-    fn find_by_macs(&mut self, rights: &Rights, state: &State) {
+    /// MACs from its BMC may show only now which machine it is.
+    fn find_by_macs(&mut self, permissions: &Permissions, state: &State) {
         if self.known.is_some() || self.entry.name.is_some() {
             return;
         }
@@ -442,7 +442,7 @@ impl ImportRow {
             .iter()
             .find_map(|mac| state.machine_with_mac(*mac));
         self.known = owner
-            .filter(|it| rights.may(Verb::Read, &AccessTarget::machine(it)))
+            .filter(|it| permissions.may(Verb::Read, &AccessTarget::machine(it)))
             .cloned();
     }
 
@@ -520,8 +520,8 @@ impl ImportRow {
     /// By what people recognise the machine.
     fn detail(&self) -> String {
         let macs = self.entry.macs.iter().map(Mac::to_string);
-        let controller = self.bmc.as_ref().map(|bmc| format!("BMC {}", bmc.address));
-        Vec::from_iter(macs.chain(self.entry.serial.clone()).chain(controller)).join(", ")
+        let of_bmc = self.bmc.as_ref().map(|bmc| format!("BMC {}", bmc.address));
+        Vec::from_iter(macs.chain(self.entry.serial.clone()).chain(of_bmc)).join(", ")
     }
 
     fn wants(&self, kind: ObjectKind, key: &str, wish: Wish, detail: String) -> WantedObject {
@@ -550,7 +550,7 @@ impl ImportRow {
         &self,
         wanted: &mut Vec<WantedObject>,
         name: &str,
-        rights: &Rights,
+        permissions: &Permissions,
         state: &State,
     ) -> Result<(), String> {
         let expected = state.get::<Expected>(name);
@@ -575,7 +575,7 @@ impl ImportRow {
         let Some(address) = self.entry.address.or(expected.and_then(|it| it.address)) else {
             return Ok(());
         };
-        for (address, wish) in reservations(rights, state, &machine, address)? {
+        for (address, wish) in reservations(permissions, state, &machine, address)? {
             let key = address.to_string();
             wanted.push(self.wants(ObjectKind::Reservation, &key, wish, format!("for {name}")));
         }
@@ -617,7 +617,7 @@ impl ImportRow {
 
 /// Gives a machine an address, in place of the one that it has in the same subnet.
 fn reservations(
-    rights: &Rights,
+    permissions: &Permissions,
     state: &State,
     machine: &Machine,
     address: Ipv4Addr,
@@ -625,8 +625,9 @@ fn reservations(
     if state.kept_for(machine).any(|it| it == address) {
         // Nothing changes, so it does not matter whose reservation it is.
         let kept = state.object(ObjectKind::Reservation, &address.to_string());
-        if kept.is_some_and(|it| !rights.may(Verb::Write, &AccessTarget::object(state, &it.object)))
-        {
+        if kept.is_some_and(|it| {
+            !permissions.may(Verb::Write, &AccessTarget::object(state, &it.object))
+        }) {
             return Ok(Vec::new());
         }
         return Ok(vec![(

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use muster_input::options;
 use muster_render::template::trial::Tried;
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Rights, Verb};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{Machine, Object, ObjectKind};
 use muster_storage::state::GLOBAL;
 
@@ -27,10 +27,10 @@ pub fn brings_code(state: &State, written: &[Object]) -> bool {
 }
 
 /// Whether the user may read all that templates get for a machine, apart from secrets.
-pub fn reads_values(rights: &Rights, state: &State, machine: &Machine) -> bool {
+pub fn reads_values(permissions: &Permissions, state: &State, machine: &Machine) -> bool {
     let global = state.object(ObjectKind::Profile, GLOBAL).map(|_| GLOBAL);
     let mut profiles = machine.profiles.iter().map(String::as_str).chain(global);
-    let reads = |target| rights.may(Verb::Read, &target);
+    let reads = |target| permissions.may(Verb::Read, &target);
     let mut defaults = state.declared().filter(|it| it.default.is_some());
     reads(AccessTarget::machine(machine))
         && profiles.all(|name| reads(AccessTarget::named(ObjectKind::Profile, name)))
@@ -39,23 +39,23 @@ pub fn reads_values(rights: &Rights, state: &State, machine: &Machine) -> bool {
 }
 
 /// Whether the user may read every secret that a template can get.
-pub fn reads_secrets(rights: &Rights) -> bool {
+pub fn reads_secrets(permissions: &Permissions) -> bool {
     [ObjectKind::Machine, ObjectKind::Profile, ObjectKind::Param]
         .into_iter()
-        .all(|kind| rights.may(Verb::Secrets, &AccessTarget::all(kind)))
+        .all(|kind| permissions.may(Verb::Secrets, &AccessTarget::all(kind)))
 }
 
 /// Whether the user may see what is rendered for a machine.
-pub fn sees_texts(rights: &Rights, state: &State, machine: &Machine) -> bool {
-    rights.may(Verb::Render, &AccessTarget::machine(machine))
-        && rights.may(Verb::Read, &AccessTarget::all(ObjectKind::Template))
-        && reads_values(rights, state, machine)
+pub fn sees_texts(permissions: &Permissions, state: &State, machine: &Machine) -> bool {
+    permissions.may(Verb::Render, &AccessTarget::machine(machine))
+        && permissions.may(Verb::Read, &AccessTarget::all(ObjectKind::Template))
+        && reads_values(permissions, state, machine)
 }
 
 /// Leaves reasons and warnings only for these machines, and secrets only for who may read them.
 /// For other machines, `own_line` gives what the user may see of a line that the checks have printed.
 pub fn conceal(
-    rights: &Rights,
+    permissions: &Permissions,
     explained: &BTreeSet<String>,
     own_line: impl Fn(&str) -> Option<String>,
     tried: &mut Tried,
@@ -73,7 +73,7 @@ pub fn conceal(
                 Some(shown) => failure.problem.message = shown,
                 None => failure.withhold(),
             }
-        } else if !reads_secrets(rights) {
+        } else if !reads_secrets(permissions) {
             failure.problem = failure.problem.clone().told_to_all(failure.has_secrets);
         }
     }

@@ -1,4 +1,4 @@
-//! One server of a hall, from the moment at which its controller starts it until it is switched again.
+//! One server of a hall, from the moment at which its BMC starts it until it is switched again.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -6,17 +6,17 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 
-use super::{Hall, systems};
+use super::{Hall, oses};
 use crate::clients::dhcp::LabDhcpClient;
 use crate::clients::ethernet;
 use crate::clients::fleet::machine::{Machine, Model};
 use crate::clients::fleet::progress::Journal;
 use crate::clients::fleet::segment::Segment;
 
-/// How often a server looks at its controller.
+/// How often a server looks at its BMC.
 const LOOK: Duration = Duration::from_millis(50);
 
-/// After this time a boot that has not reached a system begins again.
+/// After this time a boot that has not reached an OS begins again.
 const BOOT: Duration = Duration::from_secs(30);
 
 /// The pause before a server tries something again.
@@ -26,7 +26,7 @@ pub const AGAIN: Duration = Duration::from_secs(1);
 pub struct HallServer<'a> {
     pub hall: &'a Hall,
     pub number: usize,
-    /// How often its controller had started it when this began.
+    /// How often its BMC had started it when this began.
     start: usize,
 }
 
@@ -50,7 +50,7 @@ impl<'a> HallServer<'a> {
         }
     }
 
-    /// Boots one system after the other, until it is the one on the disk.
+    /// Boots one OS after the other, until it is the one on the disk.
     fn run(&self, segment: &Segment<'_>) {
         while self.is_on() {
             match self.boot(segment) {
@@ -66,7 +66,7 @@ impl<'a> HallServer<'a> {
     }
 
     fn boot(&self, segment: &Segment<'_>) -> Result<NextAction> {
-        let mac = ethernet::mac(&self.hall.controllers.get(self.number).mac)?;
+        let mac = ethernet::mac(&self.hall.bmcs.get(self.number).mac)?;
         let machine = Machine {
             model: Model::BiosIpxe,
             client: LabDhcpClient::new(mac),
@@ -75,10 +75,10 @@ impl<'a> HallServer<'a> {
             content: &self.hall.content,
             end: Instant::now() + BOOT,
         };
-        let Some(system) = machine.start(&mut Journal::new(&Arc::default()))? else {
+        let Some(os) = machine.start(&mut Journal::new(&Arc::default()))? else {
             return Ok(NextAction::Stay);
         };
-        systems::run(self, &system)?;
+        oses::run(self, &os)?;
         Ok(NextAction::Restart)
     }
 
@@ -113,10 +113,10 @@ enum NextAction {
     Restart,
 }
 
-/// How often a controller has started its machine. None while that is off.
+/// How often a BMC has started its machine. None while that is off.
 fn present_start(hall: &Hall, number: usize) -> Option<usize> {
-    let controller = hall.controllers.get(number);
-    let done = controller.done.iter();
+    let bmc = hall.bmcs.get(number);
+    let done = bmc.done.iter();
     let starts = done.filter(|it| matches!(**it, "on" | "reset")).count();
-    controller.is_on.then_some(starts)
+    bmc.is_on.then_some(starts)
 }

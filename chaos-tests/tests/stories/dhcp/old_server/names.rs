@@ -14,7 +14,7 @@ use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::daemon::Daemon;
 use muster_chaos::lab::dns_server::{self, DnsProduct, DnsServer, KeyPolicy, NO_TRANSFERS, OPEN};
 use muster_chaos::lab::node::{CliAnswer, LabNode};
-use muster_chaos::lab::service_address::ADDRESS;
+use muster_chaos::lab::virtual_ip::ADDRESS;
 use muster_chaos::lab::wait_until;
 
 use super::{ISC, KEA, KEA_DDNS_CONFIG, MigratingSite, OFF, ON, OldServerKind, RunningOldServer};
@@ -419,13 +419,13 @@ fn with_the_key_of_dhcpd(make: DnsProduct) -> Result<()> {
         site.set_publish("paused", "all")?;
         site.take_over(old)?;
         let refused = site.dry_run()?;
-        for right in [
+        for permission in [
             "TXT records in example.org",
             "transfer example.org",
             "TXT records in 77.10.in-addr.arpa",
         ] {
             ensure!(
-                refused.code == 1 && refused.stderr.contains(right),
+                refused.code == 1 && refused.stderr.contains(permission),
                 "{refused:?}"
             );
         }

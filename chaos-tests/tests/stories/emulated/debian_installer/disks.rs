@@ -16,7 +16,7 @@ use serde_json::Value;
 use super::site::{DebianInstallSite, STEP};
 use crate::with_logs;
 
-const SYSTEM: &str = "debian-13";
+const OS: &str = "debian-13";
 
 /// Where the cases put the machine.
 const ADDRESS: &str = "10.77.0.60";
@@ -55,7 +55,7 @@ fn layouts_in_turn(firmware: Firmware, last: End) -> Result<()> {
 }
 
 fn story(firmware: Firmware, installs: &[(&str, End)]) -> Result<()> {
-    let site = DebianInstallSite::new(SYSTEM, firmware)?;
+    let site = DebianInstallSite::new(OS, firmware)?;
     with_logs(&site.cluster, || {
         let (mirror, hardware) = (mirror(&site)?, hardware(&site)?);
         installs.iter().try_for_each(|(name, end)| {
@@ -126,7 +126,7 @@ fn finish(site: &DebianInstallSite, machine: &mut Machine) -> Result<()> {
 }
 
 fn mirror(site: &DebianInstallSite) -> Result<Mirror> {
-    let medium: Value = site.cluster.cli(&["media", "get", SYSTEM])?.json()?;
+    let medium: Value = site.cluster.cli(&["media", "get", OS])?.json()?;
     let fact = |name| {
         let value = medium.pointer(&format!("/facts/{name}"));
         value

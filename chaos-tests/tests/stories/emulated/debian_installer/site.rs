@@ -29,7 +29,7 @@ const DOCS: &str = include_str!("../../../../../docs/start/tutorial.md");
 
 pub(super) struct DebianInstallSite {
     common: InstallSite,
-    system: &'static str,
+    os: &'static str,
     pub(super) firmware: Firmware,
 }
 
@@ -42,10 +42,10 @@ impl Deref for DebianInstallSite {
 }
 
 impl DebianInstallSite {
-    pub(super) fn new(system: &'static str, firmware: Firmware) -> Result<Self> {
+    pub(super) fn new(os: &'static str, firmware: Firmware) -> Result<Self> {
         let site = Self {
             common: InstallSite::new(3)?,
-            system,
+            os,
             firmware,
         };
         site.cluster.apply(SUBNET)?;
@@ -62,11 +62,11 @@ impl DebianInstallSite {
         Ok(site)
     }
 
-    /// Runs the command of the docs that begins so, for this system and this admin.
+    /// Runs the command of the docs that begins so, for this OS and this admin.
     fn as_documented(&self, start: &str, more: &[&str]) -> Result<String> {
         let line = DOCS.lines().find(|line| line.starts_with(start));
         let line = line.with_context(|| format!("the docs have no `{start}`"))?;
-        let line = line.replace("debian-13", self.system).replace(
+        let line = line.replace("debian-13", self.os).replace(
             "~/.ssh/id_ed25519",
             &self.private_key().display().to_string(),
         );
@@ -77,7 +77,7 @@ impl DebianInstallSite {
     /// Orders the install, and switches on a machine with this hardware.
     pub(super) fn install(&self, mirror: &Mirror, hardware: &[String]) -> Result<Machine> {
         // Only machines in the lab reach this mirror, so it is not the mirror of the site.
-        let mirror = format!("{}: {}", self.system, mirror.url());
+        let mirror = format!("{}: {}", self.os, mirror.url());
         self.muster(&["params", "set", "mirror", &mirror, "--machine", "web1"])?;
         self.as_documented("muster machines install", &[])?;
         let hardware = hardware.iter().map(String::as_str);
@@ -123,6 +123,6 @@ impl DebianInstallSite {
     }
 
     pub(super) fn record(&self, degree: Degree) -> Result<()> {
-        proof::record(self.system, self.firmware, degree).map(drop)
+        proof::record(self.os, self.firmware, degree).map(drop)
     }
 }

@@ -36,8 +36,8 @@ mod long {
     }
 }
 
-fn story(system: &'static str, firmware: Firmware, dies: bool) -> Result<()> {
-    let site = DebianInstallSite::new(system, firmware)?;
+fn story(os: &'static str, firmware: Firmware, dies: bool) -> Result<()> {
+    let site = DebianInstallSite::new(os, firmware)?;
     with_logs(&site.cluster, || start(&site, firmware, dies))
 }
 

@@ -139,7 +139,7 @@ steps: [{boot: rescue}, {task: uname}, {task: erase}]
             operator,
             arguments,
         };
-        let record = |system| proof::record(system, Firmware::Arm64, Degree::Started).map(drop);
+        let record = |os| proof::record(os, Firmware::Arm64, Degree::Started).map(drop);
         with_logs(&site.cluster, || {
             site.names_the_missing_medium()?;
             let machine = site.discovers()?;

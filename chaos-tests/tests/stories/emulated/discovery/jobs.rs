@@ -4,7 +4,7 @@ mod long {
     use std::time::Duration;
 
     use anyhow::{Context, Result, bail, ensure};
-    use muster_chaos::lab::controllers::emulators::Emulator;
+    use muster_chaos::lab::bmcs::emulators::Emulator;
     use muster_chaos::lab::server::LabServer;
     use serde_json::Value;
 

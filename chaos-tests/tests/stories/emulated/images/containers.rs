@@ -77,7 +77,7 @@ impl<'a> Registry<'a> {
     }
 
     /// Runs `muster media add` for a tag.
-    pub(super) fn add(&self, system: &str, tag: &str, name: &str) -> Result<()> {
+    pub(super) fn add(&self, os: &str, tag: &str, name: &str) -> Result<()> {
         let mut muster = self.command(binary()?);
         muster
             .arg("--data-dir")
@@ -85,7 +85,7 @@ impl<'a> Registry<'a> {
         run(muster.args([
             "media",
             "add",
-            system,
+            os,
             "--name",
             name,
             "--root",
@@ -168,14 +168,12 @@ fn an_image_that_would_not_boot_is_refused_with_what_to_do() -> Result<()> {
     ImageSite::with_nodes(1, |site| {
         site.shell(&format!("{MOCK_ROOT}{MOCK_IMAGE}"))?;
         let file = site.file("bad.tar").display().to_string();
-        let refuses = |system: &str, source: &str, advice: &str| {
-            let answer = site
-                .cluster
-                .cli(&["media", "add", system, "--root", source])?;
+        let refuses = |os: &str, source: &str, advice: &str| {
+            let answer = site.cluster.cli(&["media", "add", os, "--root", source])?;
             ensure!(answer.code == 2, "{answer:?}");
             has_all(&answer.stderr, &[advice])
         };
-        for (system, change, advice) in [
+        for (os, change, advice) in [
             (
                 "image",
                 "config --config.label containers.bootc=1",
@@ -193,7 +191,7 @@ fn an_image_that_would_not_boot_is_refused_with_what_to_do() -> Result<()> {
             site.shell(&format!(
                 "umoci {verb} --image layout:12 --tag bad {arguments} && skopeo copy oci:layout:bad oci-archive:bad.tar"
             ))?;
-            refuses(system, &file, advice)?;
+            refuses(os, &file, advice)?;
         }
         refuses("image", "docker://debian:12", "name the registry too")
     })

@@ -1,4 +1,4 @@
-//! The systems `image`, `diskless`, `rescue` and `memtest`, with the commands of their guides in `docs/guides/os/`.
+//! The OSes `image`, `diskless`, `rescue` and `memtest`, with the commands of their guides in `docs/guides/os/`.
 
 mod bond;
 mod checks;

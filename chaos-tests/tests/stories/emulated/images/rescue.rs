@@ -7,7 +7,7 @@ use muster_chaos::lab::machine::{Firmware, Machine};
 use super::{ImageSite, STEP, has_all};
 use crate::BOOT;
 
-/// Leaves a RAID and a volume group, which most systems start as soon as they see them.
+/// Leaves a RAID and a volume group, which most OSes start as soon as they see them.
 const WORK: &str = "
 mdadm --create /dev/md0 --run --level 1 --raid-devices 2 /dev/disk/by-id/nvme-*_raid missing
 echo secret | cryptsetup open --type plain /dev/md0 open

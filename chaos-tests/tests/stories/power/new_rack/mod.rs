@@ -71,7 +71,7 @@ fn the_commands_of_the_guide_bring_a_rack_into_service() -> Result<()> {
     with_rack(1, &[Idrac9, Ilo5, Lenovo, Supermicro, Gb200], |rack| {
         // One drive of the Lenovo was not delivered.
         let lenovo = &rack.servers[2];
-        let drive = lenovo.bmc().server().controllers[0]
+        let drive = lenovo.bmc().server().raid_controllers[0]
             .drives
             .pop()
             .context("no drive")?;
@@ -93,7 +93,7 @@ fn the_commands_of_the_guide_bring_a_rack_into_service() -> Result<()> {
             .json()?;
         ensure!(seen.len() >= 4, "{seen:?}");
 
-        lenovo.bmc().server().controllers[0].drives.push(drive);
+        lenovo.bmc().server().raid_controllers[0].drives.push(drive);
         rack.run("run take-over", &["--yes"])?.ok()?;
         rack.run("machines raid diff", &[])?.ok()?;
         rack.run("machines install -l", &["--yes"])?.ok()?;

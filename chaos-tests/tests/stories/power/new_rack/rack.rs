@@ -88,9 +88,9 @@ pub fn volume_count(server: &FactoryNewServer) -> usize {
     let mut bmc = server.bmc();
     let drives = bmc
         .server()
-        .controllers
+        .raid_controllers
         .iter()
-        .map(|controller| controller.drives.len());
+        .map(|raid_controller| raid_controller.drives.len());
     drives.sum::<usize>().div_ceil(4)
 }
 

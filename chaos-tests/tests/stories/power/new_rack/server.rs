@@ -11,7 +11,7 @@ use muster_bmc_simulated::profiles::{Delivery, Profile};
 use muster_bmc_simulated::server::Boot;
 use muster_chaos::clients::dhcp::LabDhcpClient;
 use muster_chaos::clients::ethernet::mac_text;
-use muster_chaos::clients::fleet::progress::System;
+use muster_chaos::clients::fleet::progress::Os;
 use muster_chaos::clients::tls::TlsTarget;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
@@ -89,13 +89,13 @@ impl FactoryNewServer {
             if start.is_none() || start == finished {
                 continue;
             }
-            let Ok(Some(system)) = network.boot(self.delivery.mac).await else {
+            let Ok(Some(os)) = network.boot(self.delivery.mac).await else {
                 continue;
             };
             tokio::select! {
                 biased;
                 () = self.power_changes(start) => {}
-                is_installed = self.run(&network, &system) => finished = start.filter(|_| is_installed),
+                is_installed = self.run(&network, &os) => finished = start.filter(|_| is_installed),
             }
         }
     }
@@ -117,14 +117,14 @@ impl FactoryNewServer {
         }
     }
 
-    /// Runs a system until it restarts the machine. Says whether it was an installer.
-    async fn run(&self, network: &RoutedNetwork, system: &System) -> bool {
-        let (is_installer, secret) = (value(&system.args, "muster.nodes=").is_err(), random_id());
+    /// Runs an OS until it restarts the machine. Says whether it was an installer.
+    async fn run(&self, network: &RoutedNetwork, os: &Os) -> bool {
+        let (is_installer, secret) = (value(&os.args, "muster.nodes=").is_err(), random_id());
         for turn in 0.. {
             let ended = match is_installer {
-                true => self.install(system, turn).await,
+                true => self.install(os, turn).await,
                 false => {
-                    self.report(&network.nodes[turn % network.nodes.len()], system, &secret)
+                    self.report(&network.nodes[turn % network.nodes.len()], os, &secret)
                         .await
                 }
             };
@@ -137,16 +137,16 @@ impl FactoryNewServer {
     }
 
     /// Reports the hardware to one node, until that asks for a restart.
-    async fn report(&self, node: &TlsTarget, system: &System, secret: &str) -> Result<()> {
+    async fn report(&self, node: &TlsTarget, os: &Os, secret: &str) -> Result<()> {
         let caller = Caller {
-            address: system.address,
+            address: os.address,
             bearer: None,
         };
         let node = TlsTarget {
-            from: system.address,
+            from: os.address,
             ..node.clone()
         };
-        let token = value(&system.args, "muster.token=").unwrap_or_default();
+        let token = value(&os.args, "muster.token=").unwrap_or_default();
         let report = json!({"mac": mac_text(self.delivery.mac), "secret": secret, "token": token, "hardware": self.hardware()});
         let request = caller.request("POST /agent/v1/report", &report.to_string());
         loop {
@@ -167,14 +167,14 @@ impl FactoryNewServer {
     /// The OS sees the volumes of RAID controllers, and not their drives.
     fn hardware(&self) -> Value {
         let mut bmc = self.bmc();
-        let controllers = &bmc.server().controllers;
-        let mut disks = Vec::from_iter(controllers.is_empty().then(|| (480, String::new())));
-        for controller in controllers {
-            for volume in &controller.volumes {
+        let raid_controllers = &bmc.server().raid_controllers;
+        let mut disks = Vec::from_iter(raid_controllers.is_empty().then(|| (480, String::new())));
+        for raid_controller in raid_controllers {
+            for volume in &raid_controller.volumes {
                 let raw: u64 = volume
                     .drives
                     .iter()
-                    .map(|drive| controller.drives[*drive].0)
+                    .map(|drive| raid_controller.drives[*drive].0)
                     .sum();
                 disks.push((raw / 2, volume.wwn.clone()));
             }
@@ -189,18 +189,18 @@ impl FactoryNewServer {
         })
     }
 
-    async fn install(&self, system: &System, turn: usize) -> Result<()> {
-        let urls = Vec::from_iter(value(&system.args, "muster.urls=")?.split(','));
+    async fn install(&self, os: &Os, turn: usize) -> Result<()> {
+        let urls = Vec::from_iter(value(&os.args, "muster.urls=")?.split(','));
         let caller = Caller {
-            address: system.address,
-            bearer: Some(value(&system.args, "muster.token=")?.to_owned()),
+            address: os.address,
+            bearer: Some(value(&os.args, "muster.token=")?.to_owned()),
         };
         self.bmc().with_server(|server, _| {
             server.is_blank = false;
             let volumes = server
-                .controllers
+                .raid_controllers
                 .iter_mut()
-                .flat_map(|controller| &mut controller.volumes);
+                .flat_map(|raid_controller| &mut raid_controller.volumes);
             volumes.for_each(|volume| volume.has_data = true);
         });
         caller

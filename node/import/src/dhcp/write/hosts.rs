@@ -148,10 +148,10 @@ impl Reserved {
             }
             return;
         }
-        let cards = own.macs().count() + later.reservation.macs().count();
+        let nics = own.macs().count() + later.reservation.macs().count();
         if own.mac.is_none()
             || later.reservation.mac.is_none()
-            || cards > Reservation::OTHER_MACS_MAX
+            || nics > Reservation::OTHER_MACS_MAX
         {
             let text = "An earlier host has the same address. Only a few hosts with MACs can share one, so this one is left out.";
             report.note(
@@ -163,11 +163,11 @@ impl Reserved {
             );
             return;
         }
-        self.add_card(host, later, report);
+        self.add_nic(host, later, report);
     }
 
-    /// Makes a later host a further card. Where the two differ, each gets its own value by its MAC.
-    fn add_card(&mut self, host: &ImportedHost, mut later: Self, report: &mut MigrationReport) {
+    /// Makes a later host a further NIC. Where the two differ, each gets its own value by its MAC.
+    fn add_nic(&mut self, host: &ImportedHost, mut later: Self, report: &mut MigrationReport) {
         let own = &mut self.reservation;
         let mut differences = Vec::new();
         if own.name != later.reservation.name {
@@ -194,8 +194,8 @@ impl Reserved {
         }
         earlier.retain(|key, _| !self.cases.contains_key(key));
         later.cases.retain(|key, _| !self.cases.contains_key(key));
-        add_for_cards(&mut self.cases, &earlier, own);
-        add_for_cards(&mut self.cases, &later.cases, &later.reservation);
+        add_for_nics(&mut self.cases, &earlier, own);
+        add_for_nics(&mut self.cases, &later.cases, &later.reservation);
         own.other_macs.extend(later.reservation.macs());
         self.sources.push(later.place);
         self.sources.extend(later.sources);
@@ -211,14 +211,14 @@ fn with_reservation(condition: &Condition) -> Option<Clients> {
 }
 
 /// Adds cases that hold only for the MACs of a reservation.
-fn add_for_cards(all: &mut Cases, added: &Cases, reservation: &Reservation) {
-    let cards = Clients::macs(reservation.macs().map(MacPattern::from).collect());
+fn add_for_nics(all: &mut Cases, added: &Cases, reservation: &Reservation) {
+    let nics = Clients::macs(reservation.macs().map(MacPattern::from).collect());
     for (key, of_key) in added {
         for case in of_key {
             cases::add(
                 all,
                 *key,
-                &cards.clone().and(case.clients.clone()),
+                &nics.clone().and(case.clients.clone()),
                 &case.value,
             );
         }

@@ -3,7 +3,7 @@
 use std::net::Ipv6Addr;
 
 use muster_storage::model::RelayInterface;
-use muster_types::cluster::ServiceAddress;
+use muster_types::cluster::VirtualIp;
 
 use super::*;
 use crate::dhcp6::{Dhcp6Status, ServedLink};
@@ -36,14 +36,14 @@ fn ipv6_site() -> SiteFacts {
     cluster.subnets6 = vec![ServedSubnet6 {
         name: "lab".to_owned(),
         servers,
-        service_address: Some(address(0x10)),
+        virtual_ip: Some(address(0x10)),
         shim_sources: vec![address(0x10), address(0x11)],
         ..ServedSubnet6::default()
     }];
-    cluster.service_addresses = vec![ServiceAddress {
+    cluster.virtual_ips = vec![VirtualIp {
         address: format!("{}/64", address(0x10)),
         holders: vec!["a".to_owned()],
-        ..ServiceAddress::default()
+        ..VirtualIp::default()
     }];
     site
 }
@@ -231,11 +231,11 @@ fn each_fact_of_a_subnet_leads_to_its_finding() {
                 &["subnet6 `local` shares the link of eth0 with subnet6 `lab`"],
             ),
             (
-                |site| cluster_of(site).service_addresses.clear(),
+                |site| cluster_of(site).virtual_ips.clear(),
                 &["note service-addresses lab: the site has no virtual IP for IPv6"],
             ),
             (
-                |site| cluster_of(site).service_addresses[0].holders.clear(),
+                |site| cluster_of(site).virtual_ips[0].holders.clear(),
                 &["error service-addresses lab: no node holds the virtual IP 2001:db8:77::10/64"],
             ),
         ],

@@ -57,11 +57,11 @@ fn a_new_virtual_ip_without_a_holder_is_an_error_only_if_no_node_can_take_it() {
     ] {
         let mut site = site();
         let cluster = cluster_of(&mut site);
-        let status = &mut cluster.service_addresses[0];
+        let status = &mut cluster.virtual_ips[0];
         status.holders.clear();
         status.unable = vec![UnableNode::default(); unable];
         cluster
-            .new_service_addresses
+            .new_virtual_ips
             .extend(is_new.then(|| status.address.clone()));
         assert_eq!(judge(&site)[0].severity, severity, "{is_new} {unable}");
     }

@@ -1,4 +1,4 @@
-//! The rights for whatever gives rights: users, roles, tokens, providers, webhooks and some settings. Nobody gives more
+//! The permissions for whatever gives permissions: users, roles, tokens, providers, webhooks and some settings. Nobody gives more
 //! than he has, or takes over somebody who has more.
 
 use super::{Check, Denied};
@@ -28,7 +28,7 @@ impl Check<'_> {
             Object::User(user) if !self.covers(user) => {
                 format!("user `{}` has permissions that you lack", user.name)
             }
-            Object::Role(role) if !self.rights.covers(role) => {
+            Object::Role(role) if !self.permissions.covers(role) => {
                 format!("role `{}` has permissions that you lack", role.name)
             }
             Object::Provider(_) => "a provider decides who gets in".to_owned(),
@@ -86,8 +86,8 @@ impl Check<'_> {
     /// A virtual IP is in the certificate of each node, and can be taken from another host.
     fn changes_virtual_ip(&self, verb: Verb, subnet: &Subnet6) -> bool {
         let stored = self.state.get::<Subnet6>(&subnet.name);
-        let wanted = subnet.service_address.filter(|_| verb != Verb::Delete);
-        stored.and_then(|stored| stored.service_address) != wanted
+        let wanted = subnet.virtual_ip.filter(|_| verb != Verb::Delete);
+        stored.and_then(|stored| stored.virtual_ip) != wanted
     }
 
     fn changes_publishing(&self, verb: Verb, zone: &Zone) -> bool {
@@ -113,7 +113,8 @@ impl Check<'_> {
         let parent = token
             .parent
             .and_then(|hash| self.state.token(&hash, self.state.time()));
-        if token.user == self.rights.user() && parent.is_some_and(|it| it.roles == token.roles) {
+        if token.user == self.permissions.user() && parent.is_some_and(|it| it.roles == token.roles)
+        {
             return Ok(());
         }
         let ends_with = |own: &Token| {
@@ -125,7 +126,7 @@ impl Check<'_> {
             return Ok(());
         }
         self.administer(&token.user)
-            .map_err(|denied| match token.user == self.rights.user() {
+            .map_err(|denied| match token.user == self.permissions.user() {
                 true => {
                     let why = "this token cannot create others; log in, or ask an administrator";
                     Denied::because(
@@ -146,13 +147,13 @@ impl Check<'_> {
         }
     }
 
-    /// People manage their own tokens. Those of a robot belong to different programs.
+    /// People manage their own tokens. Those of a service account belong to different programs.
     fn owns_tokens(&self, user: &str) -> bool {
-        self.is_self(user) && !self.state.user(user).is_some_and(User::is_robot)
+        self.is_self(user) && !self.state.user(user).is_some_and(User::is_service_account)
     }
 
     fn administer(&self, name: &str) -> Result<(), Denied> {
-        self.rights
+        self.permissions
             .require(Verb::Admin, &AccessTarget::named(Scope::USERS, name))?;
         let user = self.state.user(name).cloned();
         user.map_or(Ok(()), |user| {
@@ -162,13 +163,15 @@ impl Check<'_> {
 
     /// The token of the request, if it is that of a program. A thief must not get credentials with it that outlast it.
     fn program_token(&self) -> Option<&Token> {
-        let token = self.state.token(&self.rights.token?, self.state.time());
+        let token = self
+            .state
+            .token(&self.permissions.token?, self.state.time());
         token.filter(|it| it.name.is_some() || it.made_by.is_some())
     }
 
-    /// A token with roles of its own does not count as its user: it could get the user's other rights.
+    /// A token with roles of its own does not count as its user: it could get the user's other permissions.
     fn is_self(&self, user: &str) -> bool {
-        user == self.rights.user() && !self.rights.is_narrowed()
+        user == self.permissions.user() && !self.permissions.is_narrowed()
     }
 
     fn covers(&self, user: &User) -> bool {
@@ -176,6 +179,6 @@ impl Check<'_> {
             .state
             .roles_of(user)
             .filter_map(|name| self.state.get::<Role>(name));
-        roles.all(|role| self.rights.covers(role))
+        roles.all(|role| self.permissions.covers(role))
     }
 }

@@ -1,4 +1,4 @@
-//! The rights for pools: `write` on a pool to manage it, and `claim` to take its machines.
+//! The permissions for pools: `write` on a pool to manage it, and `claim` to take its machines.
 
 use uuid::Uuid;
 
@@ -30,8 +30,8 @@ impl Check<'_> {
             } => self.release(machines, holder.as_deref(), *claim),
             ClaimCommand::Finish { holder, pool, .. } => {
                 let claim = self.state.claim(holder, pool);
-                match claim.is_none_or(|claim| claim.user.0 == self.rights.user()) {
-                    true => self.rights.require(
+                match claim.is_none_or(|claim| claim.user.0 == self.permissions.user()) {
+                    true => self.permissions.require(
                         Verb::Claim,
                         &AccessTarget::named(Scope::POOLS, pool.as_str()),
                     ),
@@ -45,7 +45,7 @@ impl Check<'_> {
                 ..
             } => self.extension(holder, pool, *ttl_secs),
             ClaimCommand::Transfer { holder, .. } => {
-                self.rights
+                self.permissions
                     .require(Verb::Write, &AccessTarget::any(Scope::POOLS))?;
                 self.state.held_by(holder).try_for_each(|pooled| {
                     self.manages(&pooled.pool)?;
@@ -55,7 +55,7 @@ impl Check<'_> {
             ClaimCommand::Expire { .. }
             | ClaimCommand::Seal { .. }
             | ClaimCommand::Reseal { .. } => self
-                .rights
+                .permissions
                 .require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
         }
     }
@@ -78,7 +78,7 @@ impl Check<'_> {
 
     fn manages(&self, pool: &str) -> Result<(), Denied> {
         let pool = AccessTarget::named(Scope::POOLS, pool);
-        self.rights.require(Verb::Write, &pool)
+        self.permissions.require(Verb::Write, &pool)
     }
 
     fn manages_pool_of(&self, machine: Uuid) -> Result<(), Denied> {
@@ -86,24 +86,24 @@ impl Check<'_> {
         match self.state.pooled(machine) {
             Some(pooled) => self.manages(&pooled.pool),
             None => self
-                .rights
+                .permissions
                 .require(Verb::Write, &AccessTarget::any(Scope::POOLS)),
         }
     }
 
-    /// Holders and releases install a machine, switch it and run scripts on it. Nobody hands on rights that they lack.
+    /// Holders and releases install a machine, switch it and run scripts on it. Nobody hands on permissions that they lack.
     fn gives_away(&self, machine: Uuid) -> Result<(), Denied> {
         let machine = AccessTarget::machine(self.machine(machine)?);
         [Verb::Install, Verb::Power, Verb::Run]
             .into_iter()
-            .try_for_each(|verb| self.rights.require_by_rule(verb, &machine))
+            .try_for_each(|verb| self.permissions.require_by_rule(verb, &machine))
     }
 
     fn claim_order(&self, order: &ClaimOrder) -> Result<(), Denied> {
         let pool = AccessTarget::named(Scope::POOLS, order.pool.as_str());
-        self.rights.require(Verb::Claim, &pool)?;
+        self.permissions.require(Verb::Claim, &pool)?;
         // Only the node knows the token of the request, so the order must carry its limit.
-        let limit = self.rights.limit_on(&pool);
+        let limit = self.permissions.limit_on(&pool);
         if order.limit.unwrap_or(u32::MAX) > limit {
             let why = format!("you may hold at most {limit} machines of this pool");
             return Err(Denied::because(Verb::Claim, &pool, why));
@@ -118,8 +118,8 @@ impl Check<'_> {
     /// The user of a claim rebuilds it, and so does whoever could transfer it.
     fn rebuild(&self, order: &RebuildOrder) -> Result<(), Denied> {
         let claim = self.state.claim(&order.holder, &order.pool);
-        if claim.is_some_and(|claim| claim.user.0 == self.rights.user()) {
-            self.rights.require(
+        if claim.is_some_and(|claim| claim.user.0 == self.permissions.user()) {
+            self.permissions.require(
                 Verb::Claim,
                 &AccessTarget::named(Scope::POOLS, order.pool.as_str()),
             )?;
@@ -142,9 +142,9 @@ impl Check<'_> {
         let is_own = pooled
             .user
             .as_ref()
-            .is_some_and(|user| user.0 == self.rights.user());
+            .is_some_and(|user| user.0 == self.permissions.user());
         match self.state.why_operator_releases(pooled) {
-            Some(why) if is_own && !self.rights.may_release(self.state, pooled) => {
+            Some(why) if is_own && !self.permissions.may_release(self.state, pooled) => {
                 let why = self.state.why_holder_waits(pooled).unwrap_or_else(|| {
                     format!("only an operator can release this machine, because {why}")
                 });
@@ -162,11 +162,11 @@ impl Check<'_> {
     fn extension(&self, holder: &str, pool: &str, ttl_secs: Option<u64>) -> Result<(), Denied> {
         let target = AccessTarget::named(Scope::POOLS, pool);
         let claim = self.state.claim(holder, pool);
-        let is_foreign = claim.is_some_and(|claim| claim.user.0 != self.rights.user());
-        if is_foreign || self.rights.may(Verb::Write, &target) {
+        let is_foreign = claim.is_some_and(|claim| claim.user.0 != self.permissions.user());
+        if is_foreign || self.permissions.may(Verb::Write, &target) {
             return self.manages(pool);
         }
-        self.rights.require(Verb::Claim, &target)?;
+        self.permissions.require(Verb::Claim, &target)?;
         match self
             .state
             .get::<MachinePool>(pool)
@@ -206,8 +206,8 @@ impl Check<'_> {
         claim: Option<Revision>,
     ) -> Result<(), Denied> {
         let any = AccessTarget::any(Scope::POOLS);
-        if !self.rights.may(Verb::Write, &any) {
-            self.rights.require(Verb::Claim, &any)?;
+        if !self.permissions.may(Verb::Write, &any) {
+            self.permissions.require(Verb::Claim, &any)?;
         }
         let meant = self.state.meant_by_release(machines, holder, claim);
         meant
@@ -217,14 +217,14 @@ impl Check<'_> {
             // Who has released a machine no longer sees it, and may still try again.
             let may = |machine: Uuid| {
                 let pooled = self.state.pooled(machine);
-                pooled.is_some_and(|it| self.rights.may_release(self.state, it))
+                pooled.is_some_and(|it| self.permissions.may_release(self.state, it))
             };
             let mut others = machines.iter().filter(|machine| !may(**machine));
             return others.try_for_each(|machine| self.manages_pool_of(*machine));
         }
         let mut others = meant
             .into_iter()
-            .filter(|it| it.is_held() && !self.rights.may_release(self.state, it));
+            .filter(|it| it.is_held() && !self.permissions.may_release(self.state, it));
         others.try_for_each(|it| self.manages(&it.pool))
     }
 }

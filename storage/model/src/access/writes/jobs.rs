@@ -1,4 +1,4 @@
-//! The rights for jobs: `run` on each machine, `use` on what runs, and the rights of the steps that are built in.
+//! The permissions for jobs: `run` on each machine, `use` on what runs, and the permissions of the steps that are built in.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,11 +6,11 @@ use serde_json::Value;
 
 use super::{Check, Denied};
 use crate::access::texts::texts_in;
-use crate::access::{AccessTarget, JOBS, Rights, Scope, Verb};
+use crate::access::{AccessTarget, JOBS, Permissions, Scope, Verb};
 use crate::command::{Actor, JobCommand, Steering};
 use crate::{Job, Object, ObjectKind, Profile, Reference, Run, State, StepWork, Task};
 
-impl Rights {
+impl Permissions {
     /// Decides whether a job may do its steps on these machines.
     pub(crate) fn check_steps<'r>(
         &self,
@@ -24,7 +24,7 @@ impl Rights {
 
 impl Check<'_> {
     pub(super) fn job(&self, command: &JobCommand) -> Result<(), Denied> {
-        let (rights, state) = (self.rights, self.state);
+        let (permissions, state) = (self.permissions, self.state);
         match command {
             JobCommand::Order(order) => {
                 order
@@ -32,7 +32,7 @@ impl Check<'_> {
                     .iter()
                     .try_for_each(|it| self.machine(*it).map(drop))?;
                 // The steps can depend on the user, because a claim steers only the jobs of its own.
-                let plan = state.plan(order, &Actor(rights.user().to_owned()), state.time());
+                let plan = state.plan(order, &Actor(permissions.user().to_owned()), state.time());
                 for name in &plan.workflows {
                     self.names(&Reference::needed(ObjectKind::Workflow, name))?;
                 }
@@ -49,7 +49,7 @@ impl Check<'_> {
                 };
                 let (job, _) = state
                     .job(*id)
-                    .filter(|_| rights.sees_job(state, *id))
+                    .filter(|_| permissions.sees_job(state, *id))
                     .ok_or_else(hidden)?;
                 // What is said about one machine can let all others go on.
                 let mut runs = state
@@ -71,14 +71,14 @@ impl Check<'_> {
             JobCommand::Invite { machine, .. } | JobCommand::Dismiss { machine } => {
                 self.runs_on(*machine)
             }
-            _ => rights.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
+            _ => permissions.require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
         }
     }
 
     /// The logs go with the job, so `run` alone is not enough. Older rules with `delete` alone do not gain it either.
     fn delete_job(&self, job: u64) -> Result<(), Denied> {
-        let (rights, state) = (self.rights, self.state);
-        if !rights.sees_job(state, job) {
+        let (permissions, state) = (self.permissions, self.state);
+        if !permissions.sees_job(state, job) {
             return Err(Denied::Hidden {
                 kind: "job",
                 key: job.to_string(),
@@ -88,13 +88,13 @@ impl Check<'_> {
             let known = state.machine_with_uuid(run.machine);
             let machine =
                 known.map_or_else(|| AccessTarget::all(Scope::MACHINES), AccessTarget::machine);
-            rights.require(Verb::Run, &machine)?;
-            rights.require(Verb::Delete, &machine.field(JOBS))
+            permissions.require(Verb::Run, &machine)?;
+            permissions.require(Verb::Delete, &machine.field(JOBS))
         })
     }
 
     fn runs_on(&self, machine: uuid::Uuid) -> Result<(), Denied> {
-        self.rights
+        self.permissions
             .require(Verb::Run, &AccessTarget::machine(self.machine(machine)?))
     }
 
@@ -136,9 +136,9 @@ impl Check<'_> {
             return Ok(());
         }
         let target = AccessTarget::named(ObjectKind::Profile, name).field("params");
-        self.rights.require(Verb::Write, &target)?;
+        self.permissions.require(Verb::Write, &target)?;
         let profile = Object::Profile(Profile::named(name));
-        self.rights
+        self.permissions
             .check_reach(self.state, Verb::Write, &profile, &["params".to_owned()])
     }
 
@@ -147,7 +147,7 @@ impl Check<'_> {
         for step in &job.steps {
             let named = match &step.work {
                 StepWork::Task(_) if job.is_inline => {
-                    self.rights
+                    self.permissions
                         .require(Verb::Write, &AccessTarget::any(ObjectKind::Task))?;
                     None
                 }
@@ -180,9 +180,9 @@ impl Check<'_> {
             let sets_bmc = job
                 .task(number)
                 .is_some_and(|it| it.keeps.iter().any(|it| it == Task::BMC));
-            if sets_bmc && self.rights.holds(&run.name) {
-                // The controller outlasts a claim.
-                self.rights.require_by_rule(Verb::Power, &machine)?;
+            if sets_bmc && self.permissions.holds(&run.name) {
+                // The BMC outlasts a claim.
+                self.permissions.require_by_rule(Verb::Power, &machine)?;
             }
             verbs.extend((sets_bmc || job.needs_power(number)).then_some(Verb::Power));
             verbs.extend(matches!(step.work, StepWork::Install(_)).then_some(Verb::Install));
@@ -191,29 +191,29 @@ impl Check<'_> {
                 self.names(&Reference::needed(ObjectKind::Artifact, &update.artifact))?;
             }
             if matches!(step.work, StepWork::Boot(_)) {
-                self.rights
+                self.permissions
                     .require(Verb::Write, &machine.field("bootenv"))?;
             }
         }
         // A holder could have given the claim any param that its pool allows.
-        if !self.rights.holds(&run.name) {
+        if !self.permissions.holds(&run.name) {
             self.writes_params(job, &machine)?;
         } else if let Some(unlisted) = self.unlisted_job_param(job, run) {
             self.writes_params(job, &machine).map_err(|_| unlisted)?;
         }
         verbs
             .into_iter()
-            .try_for_each(|verb| self.rights.require(verb, &machine))
+            .try_for_each(|verb| self.permissions.require(verb, &machine))
     }
 
     /// A param can decide what a script does.
     fn writes_params(&self, job: &Job, machine: &AccessTarget<'_>) -> Result<(), Denied> {
         // An order may have thousands of params and of machines.
-        if self.rights.may(Verb::Write, &machine.field("params")) {
+        if self.permissions.may(Verb::Write, &machine.field("params")) {
             return Ok(());
         }
         for name in job.params.keys().chain(job.sealed.keys()) {
-            self.rights
+            self.permissions
                 .require(Verb::Write, &machine.field(format!("params.{name}")))?;
         }
         Ok(())

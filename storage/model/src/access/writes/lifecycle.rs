@@ -8,7 +8,7 @@ use crate::command::LifecycleCommand;
 impl Check<'_> {
     pub(super) fn lifecycle(&self, command: &LifecycleCommand) -> Result<(), Denied> {
         let writes = |machine, field| {
-            self.rights.require(
+            self.permissions.require(
                 Verb::Write,
                 &AccessTarget::machine(self.machine(machine)?).field(field),
             )
@@ -16,7 +16,7 @@ impl Check<'_> {
         match command {
             LifecycleCommand::Maintenance { machine, .. } => writes(*machine, "maintenance"),
             LifecycleCommand::Retirement { machine, .. } => writes(*machine, "retired"),
-            LifecycleCommand::RestoreDisk { machine } => self.rights.require(
+            LifecycleCommand::RestoreDisk { machine } => self.permissions.require(
                 Verb::Write,
                 &AccessTarget::machine(self.machine(*machine)?).any_field(),
             ),
@@ -27,10 +27,10 @@ impl Check<'_> {
             LifecycleCommand::PurgeSecrets { machine, revision } => {
                 match self.state.deleted_machine(*machine, *revision) {
                     Some(deleted) => self
-                        .rights
+                        .permissions
                         .require(Verb::Delete, &AccessTarget::machine(&deleted.machine())),
                     None => self
-                        .rights
+                        .permissions
                         .require(Verb::Delete, &AccessTarget::any(Scope::MACHINES)),
                 }
             }
@@ -38,7 +38,7 @@ impl Check<'_> {
             | LifecycleCommand::ReportHostKeys { .. }
             | LifecycleCommand::ReportDisklessBoot { .. }
             | LifecycleCommand::KeepHostKey { .. } => self
-                .rights
+                .permissions
                 .require(Verb::Admin, &AccessTarget::all(Scope::Cluster)),
         }
     }

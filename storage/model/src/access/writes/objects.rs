@@ -1,17 +1,17 @@
-//! The rights for writing an object: on its fields before and after, on what it names, and on the machines that use it.
+//! The permissions for writing an object: on its fields before and after, on what it names, and on the machines that use it.
 
 use std::collections::BTreeSet;
 
 use super::{Check, Denied, hidden};
 use crate::access::dependents::Dependents;
 use crate::access::texts::{computed_names, rendered, template_names};
-use crate::access::{AccessTarget, Rights, Scope, Verb};
+use crate::access::{AccessTarget, Permissions, Scope, Verb};
 use crate::command::PutMode;
 use crate::{
     Agents, Content, Mac, Machine, Object, ObjectKind, Reference, Reservation, State, Task,
 };
 
-impl Rights {
+impl Permissions {
     /// Checks what a change of these fields of a stored object needs, besides the verb on the object itself.
     pub fn check_reach(
         &self,
@@ -30,9 +30,9 @@ impl Rights {
 
 impl Check<'_> {
     pub(super) fn put(&self, object: &Object, mode: PutMode) -> Result<(), Denied> {
-        let (rights, state) = (self.rights, self.state);
+        let (permissions, state) = (self.permissions, self.state);
         let (kind, key) = (object.kind(), object.key());
-        let new = &state.completed(object, rights.user());
+        let new = &state.completed(object, permissions.user());
         let stored = state.object(kind, &key).map(|record| &record.object);
         let fields = stored
             .map(|old| old.changed_fields(new))
@@ -40,29 +40,29 @@ impl Check<'_> {
         if mode == PutMode::Replace && self.is_own_password(new, &fields) {
             return Ok(());
         }
-        rights.require(Verb::Write, &AccessTarget::any(kind))?;
+        permissions.require(Verb::Write, &AccessTarget::any(kind))?;
         let after = self.target(new);
-        let old = stored.filter(|old| rights.sees(&AccessTarget::object(state, old)));
+        let old = stored.filter(|old| permissions.sees(&AccessTarget::object(state, old)));
         match old.filter(|_| mode != PutMode::Create) {
             None if mode == PutMode::Replace => return Err(hidden(kind, &key)),
             // The same answer as for a name that is free but not allowed.
             None if stored.is_some() && old.is_none() => {
-                return Err(rights.lacks(Verb::Write, &after));
+                return Err(permissions.lacks(Verb::Write, &after));
             }
-            None => rights.require(Verb::Write, &after)?,
+            None => permissions.require(Verb::Write, &after)?,
             Some(old) => {
                 let before = AccessTarget::object(state, old);
-                rights.require(Verb::Write, &before.any_field())?;
+                permissions.require(Verb::Write, &before.any_field())?;
                 if fields.is_empty() {
                     return Ok(());
                 }
                 for field in &fields {
-                    rights.require(Verb::Write, &before.field(field))?;
+                    permissions.require(Verb::Write, &before.field(field))?;
                 }
                 self.labels(&before, &fields)?;
                 fields
                     .iter()
-                    .try_for_each(|field| rights.require(Verb::Write, &after.field(field)))?;
+                    .try_for_each(|field| permissions.require(Verb::Write, &after.field(field)))?;
             }
         }
         if let Object::Machine(machine) = new {
@@ -73,14 +73,14 @@ impl Check<'_> {
                 .is_err()
             {
                 // Another bootenv cancels the install.
-                rights.require(Verb::Install, &after)?;
+                permissions.require(Verb::Install, &after)?;
             }
         }
         if let Object::Machine(machine) = new
             && (fields.iter().any(|it| it.starts_with("bmc."))
                 || old.is_none() && machine.bmc.is_some())
         {
-            rights.require_by_rule(Verb::Power, &after)?;
+            permissions.require_by_rule(Verb::Power, &after)?;
             // Also if it had the driver before, because another id is another outlet.
             Reference::to_driver(machine.bmc.as_deref())
                 .map_or(Ok(()), |driver| self.names(&driver))?;
@@ -88,7 +88,7 @@ impl Check<'_> {
         if let Object::Expected(expected) = new {
             self.put(&Object::Machine(expected.machine()), PutMode::Create)?;
             if expected.address.is_some() {
-                rights.require(
+                permissions.require(
                     Verb::Write,
                     &AccessTarget::all(ObjectKind::Reservation).labelled(Some(&expected.labels)),
                 )?;
@@ -121,7 +121,7 @@ impl Check<'_> {
         for (kind, key) in installed.into_iter().flat_map(Content::names) {
             if !kept.contains(&(kind, key)) {
                 // The content names it, so it need not seem to be missing.
-                self.rights
+                self.permissions
                     .require(Verb::Delete, &AccessTarget::named(kind, key))?;
                 self.delete(kind, key)?;
             }
@@ -153,7 +153,7 @@ impl Check<'_> {
             return Ok(());
         }
         let all = AccessTarget::all(ObjectKind::Reservation);
-        self.rights.require(Verb::Write, &all)
+        self.permissions.require(Verb::Write, &all)
     }
 
     /// The options and the boot server of a reservation decide what a machine boots, as its own options do.
@@ -176,30 +176,31 @@ impl Check<'_> {
         // Any other client may be a machine, or become one.
         let machine = machine
             .map(AccessTarget::machine)
-            .filter(|it| self.rights.sees(it));
+            .filter(|it| self.permissions.sees(it));
         let target = machine.unwrap_or_else(|| AccessTarget::all(Scope::MACHINES));
-        self.rights.require(Verb::Write, &target.field("options"))
+        self.permissions
+            .require(Verb::Write, &target.field("options"))
     }
 
     fn labels(&self, machine: &AccessTarget<'_>, fields: &[String]) -> Result<(), Denied> {
         let mut labels = fields.iter().filter_map(|it| it.strip_prefix("labels."));
         labels
-            .find(|it| self.rights.depends_on(it))
-            .map_or(Ok(()), |label| Err(decides_rights(machine, label)))
+            .find(|it| self.permissions.depends_on(it))
+            .map_or(Ok(()), |label| Err(decides_permissions(machine, label)))
     }
 
-    /// A new machine may have a label that decides about rights only if the user could not create it otherwise.
+    /// A new machine may have a label that decides about permissions only if the user could not create it otherwise.
     fn first_labels(&self, machine: &Machine) -> Result<(), Denied> {
         for label in machine
             .labels
             .keys()
-            .filter(|it| self.rights.depends_on(it))
+            .filter(|it| self.permissions.depends_on(it))
         {
             let mut others = machine.labels.clone();
             others.remove(label);
             let without = AccessTarget::machine(machine).labelled(Some(&others));
-            if self.rights.may(Verb::Write, &without) {
-                return Err(decides_rights(&without, label));
+            if self.permissions.may(Verb::Write, &without) {
+                return Err(decides_permissions(&without, label));
             }
         }
         Ok(())
@@ -210,7 +211,7 @@ impl Check<'_> {
         if computed_names(new).next().is_some()
             && old.is_none_or(|old| rendered(old) != rendered(new))
         {
-            self.rights
+            self.permissions
                 .require(Verb::Use, &AccessTarget::all(ObjectKind::Template))?;
         }
         let known = old.map(|old| self.names_in(old)).unwrap_or_default();
@@ -233,22 +234,24 @@ impl Check<'_> {
 
     pub(super) fn names(&self, reference: &Reference<'_>) -> Result<(), Denied> {
         match reference.kind {
-            // `account` compares them with the user's own rights.
+            // `account` compares them with the user's own permissions.
             ObjectKind::Role => Ok(()),
-            ObjectKind::Machine if self.rights.sees(&AccessTarget::all(Scope::MACHINES)) => Ok(()),
+            ObjectKind::Machine if self.permissions.sees(&AccessTarget::all(Scope::MACHINES)) => {
+                Ok(())
+            }
             ObjectKind::Machine => self
                 .machine(reference.key.parse().unwrap_or_default())
                 .map(drop),
             kind => match self.state.covering_step(reference) {
                 Some(older)
                     if self
-                        .rights
+                        .permissions
                         .may(Verb::Use, &AccessTarget::named(kind, older)) =>
                 {
                     Ok(())
                 }
                 _ => self
-                    .rights
+                    .permissions
                     .require(Verb::Use, &AccessTarget::named(kind, &*reference.key)),
             },
         }
@@ -258,7 +261,7 @@ impl Check<'_> {
     fn scripts_of(&self, object: &Object) -> Result<(), Denied> {
         match object {
             Object::Artifact(it) if Agents::is_program(&it.path) => self
-                .rights
+                .permissions
                 .require(Verb::Run, &AccessTarget::all(Scope::MACHINES)),
             Object::Template(it) if self.state.all::<Task>().next().is_some() => {
                 let tasks = self
@@ -266,7 +269,7 @@ impl Check<'_> {
                     .get_or_init(|| Dependents::of(self.state))
                     .tasks(&it.name);
                 tasks.into_iter().try_for_each(|task| {
-                    self.rights
+                    self.permissions
                         .require(Verb::Write, &AccessTarget::object(self.state, task))
                 })
             }
@@ -283,8 +286,8 @@ impl Check<'_> {
         let may_write = |machine: &AccessTarget<'_>| match kind == Profile && !fields.is_empty() {
             true => fields
                 .iter()
-                .all(|it| self.rights.may(Verb::Write, &machine.field(it))),
-            false => self.rights.may(Verb::Write, machine),
+                .all(|it| self.permissions.may(Verb::Write, &machine.field(it))),
+            false => self.permissions.may(Verb::Write, machine),
         };
         if !matches!(
             kind,
@@ -306,7 +309,7 @@ impl Check<'_> {
         let why = format!(
             "to change {kind} `{}`, user `{}` needs the permission `write` on every machine that uses it; change a copy instead",
             object.key(),
-            self.rights.user()
+            self.permissions.user()
         );
         Err(Denied::because(
             Verb::Write,
@@ -316,7 +319,7 @@ impl Check<'_> {
     }
 }
 
-fn decides_rights(machine: &AccessTarget<'_>, label: &str) -> Denied {
+fn decides_permissions(machine: &AccessTarget<'_>, label: &str) -> Denied {
     let why = format!(
         "the label `{label}` determines your own permissions, so you may not write it; ask an administrator"
     );

@@ -7,7 +7,7 @@ use crate::{Machine, Object};
 
 impl Check<'_> {
     pub(super) fn rename(&self, rename: &MachineRename) -> Result<(), Denied> {
-        let rights = self.rights;
+        let permissions = self.permissions;
         let old = self.machine(rename.machine)?;
         let new = Machine {
             name: rename.name.clone(),
@@ -15,16 +15,17 @@ impl Check<'_> {
         };
         let before = AccessTarget::machine(old);
         let after = AccessTarget::machine(&new);
-        rights.require(Verb::Write, &before)?;
-        rights.require(Verb::Write, &after)?;
+        permissions.require(Verb::Write, &before)?;
+        permissions.require(Verb::Write, &after)?;
         // A hidden machine gets the same answer as a name that is free but not allowed.
         let namesake = self.state.get::<Machine>(&new.name);
-        if namesake.is_some_and(|other| !rights.sees(&AccessTarget::machine(other))) {
-            return Err(rights.lacks(Verb::Write, &after));
+        if namesake.is_some_and(|other| !permissions.sees(&AccessTarget::machine(other))) {
+            return Err(permissions.lacks(Verb::Write, &after));
         }
         // A verb on only some fields counts as gained too, because the fields may differ between the names.
         let is_gained = |verb: &Verb| {
-            rights.may_by_rule(*verb, &after.any_field()) && !rights.may_by_rule(*verb, &before)
+            permissions.may_by_rule(*verb, &after.any_field())
+                && !permissions.may_by_rule(*verb, &before)
         };
         if let Some(verb) = Verb::ALL.into_iter().find(is_gained) {
             let why = format!(

@@ -1,4 +1,4 @@
-//! Keeps teams apart: nobody takes a name, an address, a controller or a serial from a thing that he may not write.
+//! Keeps teams apart: nobody takes a name, an address, a BMC or a serial from a thing that he may not write.
 //!
 //! Only what is new in a write is checked. A refusal does not say whose it is.
 
@@ -27,7 +27,7 @@ impl Check<'_> {
         let why = format!(
             "{taken} belongs to something on which user `{}` lacks the permission `write`; choose another one, or ask an \
              administrator",
-            self.rights.user()
+            self.permissions.user()
         );
         Err(Denied::because(Verb::Write, &self.target(new), why))
     }
@@ -49,18 +49,18 @@ impl Check<'_> {
         if let Some(bmc) = &new.bmc
             && let Some(place) = place_of(bmc)
             && old.and_then(|it| place_of(it.bmc.as_deref()?)).as_ref() != Some(&place)
-            && self.is_foreign_controller(&place.host, Some(place.rest.as_str()))
+            && self.is_foreign_bmc(&place.host, Some(place.rest.as_str()))
         {
             return Some(match &bmc.driver {
                 Some(driver) => format!("the id `{}` of driver `{driver}`", bmc.address),
                 None => format!("the BMC {}", bmc.address),
             });
         }
-        // The writer would decide which address that controller gets.
+        // The writer would decide which address that BMC gets.
         new.macs
             .iter()
             .filter(|mac| old.is_none_or(|old| !old.macs.contains(mac)))
-            .find(|mac| self.is_foreign_controller(&mac.to_string(), None))
+            .find(|mac| self.is_foreign_bmc(&mac.to_string(), None))
             .map(|mac| format!("the MAC {mac}"))
     }
 
@@ -85,19 +85,19 @@ impl Check<'_> {
             .then(|| format!("the address {address}"))
     }
 
-    /// `cards` are the MACs of the machine that is written.
-    fn is_foreign_name(&self, name: &str, cards: &[Mac]) -> bool {
+    /// `nics` are the MACs of the machine that is written.
+    fn is_foreign_name(&self, name: &str, nics: &[Mac]) -> bool {
         // Commands take a name for a name, even if it looks like an address.
         if let Ok(address) = name.parse() {
-            return self.is_foreign_address(address, cards);
+            return self.is_foreign_address(address, nics);
         }
         if Zone::is_withheld(name) && !self.writes_all(Scope::MACHINES) {
             return true;
         }
         let state = self.state;
         let is_foreign = |namesake: &Object| match Reservation::of(namesake) {
-            Some(reservation) => !self.is_own_reservation(reservation, cards),
-            None => !self.rights.may(Verb::Write, &self.target(namesake)),
+            Some(reservation) => !self.is_own_reservation(reservation, nics),
+            None => !self.permissions.may(Verb::Write, &self.target(namesake)),
         };
         let expected = state.expected_namesakes(name);
         state.namesakes(name).into_iter().any(is_foreign)
@@ -105,13 +105,13 @@ impl Check<'_> {
     }
 
     /// Who writes all reservations hands out the addresses of the site.
-    fn is_foreign_address(&self, address: Ipv4Addr, cards: &[Mac]) -> bool {
+    fn is_foreign_address(&self, address: Ipv4Addr, nics: &[Mac]) -> bool {
         if self.writes_all(ObjectKind::Reservation.into()) {
             return false;
         }
         let text = address.to_string();
         let is_used = match self.state.bound_lease_at(address) {
-            Some(lease) => !lease.mac.is_some_and(|mac| self.is_own_card(mac, cards)),
+            Some(lease) => !lease.mac.is_some_and(|mac| self.is_own_nic(mac, nics)),
             None => self.state.is_listed_server(address),
         };
         let reservation = self.state.get::<Reservation>(&text);
@@ -119,13 +119,13 @@ impl Check<'_> {
         let mut with_static = self.state.machines_assigned(address.into());
         is_used
             || with_static.any(|machine| !self.writes(machine))
-            || reservation.is_some_and(|it| !self.is_own_reservation(it, cards))
-            || self.is_foreign_controller(&text, None)
+            || reservation.is_some_and(|it| !self.is_own_reservation(it, nics))
+            || self.is_foreign_bmc(&text, None)
             || expected.any(|it| it.address == Some(address) && !self.writes_expected(it))
     }
 
-    /// Without `rest`, any controller on the host counts.
-    fn is_foreign_controller(&self, host: &str, rest: Option<&str>) -> bool {
+    /// Without `rest`, any BMC on the host counts.
+    fn is_foreign_bmc(&self, host: &str, rest: Option<&str>) -> bool {
         let hosts = self.state.spellings_of_host(host);
         let is_there = |bmc: &Bmc| {
             place_of(bmc).is_some_and(|place| {
@@ -148,7 +148,7 @@ impl Check<'_> {
         of_machines.chain(of_expected).any(is_there)
     }
 
-    /// A machine is not switched while another one has the serial that its controller says.
+    /// A machine is not switched while another one has the serial that its BMC says.
     fn is_foreign_serial(&self, serial: &str) -> bool {
         let machines = Mark::of_real_serial(serial).map(|it| self.state.machines_with_serial(&it));
         let expected = self.state.expected(serial);
@@ -156,37 +156,35 @@ impl Check<'_> {
             || expected.is_some_and(|it| !self.writes_expected(it))
     }
 
-    fn is_own_reservation(&self, reservation: &Reservation, cards: &[Mac]) -> bool {
+    fn is_own_reservation(&self, reservation: &Reservation, nics: &[Mac]) -> bool {
         let named = AccessTarget::named(ObjectKind::Reservation, reservation.address.to_string());
         let machine = reservation.machine.and_then(|it| self.known_machine(it));
         let labels = machine.map(|it| &it.labels);
-        self.rights.may(Verb::Write, &named.labelled(labels))
+        self.permissions.may(Verb::Write, &named.labelled(labels))
             || machine.is_some_and(|it| self.writes(it))
-            || reservation
-                .mac
-                .is_some_and(|it| self.is_own_card(it, cards))
+            || reservation.mac.is_some_and(|it| self.is_own_nic(it, nics))
     }
 
-    fn is_own_card(&self, mac: Mac, cards: &[Mac]) -> bool {
+    fn is_own_nic(&self, mac: Mac, nics: &[Mac]) -> bool {
         match self.state.machine_with_mac(mac) {
             Some(machine) => self.writes(machine),
-            None => cards.contains(&mac) || self.new_cards.contains(&mac),
+            None => nics.contains(&mac) || self.new_nics.contains(&mac),
         }
     }
 
     fn writes_expected(&self, expected: &Expected) -> bool {
         let machine = AccessTarget::named(Scope::MACHINES, expected.name.as_str());
-        self.rights
+        self.permissions
             .may(Verb::Write, &machine.labelled(Some(&expected.labels)))
     }
 
     fn writes(&self, machine: &Machine) -> bool {
-        self.rights
+        self.permissions
             .may(Verb::Write, &AccessTarget::machine(machine))
     }
 
     fn writes_all(&self, scope: Scope) -> bool {
-        self.rights.may(Verb::Write, &AccessTarget::all(scope))
+        self.permissions.may(Verb::Write, &AccessTarget::all(scope))
     }
 }
 
@@ -194,7 +192,7 @@ impl Check<'_> {
 #[derive(PartialEq)]
 struct BmcPlace {
     host: String,
-    /// The port and the system. One host can have the controllers of several teams.
+    /// The port and the system. One host can have the BMCs of several teams.
     rest: String,
 }
 

@@ -17,7 +17,7 @@ impl Mark {
     /// The label in which a machine has the serial that a sheet or a person said.
     pub const SERIAL_LABEL: &str = "serial";
 
-    /// That of a network card.
+    /// That of a NIC.
     pub fn of_mac(mac: Mac) -> Self {
         Self(format!("MAC {mac}"))
     }
@@ -39,8 +39,8 @@ impl Mark {
         Self::of_serial(machine.labels.get(Self::SERIAL_LABEL)?)
     }
 
-    /// That of the serial that a controller says.
-    pub fn of_controller(power: &Power) -> Option<Self> {
+    /// That of the serial that a BMC says.
+    pub fn of_bmc(power: &Power) -> Option<Self> {
         Self::of_serial(power.identity.serial.as_ref()?)
     }
 

@@ -36,7 +36,7 @@ impl State {
                     || self.settings().default_roles.clone(),
                     |it| it.roles.clone(),
                 );
-                // Programs that know no roles create no robots.
+                // Programs that know no roles create no service accounts.
                 let roles = roles.filter(|_| known.is_some() || user.has_password());
                 user.disabled |= user.roles.is_none() && known.is_some_and(|it| it.disabled);
                 user.roles.get_or_insert(roles.unwrap_or_default());
@@ -55,10 +55,7 @@ impl State {
                     (settings.site_names, settings.balancers) = (known.site_names, known.balancers);
                     (settings.journal, settings.syslog) = (known.journal, known.syslog);
                 }
-                settings.service_addresses = settings
-                    .service_addresses
-                    .take()
-                    .or(known.service_addresses);
+                settings.virtual_ips = settings.virtual_ips.take().or(known.virtual_ips);
                 settings.default_roles = settings.default_roles.take().or(known.default_roles);
                 settings.password_min_length =
                     settings.password_min_length.or(known.password_min_length);

@@ -1,4 +1,4 @@
-//! Who has a name, an address or a serial that the state does not keep unique. The check of rights asks this.
+//! Who has a name, an address or a serial that the state does not keep unique. The check of permissions asks this.
 
 use std::net::Ipv4Addr;
 
@@ -23,7 +23,7 @@ impl State {
         update(&mut self.discovery.promised, entries, comes);
     }
 
-    /// The expected machines that have this text as their address, the host of their controller, or the first part of
+    /// The expected machines that have this text as their address, the host of their BMC, or the first part of
     /// their name.
     pub(crate) fn expected_at(&self, host: &str) -> Vec<&Expected> {
         let start = (host.to_owned(), String::new());
@@ -53,7 +53,7 @@ impl State {
         self.pools.is_named(address)
     }
 
-    /// The ways to write the host of a controller: a MAC also stands for its addresses, and an address for its MAC.
+    /// The ways to write the host of a BMC: a MAC also stands for its addresses, and an address for its MAC.
     pub(crate) fn spellings_of_host(&self, host: &str) -> Vec<String> {
         let mut spellings = vec![host.to_owned()];
         if let Ok(address) = host.parse::<Ipv4Addr>() {
@@ -65,14 +65,14 @@ impl State {
                 macs: vec![mac],
                 ..Machine::default()
             };
-            let leased = self.leases_on_cards(&client).map(|it| it.address);
+            let leased = self.leases_on_nics(&client).map(|it| it.address);
             let addresses = leased.chain(self.reserved_for_mac(mac));
             spellings.extend(addresses.map(|it| it.to_string()));
         }
         spellings
     }
 
-    /// The machines whose controllers are on a host, and whose [`Bmc::key`] goes on with `rest`.
+    /// The machines whose BMCs are on a host, and whose [`Bmc::key`] goes on with `rest`.
     pub(crate) fn machines_controlled_at(&self, host: &str, rest: &str) -> Vec<&Machine> {
         let start = format!("{host} {rest}");
         let places = self.power.places.range((start.clone(), Uuid::nil())..);
@@ -82,7 +82,7 @@ impl State {
             .collect()
     }
 
-    /// The machines that have a serial: by their hardware, their label or their controller.
+    /// The machines that have a serial: by their hardware, their label or their BMC.
     pub(crate) fn machines_with_serial(&self, serial: &Mark) -> Vec<&Machine> {
         let indexes = [
             &self.discovery.marks,

@@ -1,6 +1,6 @@
 //! Tokens and sessions: how they begin, and all the ways in which they end.
 
-use crate::access::Rights;
+use crate::access::Permissions;
 use crate::rules::{invalid, not_found};
 use crate::state::budgets::{Budget, row_cost};
 use crate::state::row::{RowKey, StateRow};
@@ -102,7 +102,7 @@ impl State {
     /// Administrators must get in to make room.
     fn is_session_of_administrator(&self, token: &Token) -> bool {
         token.session.is_some()
-            && Rights::of_user(self, &token.user).is_some_and(|it| it.is_administrator())
+            && Permissions::of_user(self, &token.user).is_some_and(|it| it.is_administrator())
     }
 
     fn check_room_for_token(&self, token: &Token) -> Result<(), Rejection> {

@@ -40,8 +40,8 @@ impl State {
         let BootTarget::Bootenv(bootenv) = plan.target else {
             return None;
         };
-        let system = bootenv.system.as_ref()?;
-        self.medium_for_arch(system, plan.machine, Some(arch)).err()
+        let os = bootenv.os.as_ref()?;
+        self.medium_for_arch(os, plan.machine, Some(arch)).err()
     }
 
     /// What the firmware of a machine said last.

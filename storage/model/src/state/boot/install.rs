@@ -232,7 +232,7 @@ impl State {
         let advice = match self.bootenv(bootenv) {
             None => return Err(not_found(ObjectKind::Bootenv, bootenv)),
             Some(known) if known.installs => return Ok(()),
-            Some(known) if known.system.is_some() => format!(
+            Some(known) if known.os.is_some() => format!(
                 "`{bootenv}` installs nothing; run `muster machines boot {machine} --bootenv {bootenv}`"
             ),
             Some(_) => format!(

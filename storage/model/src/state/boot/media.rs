@@ -10,31 +10,31 @@ use crate::{
     Arch, Artifact, Bootenv, InstallPhase, KindOfObject as _, Machine, Medium, ObjectKind, Template,
 };
 
-/// The param that chooses among several media of a system.
+/// The param that chooses among several media of an OS.
 pub const INSTALL_MEDIUM: &str = "install-medium";
 
 const HOW_TO_ADD: &str = ", which fetches it or says how to import it";
 
 impl State {
-    /// The medium from which a machine, or an unknown one, boots a system. It has boot files, and they all exist.
-    pub fn medium_for(&self, system: &str, machine: Option<&Machine>) -> Result<&Medium, String> {
+    /// The medium from which a machine, or an unknown one, boots an OS. It has boot files, and they all exist.
+    pub fn medium_for(&self, os: &str, machine: Option<&Machine>) -> Result<&Medium, String> {
         let running = machine.and_then(|it| self.running_medium(it));
         // Params do not take its medium from a running installer. Only the firmware can show that it is the wrong one.
         let seen = machine.and_then(|it| self.seen_arch(it));
         match self
-            .media_of(system)
+            .media_of(os)
             .filter(|it| seen.is_none_or(|arch| arch == it.arch))
             .find(|it| Some(it.name.as_str()) == running)
         {
             Some(medium) => Ok(medium),
-            None => self.medium_for_arch(system, machine, self.arch_of(machine)),
+            None => self.medium_for_arch(os, machine, self.arch_of(machine)),
         }
     }
 
     /// As [`State::medium_for`], if the caller knows the architecture. Without one, x86_64 is preferred.
     pub fn medium_for_arch(
         &self,
-        system: &str,
+        os: &str,
         machine: Option<&Machine>,
         arch: Option<Arch>,
     ) -> Result<&Medium, String> {
@@ -51,11 +51,11 @@ impl State {
             .filter(|boot| !boot.is_outdated)
             .and_then(|boot| boot.report.medium.as_deref());
         let fitting = self
-            .media_of(system)
+            .media_of(os)
             .filter(|it| arch.is_none_or(|arch| arch == it.arch));
         let medium = fitting.min_by_key(|it| {
             let name = Some(it.name.as_str());
-            let is_default = it.name == Medium::default_name(system, it.arch);
+            let is_default = it.name == Medium::default_name(os, it.arch);
             (
                 name != running,
                 name != named,
@@ -64,7 +64,7 @@ impl State {
                 !is_default,
             )
         });
-        let medium = medium.ok_or_else(|| no_medium(system, arch))?;
+        let medium = medium.ok_or_else(|| no_medium(os, arch))?;
         match medium.problems(self).first() {
             Some(problem) => Err(format!(
                 "medium `{}`: {problem}; add or import it again",
@@ -74,33 +74,33 @@ impl State {
         }
     }
 
-    /// Why no machine boots with this value of [`INSTALL_MEDIUM`]. A medium of another system is no mistake, because a
+    /// Why no machine boots with this value of [`INSTALL_MEDIUM`]. A medium of another OS is no mistake, because a
     /// machine also boots others, such as the rescue system.
     pub fn unknown_medium(&self, name: &str) -> Option<String> {
         let medium = self.get::<Medium>(name);
-        medium.is_none_or(|it| it.system.is_none()).then(|| {
+        medium.is_none_or(|it| it.os.is_none()).then(|| {
             format!("param `{INSTALL_MEDIUM}` names medium `{name}`, which does not exist or has no system; see `muster media list`")
         })
     }
 
     /// The medium from which a machine, or an unknown one, boots this bootenv, if there is one.
     pub fn medium_of(&self, bootenv: &str, machine: Option<&Machine>) -> Option<&Medium> {
-        let system = self.bootenv(bootenv)?.system.as_ref()?;
-        self.medium_for(system, machine).ok()
+        let os = self.bootenv(bootenv)?.os.as_ref()?;
+        self.medium_for(os, machine).ok()
     }
 
     /// The medium for the boot script that a machine is about to get. It is another one than before only if the
     /// machine has turned out to have another architecture.
     pub(in crate::state) fn next_medium(&self, machine: &Machine) -> Option<String> {
-        let system = self.bootenv(&machine.bootenv)?.system.as_ref()?;
-        let medium = self.medium_for_arch(system, Some(machine), self.arch_of(Some(machine)));
+        let os = self.bootenv(&machine.bootenv)?.os.as_ref()?;
+        let medium = self.medium_for_arch(os, Some(machine), self.arch_of(Some(machine)));
         Some(medium.ok()?.name.clone())
     }
 
-    /// The media that can boot a system.
-    pub(crate) fn media_of(&self, system: &str) -> impl Iterator<Item = &Medium> {
+    /// The media that can boot an OS.
+    pub(crate) fn media_of(&self, os: &str) -> impl Iterator<Item = &Medium> {
         let all = self.all::<Medium>();
-        all.filter(move |it| it.system.as_deref() == Some(system) && it.boot.is_some())
+        all.filter(move |it| it.os.as_deref() == Some(os) && it.boot.is_some())
     }
 
     /// The medium from which the open install attempt of a machine has booted.
@@ -180,10 +180,10 @@ impl State {
                 it.key()
             ));
         }
-        let is_last = |system: &String| self.media_of(system).eq([medium]);
+        let is_last = |os: &String| self.media_of(os).eq([medium]);
         let is_own = |it: &Bootenv| self.content_with(ObjectKind::Bootenv, &it.name).is_none();
         let needs_it = |it: &&Bootenv| {
-            is_own(it) && it.system.as_ref().is_some_and(is_last) || has_url(&it.kernel_args, name)
+            is_own(it) && it.os.as_ref().is_some_and(is_last) || has_url(&it.kernel_args, name)
         };
         if let Some(bootenv) = self.all::<Bootenv>().find(needs_it) {
             return Some(format!("bootenv `{}`", bootenv.name));
@@ -207,12 +207,10 @@ fn has_url(text: &str, medium: &str) -> bool {
 
 /// Says that an OS has no medium, and how to add one. It does not suggest an ISO, because that of Debian cannot boot
 /// over the network. Jobs store this text, so it changes only with a schema.
-pub fn no_medium(system: &str, arch: Option<Arch>) -> String {
+pub fn no_medium(os: &str, arch: Option<Arch>) -> String {
     let (of, flag) = match arch {
         Some(arch) => (format!(" on {arch}"), format!(" --arch {arch}")),
         None => Default::default(),
     };
-    format!(
-        "there is no medium for `{system}`{of}; run `muster media add {system}{flag}`{HOW_TO_ADD}"
-    )
+    format!("there is no medium for `{os}`{of}; run `muster media add {os}{flag}`{HOW_TO_ADD}")
 }

@@ -168,7 +168,7 @@ impl State {
     ) -> BootTarget<'a> {
         let name = &bootenv.name;
         match (self.lacking(bootenv, machine).into_iter().next(), install) {
-            (None, _) if bootenv.kernel.is_none() && bootenv.system.is_none() => BootTarget::Hold {
+            (None, _) if bootenv.kernel.is_none() && bootenv.os.is_none() => BootTarget::Hold {
                 reason: format!("bootenv {name} has no kernel"),
             },
             (None, Some(install)) => BootTarget::Install { bootenv, install },
@@ -182,8 +182,8 @@ impl State {
     /// The objects that a machine, or an unknown one, lacks to boot a bootenv.
     pub fn lacking(&self, bootenv: &Bootenv, machine: Option<&Machine>) -> Vec<String> {
         let mut lacking = self.broken(bootenv.references());
-        let systems = bootenv.system.iter();
-        lacking.extend(systems.filter_map(|system| self.medium_for(system, machine).err()));
+        let oses = bootenv.os.iter();
+        lacking.extend(oses.filter_map(|os| self.medium_for(os, machine).err()));
         lacking.extend(self.unfit_firmware(bootenv, machine));
         lacking.extend(self.lacking_iso(bootenv, machine));
         lacking
@@ -192,7 +192,7 @@ impl State {
     /// The problem if a bootenv loads the ISO of a medium that has none.
     fn lacking_iso(&self, bootenv: &Bootenv, machine: Option<&Machine>) -> Option<String> {
         bootenv.initrds_from(InitrdSource::Iso).next()?;
-        let medium = self.medium_for(bootenv.system.as_ref()?, machine).ok()?;
+        let medium = self.medium_for(bootenv.os.as_ref()?, machine).ok()?;
         medium.iso.is_none().then(|| {
             let name = &medium.name;
             format!("medium `{name}` is not an ISO; run `muster media import FILE.iso`")
@@ -203,7 +203,7 @@ impl State {
     pub fn unfit_media(&self, machine: &Machine) -> Vec<String> {
         let bootenv = self
             .bootenv(&machine.bootenv)
-            .filter(|it| it.system.is_some() && it.problems(self).is_empty());
+            .filter(|it| it.os.is_some() && it.problems(self).is_empty());
         bootenv.map_or_else(Vec::new, |it| self.lacking(it, Some(machine)))
     }
 

@@ -70,9 +70,9 @@ impl State {
             })
         };
         let plan = self.boot_plan_in(&BootClient { mac }, subnet);
-        let system = match plan.target {
+        let os = match plan.target {
             BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => {
-                bootenv.system.as_ref()
+                bootenv.os.as_ref()
             }
             BootTarget::Hold { .. } => None,
             BootTarget::Local if secure && usual != UsualLoader::Chosen => {
@@ -86,7 +86,7 @@ impl State {
             }
             BootTarget::Local => return None,
         };
-        let own = system.and_then(|it| self.medium_for_arch(it, plan.machine, Some(arch)).ok());
+        let own = os.and_then(|it| self.medium_for_arch(it, plan.machine, Some(arch)).ok());
         let own = own.and_then(|medium| of(medium, "which the machine boots"));
         if own.is_some() || usual == UsualLoader::Chosen {
             return own;
@@ -112,11 +112,11 @@ impl State {
         bootenv: &Bootenv,
         machine: Option<&Machine>,
     ) -> Option<String> {
-        let system = bootenv
-            .system
+        let os = bootenv
+            .os
             .as_ref()
             .filter(|_| self.wants_secure_boot(machine))?;
-        let medium = self.medium_for(system, machine).ok()?;
+        let medium = self.medium_for(os, machine).ok()?;
         let boot = medium.boot.as_ref()?;
         let problem = match (first_loader(medium, true), &boot.shim, &boot.grub) {
             (Some(_), ..) => return None,

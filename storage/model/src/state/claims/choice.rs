@@ -209,7 +209,7 @@ impl State {
         missing: usize,
     ) -> Result<(), Rejection> {
         let of_user = self
-            .rights_of_actor(by)
+            .permissions_of_actor(by)
             .and_then(|it| it.claim_limit(&order.pool));
         let Some(limit) = order.limit.into_iter().chain(of_user).min() else {
             return Ok(());
@@ -267,7 +267,7 @@ impl State {
             Some("not meeting the conditions")
         } else if order.spread.as_ref().is_some_and(lacks) {
             Some("without the label to spread over")
-        } else if order.power && self.foreign_controller(machine).is_some() {
+        } else if order.power && self.foreign_bmc(machine).is_some() {
             Some("with the BMC of another machine")
         } else {
             None

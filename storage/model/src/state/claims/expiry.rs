@@ -74,11 +74,11 @@ impl State {
             )));
         };
         // The claim may have got another user since a node checked the permissions.
-        if let Some(rights) = self.rights_of_actor(context.actor)
+        if let Some(permissions) = self.permissions_of_actor(context.actor)
             && !self
                 .rows_of_claim(&claim)
                 .iter()
-                .all(|pooled| rights.holds_or_manages(pooled))
+                .all(|pooled| permissions.holds_or_manages(pooled))
         {
             return Err(Rejection::Conflict(format!(
                 "holder `{holder}` is another user's"

@@ -4,7 +4,7 @@
 use uuid::Uuid;
 
 use super::release::in_one_line;
-use crate::access::{ADMIN, Rights};
+use crate::access::{ADMIN, Permissions};
 use crate::command::{ClaimOrder, JobOrder, Rejection};
 use crate::state::table::{Context, State};
 use crate::{Actor, Handover, Machine, MachineClaim, MachinePool, Pooled, Run, RunPhase};
@@ -148,7 +148,8 @@ impl State {
     fn check_handover(&self, pooled: &Pooled, user: &str) -> Result<(), Rejection> {
         self.check_confirmed(pooled)?;
         let may_claim = user == ADMIN
-            || Rights::of_user(self, user).is_some_and(|rights| rights.holds_or_manages(pooled));
+            || Permissions::of_user(self, user)
+                .is_some_and(|permissions| permissions.holds_or_manages(pooled));
         match self.maintenance(pooled.machine) {
             Some(_) => Err(Rejection::Conflict(
                 "the machine is in maintenance".to_owned(),

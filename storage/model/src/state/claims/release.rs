@@ -101,15 +101,15 @@ impl State {
         }
     }
 
-    /// The rights are asked again, because a machine may have got another holder since a node checked them.
+    /// The permissions are asked again, because a machine may have got another holder since a node checked them.
     fn releasable(&self, by: &Actor, meant: Vec<&Pooled>) -> Result<Vec<Pooled>, Rejection> {
-        let rights = self.rights_of_actor(by);
+        let permissions = self.permissions_of_actor(by);
         let mut releasable = Vec::new();
         for pooled in meant {
             let machine = self.named_machine(pooled.machine)?;
-            let may = rights
+            let may = permissions
                 .as_ref()
-                .is_none_or(|rights| rights.may_release(self, pooled));
+                .is_none_or(|permissions| permissions.may_release(self, pooled));
             if may && pooled.phase != PoolPhase::Free {
                 self.check_unlocked(machine)?;
                 releasable.push(pooled.clone());
@@ -305,7 +305,7 @@ impl State {
         Ok(())
     }
 
-    /// The job runs in the name of the pool, because the holder has no rights on the machine any more.
+    /// The job runs in the name of the pool, because the holder has no permissions on the machine any more.
     fn order_release(&mut self, context: Context<'_>, pooled: &Pooled) -> Result<u64, Rejection> {
         let pool = self.get::<MachinePool>(&pooled.pool);
         let workflow = pool.map_or(MachinePool::DEFAULT_WORKFLOW, MachinePool::workflow);
@@ -331,7 +331,7 @@ impl State {
         }
     }
 
-    /// Whether a release begins with a restart by the controller, and never comes back to the holder's system.
+    /// Whether a release begins with a restart by the BMC, and never comes back to the holder's OS.
     fn needs_no_former_agent(&self, id: u64, machine: Uuid) -> bool {
         let Some(((job, _), run)) = self.job(id).zip(self.run_of(id, machine)) else {
             return false;
@@ -423,7 +423,7 @@ impl State {
         }
     }
 
-    /// The holder's agent may have lasted until now. Only it can restart a machine that has no controller.
+    /// The holder's agent may have lasted until now. Only it can restart a machine that has no BMC.
     fn end_release(&mut self, context: Context<'_>, pooled: &Pooled, run: &Run) {
         self.dismiss_before(pooled.machine, pooled.revision);
         self.note_release(pooled, run);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use uuid::Uuid;
 
-use crate::access::Rights;
+use crate::access::Permissions;
 use crate::command::Rejection;
 use crate::rules::invalid;
 use crate::state::table::{Context, State};
@@ -65,7 +65,7 @@ impl State {
     /// Refuses a user who could not have claimed these machines.
     fn check_may_receive(&self, claim: &MachineClaim, user: &str) -> Result<(), Rejection> {
         let pool = &claim.pool;
-        let Some(rights) = Rights::of_user(self, user) else {
+        let Some(permissions) = Permissions::of_user(self, user) else {
             return Err(invalid(
                 "user",
                 &format!("user `{user}` does not exist or is disabled"),
@@ -75,7 +75,7 @@ impl State {
             .held_by_user(user)
             .filter(|pooled| pooled.pool == *pool);
         let total = held.count() + self.rows_of_claim(claim).len();
-        match rights.claim_limit(pool) {
+        match permissions.claim_limit(pool) {
             Some(0) => Err(Rejection::Conflict(format!(
                 "user `{user}` may not claim from pool `{pool}`; give the user that permission first"
             ))),

@@ -17,7 +17,7 @@ pub enum Fixed<'a> {
     Network(&'a Subnet),
     /// It belongs to a node.
     Node(&'a Member),
-    /// It is a service address.
+    /// It is a virtual IP.
     Service,
     /// It belongs to a router of a subnet.
     Router(&'a Subnet),
@@ -51,7 +51,7 @@ impl fmt::Display for Fixed<'_> {
 
 impl State {
     /// Why the client of a reservation cannot get the reserved address, if it is a fixed one. Servers can have a
-    /// reservation, and nodes can have one for their own network cards. If the reservation has only a client
+    /// reservation, and nodes can have one for their own NICs. If the reservation has only a client
     /// identifier, a UUID or a port, nobody knows before the client asks whether it is the node.
     pub fn withheld_from(&self, reservation: &Reservation) -> Option<Fixed<'_>> {
         let address = reservation.address;
@@ -63,9 +63,9 @@ impl State {
                 let machine = reservation
                     .machine
                     .and_then(|it| self.machine_with_uuid(it));
-                let cards = machine.into_iter().flat_map(|machine| &machine.macs);
-                let mut cards = cards.copied().chain(reservation.macs()).peekable();
-                cards.peek().is_some() && !cards.any(|mac| member.macs.contains(&mac))
+                let nics = machine.into_iter().flat_map(|machine| &machine.macs);
+                let mut nics = nics.copied().chain(reservation.macs()).peekable();
+                nics.peek().is_some() && !nics.any(|mac| member.macs.contains(&mac))
             }
             Fixed::Server(_) => false,
         };
@@ -81,7 +81,7 @@ impl State {
         if subnet.cidr.prefix_len() < 31 && ends.contains(&address) {
             return Some(Fixed::Network(subnet));
         }
-        if self.is_service_address(address) {
+        if self.is_virtual_ip(address) {
             return Some(Fixed::Service);
         }
         if let Some(member) = self.node_with(address) {
@@ -111,9 +111,9 @@ impl State {
         nodes.find_map(|(own, member)| (own == address).then_some(member))
     }
 
-    /// Whether an address is that of a node, or a service address.
+    /// Whether an address is that of a node, or a virtual IP.
     pub fn is_own_address(&self, address: Ipv4Addr) -> bool {
-        self.node_with(address).is_some() || self.is_service_address(address)
+        self.node_with(address).is_some() || self.is_virtual_ip(address)
     }
 
     /// The addresses of all nodes, in all networks.
@@ -131,7 +131,7 @@ impl State {
     /// The fixed addresses in a subnet. They are never taken from its pools.
     pub(in crate::state) fn fixed_in(&self, subnet: &Subnet) -> Vec<Ipv4Addr> {
         let nodes = self.of_nodes().map(|(address, _)| address);
-        let nodes = nodes.chain(self.service_addresses().iter().map(|it| it.addr()));
+        let nodes = nodes.chain(self.virtual_ipv4s().iter().map(|it| it.addr()));
         let nodes = nodes.filter(|it| subnet.cidr.contains(it));
         let mut within: Vec<_> = nodes.chain(self.pools.named_in(subnet.cidr)).collect();
         within.sort_unstable();
@@ -156,7 +156,7 @@ impl State {
         let is_its_own = || own.is_some_and(|record| record.object.state != LeaseState::Declined);
         match self.fixed_on(subnet, address) {
             None => false,
-            // The node has not reported its network cards yet. A client that
+            // The node has not reported its NICs yet. A client that
             // has or had its address probably is the node.
             Some(Fixed::Node(member)) if member.macs.is_empty() => !(reserved || is_its_own()),
             Some(Fixed::Node(member)) => {

@@ -85,7 +85,7 @@ impl State {
                 step,
                 TimelineStep::Bound { .. } | TimelineStep::ProxyOffered
             )
-        }) || self.leases_on_cards(machine).next().is_some()
+        }) || self.leases_on_nics(machine).next().is_some()
             || self.kept_for(machine).next().is_some()
             || self.external_leases(machine).next().is_some()
     }
@@ -205,7 +205,7 @@ impl State {
 
     /// The virtual IPs of both families, with their prefixes.
     pub fn virtual_ips(&self) -> Vec<IpNet> {
-        let ipv4 = self.service_addresses().iter().copied().map(IpNet::V4);
+        let ipv4 = self.virtual_ipv4s().iter().copied().map(IpNet::V4);
         let ipv6 = self
             .all::<Subnet6>()
             .filter_map(Subnet6::virtual_ip)

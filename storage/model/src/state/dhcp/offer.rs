@@ -194,15 +194,15 @@ impl State {
         })
     }
 
-    /// Linux on InfiniBand is the same client as its firmware, if the card is known by its MAC. A
-    /// system that has a lease under its identifier keeps it until the firmware has asked again.
+    /// Linux on InfiniBand is the same client as its firmware, if the NIC is known by its MAC. An
+    /// OS that has a lease under its identifier keeps it until the firmware has asked again.
     fn key_without_mac(&self, id: &Octets, subnet: &Subnet) -> ClientKey {
         let by_id = ClientKey::Id(id.clone());
         if matches!(subnet.matching, Match::ClientId) {
             return by_id;
         }
-        let card = Self::card_of(None, Some(id));
-        let Some(by_mac) = card.filter(|it| self.knows_by_mac(*it)).map(ClientKey::Mac) else {
+        let nic = Self::nic_of(None, Some(id));
+        let Some(by_mac) = nic.filter(|it| self.knows_by_mac(*it)).map(ClientKey::Mac) else {
             return by_id;
         };
         let last_written = |key: &ClientKey| {
@@ -216,7 +216,7 @@ impl State {
         }
     }
 
-    /// Whether a card is known by its MAC: from a machine, a reservation or an earlier network boot.
+    /// Whether a NIC is known by its MAC: from a machine, a reservation or an earlier network boot.
     fn knows_by_mac(&self, mac: Mac) -> bool {
         self.machines_by_mac.contains_key(&mac)
             || self.reservations.of_mac(mac).next().is_some()
@@ -234,7 +234,7 @@ impl State {
         addresses.filter_map(|address| self.leases.get(&address))
     }
 
-    /// The leases that a machine has now under its MACs, in the order of its network cards.
+    /// The leases that a machine has now under its MACs, in the order of its NICs.
     pub fn bound_leases<'a>(&'a self, machine: &'a Machine) -> impl Iterator<Item = &'a Lease> {
         let keys = machine.macs.iter().map(|mac| ClientKey::Mac(*mac));
         keys.flat_map(|key| self.leases_of(&key))
@@ -242,8 +242,8 @@ impl State {
             .filter(|lease| lease.state == LeaseState::Bound)
     }
 
-    /// Its [bound leases](Self::bound_leases), and those that its cards have under a client identifier.
-    pub fn leases_on_cards<'a>(&'a self, machine: &'a Machine) -> impl Iterator<Item = &'a Lease> {
+    /// Its [bound leases](Self::bound_leases), and those that its NICs have under a client identifier.
+    pub fn leases_on_nics<'a>(&'a self, machine: &'a Machine) -> impl Iterator<Item = &'a Lease> {
         let others = machine
             .macs
             .iter()
@@ -251,7 +251,7 @@ impl State {
         self.bound_leases(machine).chain(others)
     }
 
-    /// The bound leases that a card has under client identifiers.
+    /// The bound leases that a NIC has under client identifiers.
     pub(in crate::state) fn identified_leases(&self, mac: Mac) -> impl Iterator<Item = &Lease> {
         let all = (mac, Ipv4Addr::UNSPECIFIED)..=(mac, Ipv4Addr::BROADCAST);
         self.identified_by_mac
@@ -259,7 +259,7 @@ impl State {
             .filter_map(|(_, address)| Some(&self.leases.get(address)?.object))
     }
 
-    /// The lease that a card has got last under a client identifier, if it is still bound.
+    /// The lease that a NIC has got last under a client identifier, if it is still bound.
     pub fn identified_lease(&self, mac: Mac) -> Option<&Lease> {
         self.identified_leases(mac)
             .max_by_key(|lease| lease.bound_at)
@@ -270,12 +270,12 @@ impl State {
         self.reservations.of_mac(mac).next()
     }
 
-    /// The addresses that are reserved for a machine or for one of its network cards.
+    /// The addresses that are reserved for a machine or for one of its NICs.
     pub fn kept_for<'a>(&'a self, machine: &'a Machine) -> impl Iterator<Item = Ipv4Addr> + 'a {
-        let cards = machine.macs.iter();
+        let nics = machine.macs.iter();
         self.reservations
             .of_machine(machine.uuid)
-            .chain(cards.flat_map(|mac| self.reservations.of_mac(*mac)))
+            .chain(nics.flat_map(|mac| self.reservations.of_mac(*mac)))
     }
 
     /// The address to offer to a client now. `claim` says which free addresses another client may be about to get. If
@@ -386,12 +386,12 @@ impl State {
         client: &'a DhcpClient,
         subnet: &'a Subnet,
     ) -> impl Iterator<Item = Ipv4Addr> + 'a {
-        let card = Self::card_of(client.mac, client.client_id.as_ref());
-        let machine = card.and_then(|mac| self.machine_with_mac(mac));
+        let nic = Self::nic_of(client.mac, client.client_id.as_ref());
+        let machine = nic.and_then(|mac| self.machine_with_mac(mac));
         let by_machine = machine
             .into_iter()
             .flat_map(|machine| self.reservations.of_machine(machine.uuid));
-        let by_mac = card
+        let by_mac = nic
             .into_iter()
             .flat_map(|mac| self.reservations.of_mac(mac));
         let by_id = client
@@ -408,7 +408,7 @@ impl State {
             let remote = self.remote_id(client, subnet);
             self.reservations.of_place(circuit, remote)
         });
-        let by_bond = card
+        let by_bond = nic
             .into_iter()
             .flat_map(|mac| self.bond_partners(mac))
             .flat_map(|partner| self.reservations.of_mac(partner));
@@ -487,7 +487,7 @@ impl State {
 
     /// The MAC of a client. On InfiniBand only firmware sends one, which it makes of the GUID of the port. Linux sends
     /// the GUID at the end of its client identifier (RFC 4390), and gets the same MAC here.
-    pub(super) fn card_of(mac: Option<Mac>, id: Option<&Octets>) -> Option<Mac> {
+    pub(super) fn nic_of(mac: Option<Mac>, id: Option<&Octets>) -> Option<Mac> {
         mac.or_else(|| {
             let id = id.filter(|id| id.0.len() >= INFINIBAND_ID_MIN)?;
             let [a, b, c, _, _, d, e, f] = *id.0.last_chunk()?;

@@ -72,9 +72,9 @@ impl State {
 
     /// Whether a client has its reserved address already by this lease: under another identity, or on another NIC.
     pub(super) fn may_take_over(&self, lease: &Lease, client: &DhcpClient) -> bool {
-        let nic = Self::card_of(client.mac, client.client_id.as_ref());
-        Self::is_same_card(lease, client)
-            || self.is_of_further_card(lease)
+        let nic = Self::nic_of(client.mac, client.client_id.as_ref());
+        Self::is_same_nic(lease, client)
+            || self.is_of_further_nic(lease)
             || nic.zip(lease.mac).is_some_and(|(asking, leasing)| {
                 self.are_bonded(asking, leasing) || self.replaces(asking, lease)
             })
@@ -89,9 +89,9 @@ impl State {
                 .is_some_and(|former| self.machine_with_mac(former).is_none())
     }
 
-    /// Whether a lease is of one of several cards that its address is reserved for. The site has said that these are
+    /// Whether a lease is of one of several NICs that its address is reserved for. The site has said that these are
     /// one client, which uses one of them at a time.
-    fn is_of_further_card(&self, lease: &Lease) -> bool {
+    fn is_of_further_nic(&self, lease: &Lease) -> bool {
         let reservation = self.get::<Reservation>(&lease.address.to_string());
         let Some(reservation) = reservation.filter(|it| !it.other_macs.is_empty()) else {
             return false;
@@ -103,11 +103,11 @@ impl State {
                 && reservation.client_id.as_ref() == lease.client_id.as_deref()
     }
 
-    /// Whether a lease is that of this client's network card, perhaps under another identity.
-    pub(super) fn is_same_card(lease: &Lease, client: &DhcpClient) -> bool {
-        let card = Self::card_of(lease.mac, lease.client_id.as_deref());
+    /// Whether a lease is that of this client's NIC, perhaps under another identity.
+    pub(super) fn is_same_nic(lease: &Lease, client: &DhcpClient) -> bool {
+        let nic = Self::nic_of(lease.mac, lease.client_id.as_deref());
         let one_has_no_mac = lease.mac.is_none() || client.mac.is_none();
-        card.is_some() && card == Self::card_of(client.mac, client.client_id.as_ref())
+        nic.is_some() && nic == Self::nic_of(client.mac, client.client_id.as_ref())
             || one_has_no_mac
                 && lease.client_id.is_some()
                 && lease.client_id.as_deref() == client.client_id.as_ref()

@@ -52,13 +52,13 @@ impl State {
             return None;
         }
         let client = &client.into();
-        let mac = Self::card_of(client.mac, client.client_id.as_ref())?;
+        let mac = Self::nic_of(client.mac, client.client_id.as_ref())?;
         let reservation = self.get::<Reservation>(&address.to_string())?;
         let holder = self.may_bind(client, address, self.time()).ok()?;
         let lease = self.lease(address).map(|record| &record.object);
         let is_served = reservation.mac == Some(mac)
             && holder.owed == Some((address, Grant::Reservation))
-            && lease.is_none_or(|lease| lease.free || Self::is_same_card(lease, client))
+            && lease.is_none_or(|lease| lease.free || Self::is_same_nic(lease, client))
             && self
                 .blocked_addresses
                 .get(&address)
@@ -107,7 +107,7 @@ impl State {
                 || (is_listed(mac) && is_listed(blocked.mac))
                 || self.are_bonded(mac, blocked.mac)
         };
-        !Self::card_of(client.mac, client.client_id.as_ref()).is_some_and(is_former)
+        !Self::nic_of(client.mac, client.client_id.as_ref()).is_some_and(is_former)
     }
 
     /// Whether the setting is on, or some node may still believe that it is.

@@ -53,7 +53,7 @@ impl State {
         let macs = machine.macs.iter().map(|mac| Mark::of_mac(*mac));
         let serials = [
             Mark::of_label(machine),
-            self.power(machine.uuid).and_then(Mark::of_controller),
+            self.power(machine.uuid).and_then(Mark::of_bmc),
         ];
         self.remember_marks(
             &machine.name,

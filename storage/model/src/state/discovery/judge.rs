@@ -35,7 +35,7 @@ pub enum Judgement<'a> {
 }
 
 impl State {
-    /// The MACs that a discovered machine gets: those of its cards that belong to nobody else.
+    /// The MACs that a discovered machine gets: those of its NICs that belong to nobody else.
     pub fn free_macs(&self, sighting: &DiscoveryReport, owner: Option<&str>) -> Vec<Mac> {
         let is_anothers = |mac: &Mac| {
             self.discovery.discovered.contains_key(mac)
@@ -284,7 +284,7 @@ impl State {
         if let Some(why) = self.against_chassis_node(&sighting.hardware) {
             return Err(of_rule(why));
         }
-        // Nobody knows yet which disks the system of a claim will choose.
+        // Nobody knows yet which disks the OS of a claim will choose.
         if rule.pool.is_some()
             && let Some(why) = self.against_shared_disk(&sighting.hardware, &DiskChoice::Unknown)
         {

@@ -30,7 +30,7 @@ pub(in crate::state) struct DiscoveryTables {
     pub labelled: BTreeSet<(Mark, Uuid)>,
     /// The names of expected machines, by their serials.
     pub expected: BTreeMap<Mark, String>,
-    /// The host names, addresses and hosts of controllers that expected machines will have, with their names.
+    /// The host names, addresses and hosts of BMCs that expected machines will have, with their names.
     pub promised: BTreeSet<(String, String)>,
 }
 

@@ -6,11 +6,11 @@ use crate::command::DhcpClient;
 use crate::state::table::State;
 use crate::{ClientKey, Lease, LeaseState, Timestamp, Zone};
 
-/// The most leases of one client that are looked at. A card can make up any number of identifiers.
+/// The most leases of one client that are looked at. A NIC can make up any number of identifiers.
 const RELATED_MAX: usize = 64;
 
 impl State {
-    /// Whether the client has gone to another address since this lease was last written. A card that uses both, as
+    /// Whether the client has gone to another address since this lease was last written. A NIC that uses both, as
     /// with two VLANs, shows that by its next request.
     pub fn has_left(&self, lease: &Lease) -> bool {
         let Some(record) = self.lease(lease.address) else {
@@ -36,17 +36,17 @@ impl State {
                 .all(|zone| !has(zone, old) || has(zone, new))
     }
 
-    /// The other leases of the same client or card.
+    /// The other leases of the same client or NIC.
     fn related_leases<'a>(&'a self, lease: &'a Lease) -> impl Iterator<Item = &'a Lease> {
         let by_mac = lease.mac.map(ClientKey::Mac);
         let by_mac = by_mac.filter(|key| *key != lease.client);
-        let of_card = by_mac.into_iter().flat_map(|key| self.leases_of(&key));
+        let of_nic = by_mac.into_iter().flat_map(|key| self.leases_of(&key));
         let identified = lease
             .mac
             .into_iter()
             .flat_map(|mac| self.identified_leases(mac));
         self.leases_of(&lease.client)
-            .chain(of_card)
+            .chain(of_nic)
             .map(|record| &record.object)
             .chain(identified)
             .take(RELATED_MAX)

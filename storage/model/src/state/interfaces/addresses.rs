@@ -128,7 +128,7 @@ impl State {
             })
             .collect();
         let mut leases: Vec<_> = self
-            .leases_on_cards(machine)
+            .leases_on_nics(machine)
             .filter(|lease| lease.expires_at > now && !self.has_left(lease))
             .filter(|lease| external.is_empty() || !self.is_proxied(lease.address))
             .collect();

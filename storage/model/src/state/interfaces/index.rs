@@ -351,10 +351,10 @@ impl State {
             None => Some(context.actor),
         };
         user.is_some_and(|user| {
-            self.rights_of_actor(user).is_none_or(|rights| {
+            self.permissions_of_actor(user).is_none_or(|permissions| {
                 [Scope::MACHINES, ObjectKind::Reservation.into()]
                     .into_iter()
-                    .any(|scope| rights.may(Verb::Write, &AccessTarget::all(scope)))
+                    .any(|scope| permissions.may(Verb::Write, &AccessTarget::all(scope)))
             })
         })
     }

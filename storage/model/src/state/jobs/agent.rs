@@ -65,7 +65,7 @@ impl State {
         let Some((job, _)) = self.job(run.job) else {
             return AgentAction::Wait;
         };
-        // A machine that boots its disk has left the system in memory, and somebody else may have its token.
+        // A machine that boots its disk has left the OS in memory, and somebody else may have its token.
         let is_on_disk = self
             .machine_with_uuid(run.worker())
             .is_some_and(|it| it.bootenv == LOCAL);
@@ -155,7 +155,7 @@ impl State {
         present.is_some_and(|it| it.id == start && it.by.environment != asking)
     }
 
-    /// An install that has begun needs no restart, and an agent that calls then is not that of the new system.
+    /// An install that has begun needs no restart, and an agent that calls then is not that of the new OS.
     fn may_start(&self, job: &Job, run: &Run) -> bool {
         self.lets_steps_begin(job.id)
             && (!matches!(job.work(run.step), Some(StepWork::Install(_)))
@@ -199,8 +199,8 @@ impl State {
         let is_new = memory.is_some_and(|it| Some(it.revision) > run.order);
         !is_switching
             && match by.environment {
-                Environment::System if by.is_diskless => self.is_diskless(bootenv) && is_new,
-                Environment::System => bootenv == LOCAL,
+                Environment::Os if by.is_diskless => self.is_diskless(bootenv) && is_new,
+                Environment::Os => bootenv == LOCAL,
                 Environment::Memory => !self.is_own_os(bootenv) && is_new,
             }
     }

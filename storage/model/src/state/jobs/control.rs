@@ -6,10 +6,10 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use super::{lost_on_the_way, no_job};
-use crate::access::Rights;
+use crate::access::Permissions;
 use crate::command::{Rejection, Steering};
 use crate::state::PAUSED;
-use crate::state::access::lost_rights::can_lose_rights;
+use crate::state::access::lost_permissions::can_lose_permissions;
 use crate::state::table::{Context, State};
 use crate::{Job, JobPhase, Run, RunPhase, StepOutcome, StepWork};
 
@@ -94,26 +94,26 @@ impl State {
         Ok(())
     }
 
-    /// Lets a job run on the rights of whoever resumes it, unless its user still has them.
+    /// Lets a job run on the permissions of whoever resumes it, unless its user still has them.
     fn take_over(&mut self, context: Context<'_>, job: &Job) -> Result<(), Rejection> {
         if self.may_not_run(context.actor, job, self.open_runs(job.id)) {
             return Err(lost_on_the_way(context.actor));
         }
-        if self.user_of_job(job) != context.actor && !self.has_its_rights(job) {
+        if self.user_of_job(job) != context.actor && !self.has_its_permissions(job) {
             self.change_status(job.id, |it| it.taken_by = Some(context.actor.clone()));
         }
         Ok(())
     }
 
-    /// Whether the user of a job still has the rights for it.
-    fn has_its_rights(&self, job: &Job) -> bool {
+    /// Whether the user of a job still has the permissions for it.
+    fn has_its_permissions(&self, job: &Job) -> bool {
         let user = self.user_of_job(job);
-        let may = |rights: Rights| {
-            rights
+        let may = |permissions: Permissions| {
+            permissions
                 .check_steps(self, job, self.open_runs(job.id))
                 .is_ok()
         };
-        !can_lose_rights(user) || Rights::of_user(self, &user.0).is_some_and(may)
+        !can_lose_permissions(user) || Permissions::of_user(self, &user.0).is_some_and(may)
     }
 
     fn open_runs(&self, job: u64) -> impl Iterator<Item = &Run> {
@@ -195,7 +195,7 @@ impl State {
         }
     }
 
-    /// Ends a job, or lets it go on for its steps of `always`, and says whether it goes on. These steps need the rights of
+    /// Ends a job, or lets it go on for its steps of `always`, and says whether it goes on. These steps need the permissions of
     /// its user, or of whoever cancels it.
     fn cancel_job(
         &mut self,
@@ -210,7 +210,7 @@ impl State {
             said.to_owned()
         } else if self.is_paused() {
             without("the cluster was restored")
-        } else if !self.has_its_rights(job) && self.take_over(context, job).is_err() {
+        } else if !self.has_its_permissions(job) && self.take_over(context, job).is_err() {
             without("permissions for them are missing")
         } else {
             self.change_status(job.id, |status| status.is_cancelled = true);

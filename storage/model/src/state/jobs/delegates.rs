@@ -96,9 +96,8 @@ impl State {
             self.has_agent(machine)
                 && self.lock(machine.uuid).is_none()
                 && self.active_install(machine.uuid).is_none()
-                && runs_in.is_none_or(|it| {
-                    (it == Environment::System) == self.is_own_os(&machine.bootenv)
-                })
+                && runs_in
+                    .is_none_or(|it| (it == Environment::Os) == self.is_own_os(&machine.bootenv))
         };
         let mut candidates = Vec::new();
         for machine in self.runnable(self.user_of_job(job), machines.filter(is_free)) {
@@ -111,7 +110,7 @@ impl State {
         Ok(candidates)
     }
 
-    /// The lowest is chosen: one that answers, runs its own system, is not the machine itself, has not failed a step of
+    /// The lowest is chosen: one that answers, runs its own OS, is not the machine itself, has not failed a step of
     /// this machine (or did so longest ago), and has the least to do.
     fn rank(&self, run: &Run, candidate: Uuid) -> impl Ord + use<> {
         let was_silent = self.silent(run.job).iter().position(|it| *it == candidate);

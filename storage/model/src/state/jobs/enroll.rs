@@ -11,7 +11,7 @@ use crate::{
     AgentHost, Agents, Credential, InstallPhase, Machine, Revision, Sha256, TimelineStep, Timestamp,
 };
 
-/// The param that gives an installed system the agent.
+/// The param that gives an installed OS the agent.
 const WANTS_AGENT: &str = "install-agent";
 
 impl State {
@@ -26,7 +26,7 @@ impl State {
             Admission::Invitation(token) => agents
                 .invitation
                 .is_some_and(|(own, end)| own == token && now < end),
-            // The new system enrolls at its first boot, when its install has ended.
+            // The new OS enrolls at its first boot, when its install has ended.
             Admission::Install(attempt) => self.install(machine).is_some_and(|it| {
                 it.is(attempt)
                     && self
@@ -64,7 +64,7 @@ impl State {
     /// Refuses a host that is known as another machine. One that nobody knows may be any machine, because a virtual one
     /// need not have the MAC that was written down for it.
     pub fn check_new_host(&self, machine: Uuid, host: &AgentHost) -> Result<(), String> {
-        if self.has_card_of(host, machine) {
+        if self.has_nic_of(host, machine) {
             return Ok(());
         }
         let name = self.name_or_uuid(machine);
@@ -87,16 +87,16 @@ impl State {
         ))
     }
 
-    /// Refuses a host that shows the credential of the system of a machine, but is not that machine.
+    /// Refuses a host that shows the credential of the OS of a machine, but is not that machine.
     pub fn check_host(&self, machine: Uuid, host: &AgentHost) -> Result<(), String> {
         let Some(bound) = self.agents_of(machine).and_then(|it| it.host.as_ref()) else {
             return self.check_new_host(machine, host);
         };
-        // Some hypervisors give a clone the firmware of its original, so new cards must not be those of another machine.
+        // Some hypervisors give a clone the firmware of its original, so new NICs must not be those of another machine.
         if bound.is_same(host) && bound.macs.is_disjoint(&host.macs) {
             return self.check_new_host(machine, host);
         }
-        if bound.is_same(host) || self.has_card_of(host, machine) {
+        if bound.is_same(host) || self.has_nic_of(host, machine) {
             return Ok(());
         }
         let name = self.name_or_uuid(machine);
@@ -105,7 +105,7 @@ impl State {
         ))
     }
 
-    fn has_card_of(&self, host: &AgentHost, machine: Uuid) -> bool {
+    fn has_nic_of(&self, host: &AgentHost, machine: Uuid) -> bool {
         self.machine_with_uuid(machine)
             .is_some_and(|it| it.macs.iter().any(|mac| host.macs.contains(mac)))
     }
@@ -123,7 +123,7 @@ impl State {
         host: &AgentHost,
     ) -> Result<(), Rejection> {
         let agents = self.agents_or_blank(machine);
-        if agents.system.map(|it| it.hash) != Some(hash) {
+        if agents.os.map(|it| it.hash) != Some(hash) {
             return Err(Rejection::Conflict(
                 "the credential of this agent has expired or was revoked".to_owned(),
             ));
@@ -189,12 +189,12 @@ impl State {
         }
         match by {
             Admission::Invitation(_) => {
-                agents.system = credential;
+                agents.os = credential;
                 agents.invitation = None;
                 agents.invited_by = None;
             }
             Admission::Install(attempt) => {
-                (agents.system, agents.install) = (credential, Some(attempt.order))
+                (agents.os, agents.install) = (credential, Some(attempt.order))
             }
             Admission::Boot => (agents.memory, agents.booted_at) = (credential, Some(context.at)),
             Admission::Diskless(token_end) => {
@@ -210,7 +210,7 @@ impl State {
     pub(in crate::state) fn dismiss(&mut self, machine: Uuid) {
         if let Some(known) = self.agents_of(machine) {
             self.put_agents(Agents {
-                system: None,
+                os: None,
                 host: None,
                 memory: None,
                 invitation: None,
@@ -226,8 +226,8 @@ impl State {
             return;
         };
         agents.memory = agents.memory.filter(|it| it.revision > revision);
-        agents.system = agents.system.filter(|it| it.revision > revision);
-        if agents.system.is_none() {
+        agents.os = agents.os.filter(|it| it.revision > revision);
+        if agents.os.is_none() {
             agents.host = None;
         }
         self.put_agents(agents);

@@ -85,7 +85,7 @@ impl<'a> Variables<'a> {
             }
             Variable::MachineName => KnownVariable::text(&self.machine.name),
             Variable::HasAgent => KnownVariable::Value(self.state.has_agent(self.machine).into()),
-            Variable::HasController => KnownVariable::Value(self.has_controller().into()),
+            Variable::HasBmc => KnownVariable::Value(self.has_bmc().into()),
             Variable::HasOs => KnownVariable::Value(self.state.has_os(self.machine.uuid).into()),
             Variable::JobFailed => {
                 KnownVariable::Value(self.run.is_some_and(|it| it.failure.is_some()).into())
@@ -94,7 +94,7 @@ impl<'a> Variables<'a> {
     }
 
     /// Wake-on-LAN counts as a BMC, except for a step that it cannot do.
-    fn has_controller(&self) -> bool {
+    fn has_bmc(&self) -> bool {
         let (state, machine) = (self.state, self.machine);
         let is_beyond_waking = state.can_only_wake(machine)
             && self
@@ -169,12 +169,10 @@ impl State {
         is_its && !job.blocks_of(step).any(is_for_another)
     }
 
-    /// Whether an agent may call from the system that a machine runs. One that was given another bootenv may still run
-    /// the system on its disk.
+    /// Whether an agent may call from the OS that a machine runs. One that was given another bootenv may still run
+    /// the OS on its disk.
     pub(super) fn has_agent(&self, machine: &Machine) -> bool {
         let agents = self.agents_of(machine.uuid);
-        agents.is_some_and(|it| {
-            it.system.is_some() || it.memory.is_some() && machine.bootenv != LOCAL
-        })
+        agents.is_some_and(|it| it.os.is_some() || it.memory.is_some() && machine.bootenv != LOCAL)
     }
 }

@@ -113,8 +113,8 @@ impl State {
                 return None;
             }
             None => match self.disks_without_layout(param, hardware) {
-                DiskChoice::Erases(system) => InstallDisks {
-                    system,
+                DiskChoice::Erases(os) => InstallDisks {
+                    os,
                     ..InstallDisks::default()
                 },
                 DiskChoice::Stops(_) | DiskChoice::Unknown => return None,
@@ -198,8 +198,8 @@ impl State {
             let installer = disk.bootenv.as_ref().and_then(|name| self.bootenv(name));
             installer.is_some_and(|installer| installer.takes_install_disk == Some(false))
         };
-        let mut system = lifecycle.disks.values().filter(|disk| disk.is_system);
-        if let Some(installed_at) = system.find(ignores_choice).map(|disk| disk.since) {
+        let mut os = lifecycle.disks.values().filter(|disk| disk.is_for_os);
+        if let Some(installed_at) = os.find(ignores_choice).map(|disk| disk.since) {
             lifecycle.doubt_fixed_disks(self.hardware(lifecycle.machine), installed_at);
         }
     }
@@ -324,14 +324,12 @@ impl State {
             return false;
         }
         let lifecycle = self.lifecycle(run.machine);
-        let mut system = lifecycle
-            .system_disks(self.hardware(run.machine))
-            .into_iter();
+        let mut os = lifecycle.os_disks(self.hardware(run.machine)).into_iter();
         let is_erased = |serial: &str| run.disks.iter().any(|listed| listed == serial);
-        if lifecycle.disks.values().any(|disk| disk.is_system) {
-            system.any(is_erased)
+        if lifecycle.disks.values().any(|disk| disk.is_for_os) {
+            os.any(is_erased)
         } else {
-            system.all(is_erased)
+            os.all(is_erased)
         }
     }
 

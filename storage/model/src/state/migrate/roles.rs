@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 use crate::access::ADMIN;
-use crate::state::access::lost_rights::can_lose_rights;
+use crate::state::access::lost_permissions::can_lose_permissions;
 use crate::state::table::{Context, State};
 use crate::{Object, Settings, User};
 
@@ -30,12 +30,12 @@ impl State {
         self.write_object(context, Object::Settings(Box::new(settings)));
     }
 
-    /// Pauses the jobs whose users have lost their rights under an older schema.
+    /// Pauses the jobs whose users have lost their permissions under an older schema.
     pub(super) fn hold_older_jobs(&mut self, context: Context<'_>) {
         let deleted: BTreeSet<String> = self
             .all_jobs()
             .map(|(job, _)| &job.ordered_by)
-            .filter(|it| can_lose_rights(it) && self.user(&it.0).is_none())
+            .filter(|it| can_lose_permissions(it) && self.user(&it.0).is_none())
             .map(|it| it.0.clone())
             .collect();
         let machines: BTreeSet<Uuid> = self.machines_by_uuid.keys().copied().collect();

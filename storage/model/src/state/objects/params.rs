@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::access::{ADMIN, AccessTarget, Rights, Verb};
+use crate::access::{ADMIN, AccessTarget, Permissions, Verb};
 use crate::command::Rejection;
 use crate::state::table::State;
 use crate::{
@@ -43,7 +43,7 @@ impl<'a> Owner<'a> {
     /// cannot be decrypted at any other.
     pub fn place(&self, param: &str) -> String {
         match self.kind {
-            // So the password of its controller stays valid when it becomes a machine.
+            // So the password of its BMC stays valid when it becomes a machine.
             ObjectKind::Expected => format!("{} {} param {param}", ObjectKind::Machine, self.key),
             _ => format!("{self} param {param}"),
         }
@@ -165,16 +165,16 @@ impl State {
         let mut params = self.params(machine);
         let is_site_secret =
             |found: &ParamValue<'_>| found.from.is_site_wide() && found.value.plain().is_none();
-        // The holder stays root on the machine, so the rights of whoever resumes the job do not count.
+        // The holder stays root on the machine, so the permissions of whoever resumes the job do not count.
         let holder = job.ordered_by.0.as_str();
         if job.schema.is_some() && holder != ADMIN && params.values().any(is_site_secret) {
-            let rights = Rights::of_user(self, holder);
+            let permissions = Permissions::of_user(self, holder);
             params.retain(|_, found| {
                 let owner = AccessTarget::named(found.from.kind, found.from.key);
                 !is_site_secret(found)
-                    || rights
+                    || permissions
                         .as_ref()
-                        .is_some_and(|rights| rights.may(Verb::Secrets, &owner))
+                        .is_some_and(|permissions| permissions.may(Verb::Secrets, &owner))
             });
         }
         params

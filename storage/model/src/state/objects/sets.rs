@@ -78,7 +78,7 @@ impl State {
         if self.active_install(machine.uuid).is_some() {
             return Some("it is being installed".to_owned());
         }
-        let lease = self.leases_on_cards(machine).next()?;
+        let lease = self.leases_on_nics(machine).next()?;
         Some(format!("it holds a lease for {}", lease.address))
     }
 

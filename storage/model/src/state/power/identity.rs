@@ -6,17 +6,13 @@ use crate::state::table::State;
 use crate::{BmcIdentity, Machine, Mark, Power};
 
 impl State {
-    /// Why the controller of a machine may be that of another one, which an order would then switch.
-    pub fn foreign_controller(&self, machine: &Machine) -> Option<String> {
-        self.foreign_controller_as(machine.uuid, &self.power(machine.uuid)?.identity)
+    /// Why the BMC of a machine may be that of another one, which an order would then switch.
+    pub fn foreign_bmc(&self, machine: &Machine) -> Option<String> {
+        self.foreign_bmc_as(machine.uuid, &self.power(machine.uuid)?.identity)
     }
 
-    /// As [`State::foreign_controller`], for a controller that has just said who it is.
-    pub(super) fn foreign_controller_as(
-        &self,
-        machine: Uuid,
-        identity: &BmcIdentity,
-    ) -> Option<String> {
+    /// As [`State::foreign_bmc`], for a BMC that has just said who it is.
+    pub(super) fn foreign_bmc_as(&self, machine: Uuid, identity: &BmcIdentity) -> Option<String> {
         let machine = self.machine_with_uuid(machine)?;
         let place = machine.bmc.as_ref()?.key()?;
         let mut all = self
@@ -47,19 +43,19 @@ impl State {
             serial.0
         );
         let is_foreign = !self.has_reported_guid(machine.uuid, identity)
-            && owners.any(|owner| !self.has_other_controller(owner, identity));
+            && owners.any(|owner| !self.has_other_bmc(owner, identity));
         is_foreign
             .then(|| format!("{why}, or if they share a chassis, put it into their label `serial`"))
     }
 
-    /// Whether a machine has said of itself the UUID that a controller says.
+    /// Whether a machine has said of itself the UUID that a BMC says.
     fn has_reported_guid(&self, machine: Uuid, identity: &BmcIdentity) -> bool {
         self.inventory(machine)
             .is_some_and(|it| identity.has_guid(&it.sighting.hardware.uuid) == Some(true))
     }
 
-    /// Whether the controller of a machine says the same serial and another GUID, as in a chassis with several nodes.
-    fn has_other_controller(&self, machine: Uuid, identity: &BmcIdentity) -> bool {
+    /// Whether the BMC of a machine says the same serial and another GUID, as in a chassis with several nodes.
+    fn has_other_bmc(&self, machine: Uuid, identity: &BmcIdentity) -> bool {
         let Some(Power { identity: own, .. }) = self.power(machine) else {
             return false;
         };

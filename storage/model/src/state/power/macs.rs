@@ -40,7 +40,7 @@ impl State {
             .bmc
             .as_ref()
             .is_some_and(|bmc| bmc.address == address);
-        if !machine.macs.is_empty() || !is_current || self.foreign_controller(machine).is_some() {
+        if !machine.macs.is_empty() || !is_current || self.foreign_bmc(machine).is_some() {
             return Ok(());
         }
         let machine = Object::Machine(Machine {

@@ -19,9 +19,9 @@ pub(in crate::state) struct PowerTable {
     pub with_cleanup: BTreeSet<Uuid>,
     /// How many orders of each batch are running.
     pub running: BTreeMap<String, u32>,
-    /// The serials that controllers say.
+    /// The serials that BMCs say.
     pub serials: BTreeSet<(Mark, Uuid)>,
-    /// The machines by where their controllers are.
+    /// The machines by where their BMCs are.
     pub places: BTreeSet<(String, Uuid)>,
 }
 
@@ -57,7 +57,7 @@ impl PowerTable {
     fn count(&mut self, power: &Power, comes: bool) {
         update(
             &mut self.serials,
-            Mark::of_controller(power).map(|it| (it, power.machine)),
+            Mark::of_bmc(power).map(|it| (it, power.machine)),
             comes,
         );
         update(

@@ -34,7 +34,7 @@ fn an_invitation_works_once_and_for_a_day() {
     world.run(enroll(machine, by, 2));
     world.refuses(enroll(machine, by, 3), SPENT);
     let known = [1, 2].map(|it| agent(&world, machine, it));
-    assert_eq!(known, [None, Some(Environment::System)]);
+    assert_eq!(known, [None, Some(Environment::Os)]);
 
     let by = world.invite(machine, 3);
     world.pass(DAY);
@@ -77,7 +77,7 @@ fn deleting_a_machine_ends_its_credential() {
 }
 
 #[test]
-fn each_boot_into_memory_admits_one_agent_beside_that_of_the_system() {
+fn each_boot_into_memory_admits_one_agent_beside_that_of_the_os() {
     let mut world = site(1);
     let mut fields = json!(world.state.machine("m1").unwrap());
     fields["bootenv"] = "ram".into();
@@ -91,7 +91,7 @@ fn each_boot_into_memory_admits_one_agent_beside_that_of_the_system() {
     let known = [1, 2, 3].map(|it| agent(&world, machine, it));
     assert_eq!(
         known,
-        [Some(Environment::System), None, Some(Environment::Memory)]
+        [Some(Environment::Os), None, Some(Environment::Memory)]
     );
 }
 
@@ -119,9 +119,9 @@ fn an_agent_in_memory_gets_nothing_of_a_machine_that_boots_its_disk() {
 }
 
 /// A host whose MACs no machine has. An empty text is a value that its firmware lacks.
-fn host(uuid: &str, serial: &str, cards: &[u8]) -> AgentHost {
+fn host(uuid: &str, serial: &str, nics: &[u8]) -> AgentHost {
     let said = |text: &str| (!text.is_empty()).then(|| text.to_owned());
-    let macs = cards
+    let macs = nics
         .iter()
         .map(|it| muster_model::Mac([6, 0, 0, 0, 0, *it]));
     AgentHost {
@@ -131,7 +131,7 @@ fn host(uuid: &str, serial: &str, cards: &[u8]) -> AgentHost {
     }
 }
 
-fn with_card_of(world: &World, name: &str, mut host: AgentHost) -> AgentHost {
+fn with_nic_of(world: &World, name: &str, mut host: AgentHost) -> AgentHost {
     host.macs.insert(world.state.machine(name).unwrap().macs[0]);
     host
 }
@@ -188,7 +188,7 @@ fn the_binding_follows_repairs_and_ends_with_its_credential() {
     }
     let other = host("W", "", &[3]);
     world.refuses(bind(machine, 1, other.clone()), "muster machines enroll m1");
-    let with_its_mac = with_card_of(&world, "m1", other.clone());
+    let with_its_mac = with_nic_of(&world, "m1", other.clone());
     assert_eq!(world.state.check_host(machine, &with_its_mac), Ok(()));
 
     let by = world.invite(machine, 2);
@@ -205,7 +205,7 @@ fn a_host_that_is_known_as_one_machine_cannot_become_another() {
     let mut world = site(2);
     let m1 = world.uuid("m1");
     let m2 = world.uuid("m2");
-    let by_mac = with_card_of(&world, "m2", host("", "", &[]));
+    let by_mac = with_nic_of(&world, "m2", host("", "", &[]));
     world.refuses(bind(m1, 1, by_mac), "is machine `m2`, not `m1`");
 
     let virtual_one = host("U", "", &[1]);
@@ -217,10 +217,10 @@ fn a_host_that_is_known_as_one_machine_cannot_become_another() {
 }
 
 #[test]
-fn a_clone_with_the_same_firmware_is_known_by_the_card_of_its_own_machine() {
+fn a_clone_with_the_same_firmware_is_known_by_the_nic_of_its_own_machine() {
     let mut world = site(2);
     let m1 = world.uuid("m1");
     world.run(bind(m1, 1, host("U", "S", &[1])));
-    let clone = with_card_of(&world, "m2", host("U", "S", &[]));
+    let clone = with_nic_of(&world, "m2", host("U", "S", &[]));
     world.refuses(bind(m1, 1, clone), "is machine `m2`, not `m1`");
 }

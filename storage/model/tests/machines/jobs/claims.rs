@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::{FIRST, site};
 use crate::machines::{World, disk, has, mac, put, server, server_with};
 
-/// So many machines, all in the pool `lab`. Its release runs two scripts in their systems.
+/// So many machines, all in the pool `lab`. Its release runs two scripts in their OSes.
 pub(super) fn lab(machines: u16) -> World {
     let mut world = site(machines);
     world.put("pool", json!({"name": "lab", "release_workflow": "twice"}));
@@ -192,7 +192,7 @@ fn what_a_claim_brings_goes_with_it() {
     assert_eq!(world.pool_phases(), "releasing");
     world.succeed("m1");
     assert_eq!(world.pool_phases(), "free");
-    assert_eq!(world.state.agents_of(machine).unwrap().system, None);
+    assert_eq!(world.state.agents_of(machine).unwrap().os, None);
     world.reload();
 }
 
@@ -223,13 +223,13 @@ fn a_release_does_not_try_to_switch_off_a_machine_that_can_only_be_woken() {
 }
 
 #[test]
-fn a_release_uses_a_controller_if_there_is_one_and_else_the_agent_of_the_holder() {
-    for has_controller in [true, false] {
+fn a_release_uses_a_bmc_if_there_is_one_and_else_the_agent_of_the_holder() {
+    for has_bmc in [true, false] {
         let mut world = lab(1);
         let off = json!({"power": "off", "when": "machine.has_controller"});
         world.workflow("release", json!([{"boot": "ram"}, {"task": "erase"}, off]));
         world.put("pool", json!({"name": "lab"}));
-        if !has_controller {
+        if !has_bmc {
             let params = json!({"erase-disks": ["D1"]});
             world.put(
                 "machine",
@@ -241,12 +241,9 @@ fn a_release_uses_a_controller_if_there_is_one_and_else_the_agent_of_the_holder(
         assert_eq!(world.pool_phases(), "releasing");
         let (job, _) = world.state.job(world.job()).unwrap();
         let (_, last) = job.steps_of(world.run_of("m1")).last().unwrap();
-        assert_eq!(
-            last.work == StepWork::Power(PowerAction::Off),
-            has_controller
-        );
+        assert_eq!(last.work == StepWork::Power(PowerAction::Off), has_bmc);
         let agents = world.state.agents_of(world.uuid("m1")).unwrap();
-        assert_eq!(agents.system.is_none(), has_controller);
+        assert_eq!(agents.os.is_none(), has_bmc);
     }
 }
 

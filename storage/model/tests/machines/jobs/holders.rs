@@ -1,6 +1,6 @@
 //! What the verb `claim` allows, and what it does not.
 
-use muster_model::access::{AccessTarget, Rights, Scope, Verb};
+use muster_model::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_model::command::{ClaimCommand, JobOrder, PowerCommand};
 use muster_model::{Actor, Command, Effect, ObjectKind, Rejection, Revision, Role};
 use serde_json::{Value, json};
@@ -22,21 +22,23 @@ impl World {
         outcomes.remove(0).0.result
     }
 
-    fn rights(&self, user: &str) -> Rights {
-        Rights::of_user(&self.state, user).unwrap()
+    fn permissions(&self, user: &str) -> Permissions {
+        Permissions::of_user(&self.state, user).unwrap()
     }
 
     pub(super) fn allows(&self, user: &str, command: impl Into<Command>) -> bool {
-        self.rights(user)
+        self.permissions(user)
             .check(&self.state, &command.into())
             .is_ok()
     }
 
     /// The verbs that a user has on a machine.
     pub(super) fn verbs_on(&self, user: &str, machine: &str) -> String {
-        let rights = self.rights(user);
+        let permissions = self.permissions(user);
         let target = AccessTarget::machine(self.state.machine(machine).unwrap());
-        let verbs = Verb::ALL.into_iter().filter(|it| rights.may(*it, &target));
+        let verbs = Verb::ALL
+            .into_iter()
+            .filter(|it| permissions.may(*it, &target));
         Vec::from_iter(verbs.map(Verb::word)).join(" ")
     }
 }
@@ -56,7 +58,7 @@ pub(super) fn up_to(limit: u32) -> Value {
 }
 
 #[test]
-fn a_user_has_rights_on_a_machine_only_while_holding_it() {
+fn a_user_has_permissions_on_a_machine_only_while_holding_it() {
     for (verbs, expected) in [
         (json!(["claim"]), "read install power"),
         (json!(["claim", "run"]), "read install power run"),
@@ -77,7 +79,7 @@ fn a_user_has_rights_on_a_machine_only_while_holding_it() {
 #[test]
 fn the_limit_counts_all_claims_of_a_user_when_a_claim_is_applied() {
     let mut world = tenants(up_to(2));
-    assert_eq!(world.rights("ann").claim_limit("lab"), Some(2));
+    assert_eq!(world.permissions("ann").claim_limit("lab"), Some(2));
     assert!(!world.allows("ann", claim("a", 1)));
     assert!(world.allows("ann", claim_with("a", 1, |it| it.limit = Some(2))));
     world.try_as("ann", claim("a", 1)).unwrap();
@@ -119,12 +121,12 @@ fn nobody_joins_or_releases_the_claim_of_another_user() {
 fn a_claim_names_only_what_its_user_may_use() {
     let mut world = tenants(json!([{"verbs": ["claim"], "kinds": ["pools"]}]));
     world.put("template", json!({"name": "hook", "contents": ""}));
-    let with_system = claim_with("a", 1, |it| it.bootenv = Some("deb".into()));
+    let with_os = claim_with("a", 1, |it| it.bootenv = Some("deb".into()));
     let with_hook = claim_with("a", 1, |it| {
         it.params = [("x".into(), json!("hook"))].into()
     });
     assert!(world.allows("ann", claim("a", 1)));
-    assert!(!world.allows("ann", with_system));
+    assert!(!world.allows("ann", with_os));
     assert!(!world.allows("ann", with_hook));
 }
 
@@ -137,9 +139,9 @@ fn a_holder_sees_no_job_from_before_the_claim() {
     let earlier = world.job();
     world.try_as("ann", claim("a", 1)).unwrap();
     world.run(world.order_with("once", |it| it.machines = vec![machine]));
-    let rights = world.rights("ann");
-    assert!(!rights.sees_job(&world.state, earlier));
-    assert!(rights.sees_job(&world.state, world.job()));
+    let permissions = world.permissions("ann");
+    assert!(!permissions.sees_job(&world.state, earlier));
+    assert!(permissions.sees_job(&world.state, world.job()));
 }
 
 #[test]
@@ -149,7 +151,11 @@ fn a_holder_hands_on_neither_a_held_machine_nor_a_higher_limit() {
     let on_m1 = json!([{"verbs": ["power"], "kinds": ["machines"], "names": ["m1"]}]);
     for (rules, is_covered) in [(up_to(2), true), (up_to(3), false), (on_m1, false)] {
         let role: Role = serde_json::from_value(json!({"name": "r", "rules": rules})).unwrap();
-        assert_eq!(world.rights("ann").covers(&role), is_covered, "{role:?}");
+        assert_eq!(
+            world.permissions("ann").covers(&role),
+            is_covered,
+            "{role:?}"
+        );
     }
 }
 
@@ -160,7 +166,7 @@ fn rules_with_a_star_neither_claim_nor_manage_pools_unless_they_allow_everything
         let world = tenants(json!([{"verbs": verbs, "kinds": ["*"]}]));
         let pool = AccessTarget::named(Scope::POOLS, "lab");
         for verb in [Verb::Claim, Verb::Write, Verb::Delete] {
-            assert_eq!(world.rights("ann").may(verb, &pool), may, "{verb}");
+            assert_eq!(world.permissions("ann").may(verb, &pool), may, "{verb}");
         }
     }
 }
@@ -198,7 +204,7 @@ fn the_list_of_a_pool_also_limits_the_params_of_a_holders_job() {
             order.machines = vec![world.uuid("m1")];
             order.params = [(name.into(), json!(1))].into();
         });
-        let checked = world.rights("ann").check(&world.state, &order.into());
+        let checked = world.permissions("ann").check(&world.state, &order.into());
         assert_eq!(checked.is_ok(), is_allowed, "{name}");
         if let Err(denied) = checked {
             has(denied, "`claim_params`");

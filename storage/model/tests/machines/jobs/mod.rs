@@ -13,10 +13,10 @@ mod kept;
 mod lifecycle;
 mod orders;
 mod outputs;
+mod permissions;
 mod profile_locks;
 mod random;
 mod recovery;
-mod rights;
 mod rolling;
 mod scheduler;
 mod schema_10;
@@ -47,17 +47,17 @@ const LOG: ScriptLog = ScriptLog {
     left_out: 0,
 };
 
-/// The agent in an installed system.
+/// The agent in an installed OS.
 const fn process(boot: u128, id: u128) -> AgentProcess {
     AgentProcess {
-        environment: Environment::System,
+        environment: Environment::Os,
         is_diskless: false,
         boot: Uuid::from_u128(boot),
         id: Uuid::from_u128(id),
     }
 }
 
-/// So many machines from `m1` on, each with a controller and an agent whose secret is 1. The bootenv `ram` installs nothing.
+/// So many machines from `m1` on, each with a BMC and an agent whose secret is 1. The bootenv `ram` installs nothing.
 fn site(machines: u16) -> World {
     site_with_schema(muster_model::schema::CURRENT, machines)
 }

@@ -63,7 +63,7 @@ fn no_install_stays_armed_when_its_step_is_given_up() {
     }
 }
 
-/// Seen with other tools: after a failed erase the machine boots its old system.
+/// Seen with other tools: after a failed erase the machine boots its old OS.
 #[test]
 fn a_machine_erases_in_memory_and_returns_to_its_disk_only_if_that_has_succeeded() {
     let mut world = site(1);

@@ -9,13 +9,13 @@ use crate::rules::cases::{delete, put, uuid};
 /// One process of the agent of a machine.
 #[derive(Clone, Copy)]
 pub enum Agent {
-    /// The one in the installed system.
+    /// The one in the installed OS.
     First,
     /// Its successor in the same boot.
     Restarted,
     /// The one after a reboot.
     Rebooted,
-    /// The one in a system in memory.
+    /// The one in an OS in memory.
     InMemory,
 }
 
@@ -87,7 +87,7 @@ pub fn boots_live(machine: u8, secret: u8) -> [Value; 2] {
     ]
 }
 
-/// A machine is installed as it was ordered, and the agent of its new system enrolls.
+/// A machine is installed as it was ordered, and the agent of its new OS enrolls.
 pub fn is_installed(machine: u8, secret: u8) -> [Value; 3] {
     [
         json!({"open_attempt": {"machine": uuid(machine), "read": ATTEMPT, "started": false, "node": 1}}),
@@ -116,8 +116,8 @@ pub fn invitations(log: &mut SceneLog) {
     ]);
 }
 
-/// The invitations and jobs of a user outlive her rights, and herself.
-pub fn rights_end(log: &mut SceneLog) {
+/// The invitations and jobs of a user outlive her permissions, and herself.
+pub fn permissions_end(log: &mut SceneLog) {
     let ann = |more: Value| {
         let user = json!({"name": "ann", "password_hash": "$argon2id$x", "roles": ["web"]});
         put("user", with(user, more))

@@ -22,7 +22,7 @@ pub const CLAIM: &str = "<claim>";
 pub const POWER_ORDER: &str = "<power order>";
 /// The power action after which it is cleaned up.
 pub const CLEANUP: &str = "<cleanup>";
-/// The turn at its controller, or null.
+/// The turn at its BMC, or null.
 pub const TURN: &str = "<turn>";
 /// The present attempt of its install.
 pub const ATTEMPT: &str = "<attempt>";

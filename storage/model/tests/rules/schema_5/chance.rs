@@ -29,7 +29,7 @@ pub fn add_some(log: &mut SceneLog, chance: &mut Chance) {
     let commands = match chance.below(20) {
         0..9 => agent(chance, number),
         9..14 => vec![person(chance, number)],
-        14..17 => vec![controller(chance, number)],
+        14..17 => vec![bmc(chance, number)],
         17..19 => stranger(chance),
         _ => site(chance, number),
     };
@@ -107,7 +107,7 @@ fn person(chance: &mut Chance, number: u8) -> Value {
     }
 }
 
-fn controller(chance: &mut Chance, number: u8) -> Value {
+fn bmc(chance: &mut Chance, number: u8) -> Value {
     let step = chance.of(&["off", "on", "reset"]);
     match chance.below(12) {
         0 => power::order(number, chance.of(&["off", "cycle", "reset", "netboot"])),

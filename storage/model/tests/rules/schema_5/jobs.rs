@@ -104,7 +104,7 @@ pub fn reboots(log: &mut SceneLog) {
 pub fn outputs(log: &mut SceneLog) {
     let left = json!({"outputs": {"spare": {"plain": "/dev/sdb"}, "pin": {"sealed": sealed()}},
         "params": {"spare": "/dev/sdb"}, "sealed": {"pin": sealed()},
-        "bmc": power::controller("10.77.1.101"),
+        "bmc": power::bmc("10.77.1.101"),
         "log": {"sha256": hash(7), "size": 10, "left_out": 2}});
     log.send([
         put("param", json!({"name": "pin", "secure": true})),
@@ -146,7 +146,7 @@ pub fn boots(log: &mut SceneLog) {
     ]);
 }
 
-/// An install as a step, and a reboot of the new system.
+/// An install as a step, and a reboot of the new OS.
 pub fn installs(log: &mut SceneLog) {
     log.send([
         workflow("renew", json!([{"install": "deb"}, {"reboot": true}])),
@@ -159,7 +159,7 @@ pub fn installs(log: &mut SceneLog) {
         First.starts(2),
         Rebooted.appears(2),
         First.starts(3),
-        // It has come back in its old system.
+        // It has come back in its old OS.
         Rebooted.appears(3),
         steer("retry", &[]),
         steer("cancel", &[]),

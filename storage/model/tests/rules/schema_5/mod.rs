@@ -67,7 +67,7 @@ pub type Scene = fn(&mut SceneLog);
 const TOUR: &[Scene] = &[
     network::imports,
     network::zones,
-    network::service_addresses,
+    network::virtual_ips,
     power::turns,
     power::batches,
     discovery::by_hand,
@@ -90,11 +90,11 @@ const TOUR: &[Scene] = &[
 const FURTHER: &[Scene] = &[
     network::names_of_clients,
     network::changes_that_hurt,
-    power::controllers,
+    power::bmcs,
     power::netboots,
     discovery::likenesses,
     discovery::workflows,
-    agents::rights_end,
+    agents::permissions_end,
     jobs::neighbours_of_a_failure,
     jobs::dropped_machines,
     jobs::lost_scripts,
@@ -137,7 +137,7 @@ pub fn founded() -> SceneLog {
     log
 }
 
-/// A subnet, two bootenvs, some tasks, and machines with controllers and agents.
+/// A subnet, two bootenvs, some tasks, and machines with BMCs and agents.
 fn site(log: &mut SceneLog) {
     log.send([
         json!({"many": [
@@ -162,7 +162,7 @@ fn site(log: &mut SceneLog) {
 pub fn machine(number: u8) -> Value {
     let role = if number <= 2 { "web" } else { "db" };
     json!({"uuid": uuid(number), "name": format!("m{number}"), "macs": [mac(number)],
-        "labels": {"role": role}, "bmc": power::controller(&power::address(number))})
+        "labels": {"role": role}, "bmc": power::bmc(&power::address(number))})
 }
 
 /// An object with further or other fields.

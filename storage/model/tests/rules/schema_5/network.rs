@@ -1,4 +1,4 @@
-//! Imported leases, zones and service addresses.
+//! Imported leases, zones and virtual IPs.
 
 use serde_json::{Value, json};
 
@@ -72,8 +72,8 @@ pub fn zones(log: &mut SceneLog) {
     ]);
 }
 
-/// A service address is nobody else's.
-pub fn service_addresses(log: &mut SceneLog) {
+/// A virtual IP is nobody else's.
+pub fn virtual_ips(log: &mut SceneLog) {
     log.send([
         serve_at(&["10.77.0.11/24"]),
         serve_at(&["10.77.0.50/24"]),

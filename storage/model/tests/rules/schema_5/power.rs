@@ -1,4 +1,4 @@
-//! Power orders, turns, and what controllers say.
+//! Power orders, turns, and what BMCs say.
 
 use serde_json::{Value, json};
 
@@ -6,12 +6,12 @@ use super::blanks::{NOW, POWER_ORDER, TURN};
 use super::{HOUR, SceneLog, lock, machine, sealed, unlock, with};
 use crate::rules::cases::{delete, put, uuid};
 
-/// The address of the controller of a machine.
+/// The address of the BMC of a machine.
 pub fn address(machine: u8) -> String {
     format!("10.77.1.{machine}")
 }
 
-pub fn controller(address: &str) -> Value {
+pub fn bmc(address: &str) -> Value {
     json!({"address": address, "user": "root", "password_sealed": sealed()})
 }
 
@@ -114,8 +114,8 @@ pub fn batches(log: &mut SceneLog) {
     ]);
 }
 
-/// Controllers that have a problem, that have changed, or that may be those of other machines.
-pub fn controllers(log: &mut SceneLog) {
+/// BMCs that have a problem, that have changed, or that may be those of other machines.
+pub fn bmcs(log: &mut SceneLog) {
     let change = |number: u8, more: Value| put("machine", with(machine(number), more));
     let guid = |guid: &str| json!({"identity": {"guid": guid}});
     for cause in ["unreachable", "certificate", "login", "identity", "answer"] {
@@ -128,11 +128,11 @@ pub fn controllers(log: &mut SceneLog) {
         saw(2, guid("44454c4c-5800-104b-8032-b7c04f513534")),
         // A reading of another address says nothing.
         saw(2, json!({"address": "10.77.1.99"})),
-        // A second machine with the address of a controller stops the orders of both.
-        change(4, json!({"bmc": controller(&address(3))})),
+        // A second machine with the address of a BMC stops the orders of both.
+        change(4, json!({"bmc": bmc(&address(3))})),
         order(3, "on"),
         order(4, "on"),
-        change(4, json!({"bmc": controller("idrac-virtualmedia://bmc4")})),
+        change(4, json!({"bmc": bmc("idrac-virtualmedia://bmc4")})),
         change(4, json!({"bmc": null})),
         order(4, "on"),
         order(3, "on"),

@@ -1,10 +1,10 @@
-//! A long log in which claims, rights and the new steps come upon all that schema 5 has. The same for the same seed, in
+//! A long log in which claims, permissions and the new steps come upon all that schema 5 has. The same for the same seed, in
 //! every version.
 
 use serde_json::{Value, json};
 
 use super::jobs::{delegate_appears, delegate_starts, delete_job, with_clean_up};
-use super::{claims, rights};
+use super::{claims, permissions};
 use crate::rules::cases::{RuleCase, delete};
 use crate::rules::chance::Chance;
 use crate::rules::schema_5::chance::{WORKFLOWS, add_some, step};
@@ -15,7 +15,10 @@ use crate::rules::schema_5::{MACHINES, SceneLog, agents, founded, with};
 pub fn mixed(seed: u64, length: usize) -> Vec<RuleCase> {
     let (mut log, chance) = (founded(), &mut Chance(seed));
     claims::lab(&mut log);
-    log.send([rights::team(&["read", "run"]), rights::user("ann", "admin")]);
+    log.send([
+        permissions::team(&["read", "run"]),
+        permissions::user("ann", "admin"),
+    ]);
     log.send([2, 1, 0].map(|level| workflow(chance, level)));
     while log.0.len() < length {
         let number = chance.of(&MACHINES);
@@ -24,7 +27,7 @@ pub fn mixed(seed: u64, length: usize) -> Vec<RuleCase> {
             6..12 => log.send(MACHINES.into_iter().flat_map(|each| agent(chance, each))),
             12..18 => person(&mut log, chance),
             18 => log.send([pool(chance, number)]),
-            _ => log.send([right(chance, number)]),
+            _ => log.send([permission(chance, number)]),
         }
     }
     log.0
@@ -104,10 +107,10 @@ fn pool(chance: &mut Chance, number: u8) -> Value {
     }
 }
 
-fn right(chance: &mut Chance, number: u8) -> Value {
+fn permission(chance: &mut Chance, number: u8) -> Value {
     match chance.below(6) {
         0 => delete("user", "ann"),
-        1 | 2 => rights::label(number, chance.of(&["web", "db"])),
-        _ => rights::user("ann", chance.of(&["admin", "admin", "team"])),
+        1 | 2 => permissions::label(number, chance.of(&["web", "db"])),
+        _ => permissions::user("ann", chance.of(&["admin", "admin", "team"])),
     }
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::rights::{role, user};
+use super::permissions::{role, user};
 use crate::rules::cases::{delete, member, put, uuid};
 use crate::rules::schema_5::agents::Agent::{First, InMemory};
 use crate::rules::schema_5::agents::{self, fails, runs, succeeds};
@@ -135,7 +135,7 @@ pub fn failed_releases(log: &mut SceneLog) {
     ]);
 }
 
-/// A user has a limit and holders of her own, and her rights on a machine end with its release.
+/// A user has a limit and holders of her own, and her permissions on a machine end with its release.
 pub fn holders(log: &mut SceneLog) {
     let rule = json!({"verbs": ["claim", "run"], "kinds": ["pools"], "names": ["lab"], "limit": 2});
     lab(log);

@@ -4,7 +4,7 @@ use muster_model::state::Budget;
 use serde_json::{Value, json};
 
 use super::claims::{claim, lab};
-use super::{alone, rights};
+use super::{alone, permissions};
 use crate::rules::cases::{RuleCase, bind, client, delete, put};
 use crate::rules::schema_5::discovery::found;
 use crate::rules::schema_5::jobs::{order, steer, workflow};
@@ -66,7 +66,7 @@ pub fn full_budget(log: &mut SceneLog) {
         certificate("e", 256 * KIB),
         certificate("e", 128 * KIB),
         certificate("e", 256 * KIB),
-        rights::user("ann", "admin"),
+        permissions::user("ann", "admin"),
         put("profile", with(json!({"name": "other"}), params(MIB))),
         delete("certificate", "a"),
         certificate("e", 256 * KIB),

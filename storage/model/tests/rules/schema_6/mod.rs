@@ -5,7 +5,7 @@ pub mod claims;
 pub mod jobs;
 mod limits;
 mod network;
-pub mod rights;
+pub mod permissions;
 
 pub use chance::mixed;
 pub use limits::{BUDGETS, many_strangers};
@@ -19,7 +19,7 @@ use super::schema_5::{self, Scene, SceneLog, agents, alone, sealed};
 /// The scenes of [`tour`].
 const TOUR: &[Scene] = &[
     journal,
-    rights::hosts,
+    permissions::hosts,
     network::reservations,
     jobs::conditions,
     jobs::delegates,
@@ -34,7 +34,7 @@ pub fn tour() -> Vec<RuleCase> {
         "secret_sealed": sealed(), "owner": "admin"});
     log.send([
         put("webhook", hook),
-        rights::user("ann", "admin"),
+        permissions::user("ann", "admin"),
         workflow("twice", json!([{"task": "hello"}, {"task": "hello"}])),
     ]);
     log.by("ann", order("twice", &[1], json!({})));
@@ -67,9 +67,9 @@ pub fn scenes() -> impl Iterator<Item = Vec<RuleCase>> {
         jobs::kept_outputs,
         jobs::refused_reboots,
         jobs::refusals,
-        rights::losses,
-        rights::delegates,
-        rights::roles,
+        permissions::losses,
+        permissions::delegates,
+        permissions::roles,
         network::names,
         network::infiniband,
         limits::costly_values,

@@ -1,4 +1,4 @@
-//! Reservations with several cards and with classes, and the age of names.
+//! Reservations with several NICs and with classes, and the age of names.
 
 use serde_json::{Value, json};
 
@@ -7,7 +7,7 @@ use crate::rules::schema_5::blanks::AN_HOUR_AGO;
 use crate::rules::schema_5::network::lab;
 use crate::rules::schema_5::{SceneLog, with};
 
-/// The card that asks takes the address from the others. Groups and classes decide its lease time.
+/// The NIC that asks takes the address from the others. Groups and classes decide its lease time.
 pub fn reservations(log: &mut SceneLog) {
     let reserve = |more: Value| {
         let plain = json!({"address": "10.77.0.150", "mac": mac(0x50), "other_macs": [mac(0x51)]});

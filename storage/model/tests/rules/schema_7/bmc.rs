@@ -6,7 +6,7 @@ use super::machines::{attempt, edit, install};
 use crate::rules::cases::{artifact, delete, uuid};
 use crate::rules::schema_5::SceneLog;
 use crate::rules::schema_5::jobs::{self, steer, workflow};
-use crate::rules::schema_5::power::{address, cancel, controller, holder, order, report, take};
+use crate::rules::schema_5::power::{address, bmc, cancel, holder, order, report, take};
 use crate::rules::schema_6::claims::{claim, lab};
 
 pub fn change(machine: u8, change: Value) -> Value {
@@ -40,7 +40,7 @@ pub fn saw_health(machine: u8, level: &str) -> Value {
 pub fn health(log: &mut SceneLog) {
     log.send(["warning", "warning", "critical", "ok"].map(|level| saw_health(4, level)));
     log.send([
-        edit(4, json!({"bmc": controller(&address(9))})),
+        edit(4, json!({"bmc": bmc(&address(9))})),
         saw_health(4, "critical"),
     ]);
 }

@@ -9,7 +9,7 @@ use crate::rules::schema_5::blanks::{AN_HOUR_AGO, CLAIM};
 use crate::rules::schema_5::jobs::{order, steer, workflow};
 use crate::rules::schema_5::{HOUR, SceneLog, lock, sealed, unlock};
 use crate::rules::schema_6::claims::{claim, lab, offer, release};
-use crate::rules::schema_6::rights::{role, user};
+use crate::rules::schema_6::permissions::{role, user};
 
 pub fn extend(holder: &str, ttl_secs: Option<u64>) -> Value {
     json!({"claim": {"extend": {"holder": holder, "pool": "lab", "ttl_secs": ttl_secs}}})

@@ -6,7 +6,7 @@ use crate::rules::schema_5::agents::{fails, report, succeeds};
 use crate::rules::schema_5::jobs::{order, steer, task, workflow};
 use crate::rules::schema_5::{MACHINES, SceneLog};
 use crate::rules::schema_6::jobs::delegate_starts;
-use crate::rules::schema_6::rights::label;
+use crate::rules::schema_6::permissions::label;
 
 pub fn exec(machine: u8) -> Value {
     order(

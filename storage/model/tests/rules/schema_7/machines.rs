@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::rules::cases::{delete, mac, put, uuid};
 use crate::rules::schema_5::blanks::{ATTEMPT, REVISION};
 use crate::rules::schema_5::{SceneLog, lock, machine, sealed, unlock, with};
-use crate::rules::schema_6::rights::user;
+use crate::rules::schema_6::permissions::user;
 
 /// Writes a machine of the site with further or other fields.
 pub fn edit(number: u8, more: Value) -> Value {

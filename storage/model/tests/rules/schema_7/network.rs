@@ -6,7 +6,7 @@ use crate::rules::cases::{bind, client, delete, mac, member, put, uuid};
 use crate::rules::schema_5::blanks::{NODE, NOW};
 use crate::rules::schema_5::network::lab;
 use crate::rules::schema_5::{SceneLog, hash, sealed, with};
-use crate::rules::schema_6::rights::role;
+use crate::rules::schema_6::permissions::role;
 
 pub fn saw(machine: u8, step: Value) -> Value {
     json!({"saw": {"node": 1, "seen": [{"machine": uuid(machine), "at": NOW, "step": step}]}})

@@ -9,7 +9,7 @@ use crate::rules::schema_5::agents::{runs, succeeds};
 use crate::rules::schema_5::jobs::{order, steer, task, workflow};
 use crate::rules::schema_5::{SceneLog, machine, power, with};
 use crate::rules::schema_6::claims::{claim, lab, offer, release, withdraw};
-use crate::rules::schema_6::rights::user;
+use crate::rules::schema_6::permissions::user;
 
 pub fn protect(is_on: bool) -> Value {
     put("settings", json!({"protect_in_use": is_on}))

@@ -10,7 +10,7 @@ use crate::rules::schema_5::blanks::CLAIM;
 use crate::rules::schema_5::jobs::{steer, task, workflow};
 use crate::rules::schema_5::{SceneLog, machine, power, sealed, with};
 use crate::rules::schema_6::claims::{claim, lab, release, reseal, withdraw};
-use crate::rules::schema_6::rights::{role, user};
+use crate::rules::schema_6::permissions::{role, user};
 use crate::rules::schema_7::claims::transfer;
 use crate::rules::schema_7::machines::{attempt, edit, install};
 use crate::rules::schema_7::{bmc, restore};

@@ -7,7 +7,7 @@ use crate::rules::cases::{bind, client, delete, mac, put, uuid};
 use crate::rules::schema_5::blanks::{NODE, REMOVED_NODE};
 use crate::rules::schema_5::{SceneLog, sealed, with};
 use crate::rules::schema_6::claims::{claim, lab};
-use crate::rules::schema_6::rights::{team, user};
+use crate::rules::schema_6::permissions::{team, user};
 use crate::rules::schema_7::machines::{attempt, edit, install};
 use crate::rules::schema_7::network::{saw, subnet6};
 

@@ -4,10 +4,10 @@ use serde_json::{Value, json};
 
 use crate::rules::cases::{delete, mac, put};
 use crate::rules::schema_5::blanks::CLEANUP;
-use crate::rules::schema_5::power::{address, cancel, controller, holder, order, report, take};
+use crate::rules::schema_5::power::{address, bmc, cancel, holder, order, report, take};
 use crate::rules::schema_5::{SceneLog, sealed, with};
 use crate::rules::schema_6::claims::{claim, lab};
-use crate::rules::schema_6::rights::role;
+use crate::rules::schema_6::permissions::role;
 use crate::rules::schema_7::bmc::{change, note, update};
 use crate::rules::schema_7::machines::{edit, install};
 
@@ -129,7 +129,7 @@ pub fn drivers(log: &mut SceneLog) {
 /// The settings and fields about BMCs, and a BIOS password that is encrypted.
 pub fn new_fields(log: &mut SceneLog) {
     let bmc = with(
-        controller(&address(1)),
+        bmc(&address(1)),
         json!({"virtual_media": true, "no_polling": true,
             "ssh": {"vendor": "dell", "host_key": "ssh-ed25519 AAAA", "start_command": "a", "kill_command": "b"}}),
     );

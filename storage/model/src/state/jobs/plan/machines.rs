@@ -305,7 +305,7 @@ fn fixed_conditions(job: &Job) -> BTreeMap<usize, When> {
             Variable::Param(name) => (0..job.steps.len()).any(|step| keeps(step, name)),
             Variable::HasAgent => (0..block.from).any(installs),
             Variable::HasOs => (0..block.from).any(|step| job.destroys(step)),
-            Variable::HasController => (0..block.from).any(sets_bmc),
+            Variable::HasBmc => (0..block.from).any(sets_bmc),
             Variable::Label(_) | Variable::MachineName => false,
         };
         (!when.asks(&can_change)).then_some(when)

@@ -127,18 +127,16 @@ fn of_machine(state: &State, plan: &JobPlan, machine: &Machine, found: &mut Pref
     }
 }
 
-/// Follows the machine from system to system, and looks whether each has the agent that its steps need.
+/// Follows the machine from OS to OS, and looks whether each has the agent that its steps need.
 fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut PreflightErrors) {
     let mut environment = match state.is_own_os(&machine.bootenv) {
-        true => Environment::System,
+        true => Environment::Os,
         false => Environment::Memory,
     };
     let mut lacks = (!state.has_agent(machine)).then_some(NO_AGENT);
-    let in_system = state
-        .agents_of(machine.uuid)
-        .and_then(|it| it.system.as_ref());
-    let mut system_lacks = in_system.is_none().then_some(NO_AGENT);
-    let new_system_lacks =
+    let in_os = state.agents_of(machine.uuid).and_then(|it| it.os.as_ref());
+    let mut os_lacks = in_os.is_none().then_some(NO_AGENT);
+    let new_os_lacks =
         (!state.wants_agent(machine)).then(|| Obstacle::Other(NO_NEW_AGENT.to_owned()));
     let mut is_diskless = state.is_diskless(&machine.bootenv);
     for (number, step) in job.steps_of(run) {
@@ -148,12 +146,12 @@ fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut
         match &step.work {
             // Each boot of a diskless OS is a first one.
             StepWork::Boot(_) if is_diskless => {
-                (environment, lacks) = (Environment::System, new_system_lacks.clone())
+                (environment, lacks) = (Environment::Os, new_os_lacks.clone())
             }
-            StepWork::Reboot if is_diskless => lacks = new_system_lacks.clone().or(lacks),
+            StepWork::Reboot if is_diskless => lacks = new_os_lacks.clone().or(lacks),
             StepWork::Install(_) => {
-                system_lacks.clone_from(&new_system_lacks);
-                (environment, lacks) = (Environment::System, system_lacks.clone());
+                os_lacks.clone_from(&new_os_lacks);
+                (environment, lacks) = (Environment::Os, os_lacks.clone());
                 continue;
             }
             StepWork::Boot(name) if name != LOCAL => {
@@ -165,7 +163,7 @@ fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut
             | StepWork::Firmware(_)
             | StepWork::BmcPassword
             | StepWork::Raid => continue,
-            StepWork::Boot(_) => (environment, lacks) = (Environment::System, system_lacks.clone()),
+            StepWork::Boot(_) => (environment, lacks) = (Environment::Os, os_lacks.clone()),
             StepWork::Task(_) if step.delegate.is_some() => continue,
             StepWork::Task(_) | StepWork::Reboot => {}
         }
@@ -184,7 +182,7 @@ fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut
     }
 }
 
-/// Looks whether each step has its controller, its params and its disks.
+/// Looks whether each step has its BMC, its params and its disks.
 fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut PreflightErrors) {
     let params = state.params_in_job(job, Some(machine));
     let (mut kept, mut has_bmc) = (BTreeSet::new(), machine.bmc.is_some());

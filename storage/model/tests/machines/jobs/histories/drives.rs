@@ -88,7 +88,7 @@ impl History {
             params = [("install-disk".to_owned(), json!(SAN_PATH))].into();
         }
         let os = has_succeeded.then_some(bootenv);
-        let system = match params.get("install-disk") {
+        let os_disk = match params.get("install-disk") {
             Some(path) if path == SAN_PATH => serial("SAN", number),
             Some(selector) => selector["serial"].as_str().unwrap().to_owned(),
             // Among several disks it stops.
@@ -108,7 +108,7 @@ impl History {
             return;
         }
         drives.insert(
-            system,
+            os_disk,
             Drive {
                 user,
                 os: os.map(str::to_owned),

@@ -22,7 +22,7 @@ impl History {
             .world
             .state
             .agents_of(machine)
-            .is_none_or(|agents| agents.system.is_none())
+            .is_none_or(|agents| agents.os.is_none())
         {
             self.commit(JobCommand::Invite {
                 machine,

@@ -198,12 +198,12 @@ fn the_token_of_a_boot_reports_once_and_enrolls_one_agent() {
     let agents = world.state.agents_of(machine).unwrap();
     assert_eq!(
         agents.environment_of(&agents.memory.unwrap().hash),
-        Some(Environment::System)
+        Some(Environment::Os)
     );
 }
 
 #[test]
-fn tasks_for_the_system_run_and_an_erase_does_not() {
+fn tasks_for_the_os_run_and_an_erase_does_not() {
     let mut world = running();
     world.put(
         "task",

@@ -1,7 +1,7 @@
 //! A role that names the steps of a built-in workflow keeps the steps that the workflow has gained since.
 
 use muster_model::Role;
-use muster_model::access::Rights;
+use muster_model::access::Permissions;
 use serde_json::json;
 
 use super::{World, unfinalized};
@@ -32,7 +32,7 @@ impl World {
 
     fn may_order(&self, user: &str, task: &str) -> bool {
         let order = self.order_with(task, |_| {}).into();
-        let permissions = Rights::of_user(&self.state, user).unwrap();
+        let permissions = Permissions::of_user(&self.state, user).unwrap();
         permissions.check(&self.state, &order).is_ok()
     }
 }
