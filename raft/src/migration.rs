@@ -204,7 +204,12 @@ impl OldData {
             aside.push_str("-again");
         }
         let old_data = swap::commit(dir, &aside)?;
-        tracing::info!(from = self.schema, to = schema::OLDEST, old_data = %old_data.display(), "migrated the stored data");
+        tracing::info!(
+            dir = %old_data.display(),
+            "migrated the stored data from schema {} to {}, and kept the old stores",
+            self.schema,
+            schema::OLDEST
+        );
         Ok(Migrated {
             cluster_id,
             old_data,

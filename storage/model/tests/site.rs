@@ -30,14 +30,7 @@ impl ModelSite {
             index: 0,
             step,
         };
-        site.run(Command::Found(Box::new(Founding {
-            cluster_id: Uuid::from_u128(1),
-            ca_pem: String::new(),
-            ca_key_sealed: Octets::default(),
-            keyring: Vec::new(),
-            admin_password_hash: String::new(),
-            member,
-        })));
+        site.run(founding(member));
         site
     }
 
@@ -53,6 +46,18 @@ impl ModelSite {
     pub fn run(&mut self, command: Command) -> Effect {
         self.try_run(command).expect("accepted")
     }
+}
+
+/// The first command of a cluster.
+pub fn founding(member: Member) -> Command {
+    Command::Found(Box::new(Founding {
+        cluster_id: Uuid::from_u128(1),
+        ca_pem: String::new(),
+        ca_key_sealed: Octets::default(),
+        keyring: Vec::new(),
+        admin_password_hash: String::new(),
+        member,
+    }))
 }
 
 /// An entry of one command.

@@ -2,10 +2,10 @@
 
 use muster_model::command::PutMode;
 use muster_model::schema::{CURRENT, Corrupt, OLDEST};
-use muster_model::{Command, Effect, NodeId, Rejection, State, Timestamp};
+use muster_model::{Command, Effect, NodeId, Rejection, Revision, State, Timestamp};
 use muster_model::{Member, Object, Settings};
 
-use crate::site::{ModelSite, member};
+use crate::site::{ModelSite, entry, founding, member};
 
 /// One that no binary of today knows.
 const NEXT: u16 = CURRENT + 1;
@@ -150,6 +150,10 @@ fn state_of_a_newer_schema_is_not_loaded() {
 
 #[test]
 fn a_cluster_of_a_schema_that_no_longer_runs_is_not_founded() {
-    let stopped = founded(OLDEST - 1).state.take_rows();
+    let mut state = State::default();
+    let first = entry(Timestamp(HOUR), founding(member(1, OLDEST - 1)));
+    state.apply(Revision::new(1, 0), &first);
+    assert!(state.cluster().is_none());
+    let stopped = state.take_rows();
     assert!(matches!(stopped, Err(Corrupt::Older { .. })), "{stopped:?}");
 }

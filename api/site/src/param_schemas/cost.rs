@@ -373,7 +373,7 @@ mod tests {
         for usual in [r"^[\p{L}\p{N} _-]{1,128}$", "^.{1,4096}$"] {
             assert_eq!(refusal(usual), None);
         }
-        let said = refusal(r"^\p{L}{1,4096}$").unwrap_or_default();
+        let said = refusal(r"^\p{L}{1,4096}-\p{N}+$").unwrap_or_default();
         assert!(said.contains("`maxLength`"), "{said}");
     }
 

@@ -13,7 +13,7 @@ use serde::ser::{
 };
 
 use super::names::{self, NEW, Name};
-use super::{CURRENT, OLDEST};
+use super::{CURRENT, OLDEST_READ};
 
 /// The smallest schema that can express this value.
 pub fn needs(value: &(impl Serialize + ?Sized)) -> u16 {
@@ -36,7 +36,7 @@ type Seen = Result<u16, fmt::Error>;
 impl Members {
     /// The members of a list or a map.
     const ANY: Self = Self {
-        newest: OLDEST,
+        newest: OLDEST_READ,
         of: &NEW,
         next: 0,
     };
@@ -63,7 +63,7 @@ fn variant(of: &'static str, index: u32, name: &'static str) -> &'static Name {
 macro_rules! known_by_all {
     ($($method:ident($($type:ty)?)),*) => {
         $(fn $method(self $(, _: $type)?) -> Seen {
-            Ok(OLDEST)
+            Ok(OLDEST_READ)
         })*
     };
 }
@@ -101,7 +101,7 @@ impl Serializer for Look {
     );
 
     fn collect_str<T: Display + ?Sized>(self, _: &T) -> Seen {
-        Ok(OLDEST)
+        Ok(OLDEST_READ)
     }
 
     /// The stored form is not human-readable either.

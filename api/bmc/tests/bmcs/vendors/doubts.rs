@@ -63,6 +63,7 @@ async fn a_cancelled_slow_change_does_not_stay_pending() {
     let cleanup = Cleanup {
         order: stored.order,
         bios: [("Sriov".to_owned(), json!("On"))].into(),
+        is_in_doubt: stored.may_be_unanswered(),
         ..Cleanup::default()
     };
     bench.power.order = Some(stored);
