@@ -8,7 +8,7 @@ use muster_model::{
     Actor, Command, CommandEntry, Effect, Mac, Proposal, ProposalOutcome, Rejection, RequestId,
     Revision, State, Timestamp,
 };
-use muster_model::{Lease, NodeId, Object, Reservation};
+use muster_model::{Lease, NodeId, Object, Reservation, schema};
 
 use crate::site::ModelSite;
 
@@ -38,6 +38,8 @@ impl World {
             entries: Vec::new(),
             now: START,
         };
+        let to = schema::CURRENT;
+        world.apply(Command::RaiseSchema { to }).result.unwrap();
         world.subnet(size);
         world
     }

@@ -23,11 +23,12 @@ use muster_model::{Command, Machine, State};
 use serde_json::json;
 use uuid::Uuid;
 
+use super::claims::{claim, release};
 use super::site;
-use crate::machines::{World, mac};
+use crate::machines::{World, has, mac};
 use crate::rules::chance::Chance;
 use commands::Classified;
-use oracle::{Bar, RealMachine, User};
+use oracle::{Bar, Data, RealMachine, Tenancy, User};
 
 const MACHINES: usize = 3;
 const STEPS: usize = 400;
@@ -313,12 +314,34 @@ fn the_oracle_finds_a_former_holder_who_erases_the_install_of_an_operator() {
     );
 }
 
+/// `ann` has a machine in the backup, and `bob` gets it later. After the restore she releases it. Few histories have this.
+fn release_from_backup(seed: u64, mutant: Option<Mutant>) -> Result<(), String> {
+    let mut history = History::new(seed, mutant);
+    let machine = history.object_of(0).unwrap().uuid;
+    history.give_agent(machine);
+    history.offer_or_withdraw(machine);
+    history.send_repeatable("ann", claim("ann", 1))?;
+    history.back_up_or_restore();
+
+    let (holder, user, version) = ("bob", "bob", history.world.index);
+    let server = history.server(machine);
+    server.disk = Data::of(user, version);
+    server.tenancy = Some(Tenancy { holder, user });
+
+    history.back_up_or_restore();
+    history.reopen(machine);
+    history.give_agent(machine);
+    history.send_repeatable("ann", release("ann"))?;
+    history.run_script(machine)
+}
+
 #[test]
 fn the_oracle_finds_a_holder_from_a_backup_who_erases_the_present_tenant() {
-    finds(
-        Mutant::RestoreTrustsClaims,
-        "for a holder from a backup, while a tenant has it",
-    );
+    let violations =
+        |mutant| Vec::from_iter((0..20).filter_map(|seed| release_from_backup(seed, mutant).err()));
+    let found = violations(Some(Mutant::RestoreTrustsClaims)).join("\n");
+    has(found, "for a holder from a backup, while a tenant has it");
+    assert_eq!(violations(None), [] as [&str; 0]);
 }
 
 #[test]

@@ -45,7 +45,7 @@ fn with_both_steps() -> World {
 
 #[test]
 fn a_role_keeps_the_added_step_only_if_it_has_the_older_one() {
-    for (tasks, may) in [(OLDER, true), ("*-drain", true), ("once", false)] {
+    for (tasks, may) in [(OLDER, true), ("kubernetes-d*", true), ("once", false)] {
         let mut world = with_both_steps();
         world.put_runner("ann", tasks);
         assert_eq!(world.may_order("ann", ADDED), may, "{tasks}");

@@ -68,13 +68,14 @@ fn an_old_job_keeps_its_groups() {
     }
 }
 
+/// A range also fits its own text.
 #[test]
 fn a_newer_job_keeps_its_ranges() {
     for selector in ["rack=r[1-2]", "$racks"] {
         let mut world = with_job(selector);
-        assert_eq!(peers(&world), "m1 m2", "{selector}");
+        assert_eq!(peers(&world), "m1 m2 m3", "{selector}");
         world.finalize();
-        assert_eq!(peers(&world), "m1 m2", "{selector}");
+        assert_eq!(peers(&world), "m1 m2 m3", "{selector}");
     }
 }
 
