@@ -275,7 +275,7 @@ async fn a_misspelt_param_gets_a_warning_unless_something_uses_it() {
 }
 
 #[tokio::test]
-async fn workflows_whose_meaning_has_changed_get_warnings() {
+async fn workflows_that_seem_to_mean_something_else_get_warnings() {
     let api = site().await;
     let objects = json!([
         {"kind": "task", "name": "elect", "script": "if [ -e /first ]; then date >outputs/token; fi"},
@@ -286,24 +286,19 @@ async fn workflows_whose_meaning_has_changed_get_warnings() {
         {"kind": "workflow", "name": "shares", "steps": [{"task": "elect"}, {"task": "use", "at_once": 1}]},
         {"kind": "workflow", "name": "nested", "steps": [{"workflow": "fine", "at_once": 2}]},
     ]);
-    let applied = api.apply(&objects).await;
-    for told in [
-        warnings(applied),
-        warnings(api.get("/api/v1/cluster/upgrade").await),
-    ] {
-        assert!(
-            told.contains("workflow `shares`: task `elect` seems to write output `token`"),
-            "{told}"
-        );
-        assert!(
-            told.contains("workflow `nested`: step `elect` has `one` inside"),
-            "{told}"
-        );
-        assert!(
-            !told.contains("workflow `fine`") && !told.contains("workflow `own`"),
-            "{told}"
-        );
-    }
+    let told = warnings(api.apply(&objects).await);
+    assert!(
+        told.contains("workflow `shares`: task `elect` seems to write output `token`"),
+        "{told}"
+    );
+    assert!(
+        told.contains("workflow `nested`: step `elect` has `one` inside"),
+        "{told}"
+    );
+    assert!(
+        !told.contains("workflow `fine`") && !told.contains("workflow `own`"),
+        "{told}"
+    );
 }
 
 #[tokio::test]

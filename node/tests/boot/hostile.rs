@@ -312,9 +312,10 @@ async fn odd_http_heads_hurt_nobody() {
             "GET http://169.254.169.254/latest/meta-data HTTP/1.1\r\nHost: a\r\n\r\n".to_owned(),
             &[404],
         ),
-        // Ranges that are none give all, or the error that says so (RFC 9110 §14.2).
-        (get("Range: bytes=0-18446744073709551616\r\n"), &[200]),
+        // A number may be of any size (RFC 9110 §14.1.2).
+        (get("Range: bytes=0-18446744073709551616\r\n"), &[206]),
         (get("Range: bytes=-18446744073709551615\r\n"), &[206]),
+        // Ranges that are none give all, or the error that says so (RFC 9110 §14.2).
         (
             get(&format!("Range: bytes={}\r\n", "0-0,".repeat(2000))),
             &[200],

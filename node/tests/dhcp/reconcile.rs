@@ -70,7 +70,7 @@ fn released_addresses_are_reclaimed_when_all_members_know() {
     let applied_by_all = world.state.revision();
     let reclaim = Command::Reclaim {
         applied_by_all,
-        only: None,
+        only: Some(vec![address]),
     };
     let view = LeaderView {
         vouched_by_all: VouchedByAll::until(applied_by_all),

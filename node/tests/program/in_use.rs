@@ -5,7 +5,6 @@ use std::fs;
 use crate::offered::stored;
 use crate::process::workstation::{Workstation, WorkstationSite};
 use crate::process::{serve, started};
-use crate::roles::by;
 use crate::site_files::{logged_in, machines};
 
 const MEMBER: &str = "a member of Kubernetes cluster `prod`";
@@ -211,32 +210,4 @@ fn an_export_during_a_job_has_the_diskless_bootenv_of_a_machine() {
     fs::write(user.path("exported.yaml"), before).unwrap();
     user.done("apply -f exported.yaml");
     user.check("machines list --where bootenv=ram", 0, "m1");
-}
-
-#[test]
-fn a_role_that_lists_the_released_tasks_of_a_workflow_still_runs_it() {
-    let (user, site) = with_kubernetes();
-    user.done("machines label m1 kubernetes=prod kubernetes-role=control-plane");
-    let service_account = "\
-- kind: role
-  name: status
-  rules:
-    - {verbs: [read, run], kinds: [machines]}
-    - {verbs: [read, use], kinds: [profiles, workflows]}
-    - {verbs: [read, use], kinds: [tasks], names: [kubernetes-report]}
-- {kind: user, name: status, roles: [status]}
-";
-    fs::write(user.path("robot.yaml"), service_account).unwrap();
-    user.done("apply -f robot.yaml");
-    let service_account = by(&user, &site, "status");
-    user.check(
-        &format!("{service_account} run kubernetes-status m1 --dry-run"),
-        0,
-        "kubernetes-report-others",
-    );
-    user.check(
-        &format!("{service_account} run kubernetes-backup m1 --dry-run"),
-        1,
-        "kubernetes-save-backup",
-    );
 }

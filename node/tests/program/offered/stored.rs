@@ -15,6 +15,8 @@ use super::{is_recorded_now, kept, last_release, read, releases, serve, three_ru
 use crate::process::workstation::until;
 use crate::process::{NodeProcess, Operator, muster, started};
 
+const AUDIT_LOG: &str = "audit?order=oldest&limit=40";
+
 /// Everything that can be read, and a text that has a secret in it.
 const READ: &[&str] = &[
     "settings",
@@ -43,7 +45,7 @@ const READ: &[&str] = &[
     "sets/site",
     "history/profiles/past",
     "leases/10.88.0.51/at",
-    "audit?order=oldest&limit=40",
+    AUDIT_LOG,
     "audit/verify",
     "tasks",
     "workflows",
@@ -186,22 +188,38 @@ fn is_revision_of_migration(difference: &str) -> bool {
     place.ends_with("].revision") && kinds.iter().any(|kind| place.contains(kind))
 }
 
+/// Keeps the entries of a recorded audit log that were stored. The later ones came from the recording and its `finalize`.
+fn keep_stored_entries(recorded: &mut Value, now: &Value) {
+    let entries = now[AUDIT_LOG].as_array().unwrap();
+    let Some(migration) = entries.iter().find(|it| it["actor"] == "node:migration") else {
+        return;
+    };
+    let last = migration["revision"].as_u64().unwrap();
+    let recorded = recorded[AUDIT_LOG].as_array_mut().unwrap();
+    recorded.retain(|entry| entry["revision"].as_u64().is_some_and(|it| it <= last));
+}
+
 #[test]
 #[ignore = "slow"]
 fn what_a_release_stored_is_opened_and_restored_whole() {
+    let mut gone = Vec::new();
     for version in releases("0.1.0") {
         let record = kept(version, "stored.json");
         if is_recorded_now(last_release()) {
             let runs = three_runs(|| opened_and_restored(version));
             fs::write(&record, format!("{}\n", steady(&runs, last_release()))).unwrap();
         }
-        let before = serde_json::from_str(&read(&record)).unwrap();
+        let mut before: Value = serde_json::from_str(&read(&record)).unwrap();
         let now = opened_and_restored(version);
-        let gone = Vec::from_iter(lacks(&before, &now).filter(|it| !is_revision_of_migration(it)));
-        assert!(
-            gone.is_empty(),
-            "{version} stored more:\n{}",
-            gone.join("\n")
-        );
+        for way in ["opened", "restored"] {
+            keep_stored_entries(&mut before[way], &now[way]);
+        }
+        let lacking = lacks(&before, &now).filter(|it| !is_revision_of_migration(it));
+        gone.extend(lacking.map(|what| format!("{version}: {what}")));
     }
+    assert!(
+        gone.is_empty(),
+        "releases stored more:\n{}",
+        gone.join("\n")
+    );
 }
