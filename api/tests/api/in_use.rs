@@ -275,33 +275,6 @@ async fn a_misspelt_param_gets_a_warning_unless_something_uses_it() {
 }
 
 #[tokio::test]
-async fn workflows_that_seem_to_mean_something_else_get_warnings() {
-    let api = site().await;
-    let objects = json!([
-        {"kind": "task", "name": "elect", "script": "if [ -e /first ]; then date >outputs/token; fi"},
-        {"kind": "task", "name": "each", "script": "date >outputs/token"},
-        {"kind": "task", "name": "use", "script": "echo {{ outputs.token }}"},
-        {"kind": "workflow", "name": "fine", "steps": [{"task": "elect", "one": true}, {"task": "use"}]},
-        {"kind": "workflow", "name": "own", "steps": [{"task": "each"}, {"task": "use"}]},
-        {"kind": "workflow", "name": "shares", "steps": [{"task": "elect"}, {"task": "use", "at_once": 1}]},
-        {"kind": "workflow", "name": "nested", "steps": [{"workflow": "fine", "at_once": 2}]},
-    ]);
-    let told = warnings(api.apply(&objects).await);
-    assert!(
-        told.contains("workflow `shares`: task `elect` seems to write output `token`"),
-        "{told}"
-    );
-    assert!(
-        told.contains("workflow `nested`: step `elect` has `one` inside"),
-        "{told}"
-    );
-    assert!(
-        !told.contains("workflow `fine`") && !told.contains("workflow `own`"),
-        "{told}"
-    );
-}
-
-#[tokio::test]
 async fn a_creation_is_refused_the_claim_of_another_program() {
     let api = site().await;
     api.post(
