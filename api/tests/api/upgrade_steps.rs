@@ -50,8 +50,8 @@ async fn each_step_is_listed_until_it_is_taken() {
     let old_pack = json!({"kind": "content", "name": "discovery", "version": "0.1.0"});
     api.apply(&json!([old_pack])).await.expect(200);
     let mut expected = vec![
-        "muster cluster finalize",
         "muster content upgrade",
+        "muster cluster finalize",
         "muster media add discovery",
         "muster agent upload --arch arm64",
     ];

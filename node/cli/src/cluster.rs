@@ -133,8 +133,7 @@ pub enum ClusterCommand {
     /// Let a cluster that was restored or recovered power machines on and off, and apply rules again.
     ///
     /// First make sure that no node of the old cluster is running. Zones that publish then remove the names that the
-    /// cluster lacks from your DNS server; those of DHCP clients stay until one lease time after the restore, unless
-    /// the backup is from before schema 9.
+    /// cluster lacks from your DNS server; those of DHCP clients stay until one lease time after the restore.
     Resume,
     /// Make a node fail on purpose, and measure how clients are affected.
     #[command(subcommand)]

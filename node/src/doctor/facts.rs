@@ -52,6 +52,9 @@ pub struct ClusterFacts {
     pub leader: Option<String>,
     /// All members.
     pub members: Vec<MemberFacts>,
+    /// The version of the content pack `common`, if it is too old for installs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outdated_common: Option<String>,
     /// Whether a rotation of the CA has begun, and is not finished.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub rotating_ca: bool,

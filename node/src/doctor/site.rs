@@ -254,6 +254,9 @@ impl Inspector {
                 .iter()
                 .map(|node| member(&self.cluster, node))
                 .collect(),
+            outdated_common: self
+                .cluster
+                .read(|state| Some(state.outdated_common()?.version.clone())),
             rotating_ca: self.cluster.read(State::is_rotating_ca),
             has_old_keys: self
                 .cluster

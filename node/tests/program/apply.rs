@@ -145,4 +145,11 @@ fn an_export_that_is_applied_again_does_not_hold_up_another_set() {
     user.done("--data-dir a export out");
     user.done("--data-dir a apply -f out");
     assert!(apply(2).contains("changed: params.size"));
+
+    // The object no longer has what its set says.
+    user.done("--data-dir a params set size 3 --profile p");
+    user.done("--data-dir a export later");
+    user.done("--data-dir a diff -f later");
+    user.done("--data-dir a apply -f later");
+    user.check("--data-dir a apply -f out", 4, "different values");
 }

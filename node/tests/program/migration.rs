@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::offered::calls::{argument, exchange};
-use crate::offered::{kept, serve};
+use crate::offered::{kept, serve, stored};
 use crate::process::workstation::{Workstation, until};
 use crate::process::{NodeProcess, Operator, free_port, muster, said, started};
 
@@ -172,16 +172,27 @@ fn a_write_that_the_present_rules_refuse_is_listed_and_left_out_only_by_force() 
         told.contains("10.77.0.1") && told.contains(&command),
         "{told}"
     );
-    assert!(
-        !Operator::of(&dir)
-            .run(&["node", "migrate"])
-            .status
-            .success()
-    );
+    let unforced = Operator::of(&dir).run(&["node", "migrate"]);
+    assert_eq!(unforced.status.code(), Some(2));
     let migrated = json_of(&dir, &["node", "migrate", "--force"]);
     assert_eq!(migrated["left_out"].as_array().unwrap().len(), 1);
     let _node = started(&mut serve(&dir), &dir);
     assert!(has_profile(&dir, "second") && has_profile(&dir, "third"));
+}
+
+#[test]
+fn doctor_names_a_pack_that_is_too_old_until_it_is_upgraded() {
+    let scratch = tempfile::tempdir().unwrap();
+    stored::unpack("0.7.0", scratch.path());
+    let dir = scratch.path().join("data");
+    let _node = started(&mut serve(&dir), &dir);
+    let operator = Operator::of(&dir);
+    let is_named = || said(&operator.run(&["doctor"])).contains("`common` 1.4.0 is too old");
+    assert!(is_named());
+
+    operator.done(&["content", "upgrade", "--yes"]);
+
+    assert!(!is_named());
 }
 
 #[test]

@@ -10,7 +10,7 @@ use regex::Regex;
 const ROOT: &str = "..";
 
 /// The text files of the repository that match these patterns.
-fn files(patterns: &[&str]) -> Vec<(PathBuf, String)> {
+pub fn files(patterns: &[&str]) -> Vec<(PathBuf, String)> {
     let list = [
         "-C",
         ROOT,

@@ -6,6 +6,7 @@
 mod built;
 mod sources;
 
+mod history;
 mod links;
 mod logs;
 mod pages;

@@ -102,10 +102,10 @@ async fn ask(
     } else if reply.problem.is_empty() {
         Ok(reply)
     } else if reply.leader_max_schema < schema::CURRENT.into() {
+        // An older leader refuses each such node, with advice that does not fit.
         Err(ClusterError::NotAdmitted(format!(
             "a node of {version} can join only when the leader has this version too; upgrade the other nodes first, or \
-             join with their version. The leader said: {}",
-            reply.problem
+             join with their version"
         )))
     } else {
         Err(ClusterError::NotAdmitted(reply.problem))

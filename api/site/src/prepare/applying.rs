@@ -174,9 +174,10 @@ impl Applying {
         Ok((applying, merged))
     }
 
-    /// Whether other sets have the object, and this one does not.
-    pub fn is_only_of_other_sets(&self) -> bool {
-        self.last.is_none() && !self.others.is_empty()
+    /// Whether the object stays as it is, and only other sets have it.
+    pub fn keeps_object_of_other_sets(&self, object: &Object) -> bool {
+        let is_unchanged = self.known.as_ref().is_some_and(|it| it.object == *object);
+        is_unchanged && self.last.is_none() && !self.others.is_empty()
     }
 
     /// Says which file the object comes from.

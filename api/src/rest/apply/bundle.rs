@@ -406,6 +406,7 @@ impl Bundle<'_> {
             .sent
             .iter()
             .zip(&all)
+            .filter(|(_, (applying, object))| !self.stays_out(applying, object))
             .flat_map(|(sent, (applying, object))| {
                 applying
                     .conflicts(object, &digests)
@@ -467,8 +468,6 @@ impl Bundle<'_> {
             pruned: self.options.prune.then_some(&self.set),
             machines: machines.map(Object::key).collect(),
         };
-        // An export has the objects of all sets. In one more set, they would conflict with the next change of their own.
-        let is_copy = self.sources.files.are_export && self.set.is_default() && !self.options.prune;
         let mut guards = Vec::new();
         for (applying, object) in all {
             let cluster = &self.app.cluster;
@@ -488,9 +487,9 @@ impl Bundle<'_> {
                 continue;
             }
             prepared.objects.push(object.clone());
-            let stays_out = is_copy && applying.is_only_of_other_sets();
+            let stays_out = self.stays_out(&applying, &object);
             let step = applying.step(object, digests);
-            if !stays_out || step.became.result != Became::Unchanged {
+            if !stays_out {
                 guards.extend(step.guard);
                 prepared.writes.extend(step.write);
             }
@@ -499,6 +498,12 @@ impl Bundle<'_> {
             prepared.hurts.extend(step.undoes);
         }
         guards
+    }
+
+    /// Whether an object of an export is left to its sets. In one more set, it would conflict with the next change of its own.
+    fn stays_out(&self, applying: &Applying, object: &Object) -> bool {
+        let is_copy = self.sources.files.are_export && self.set.is_default() && !self.options.prune;
+        is_copy && applying.keeps_object_of_other_sets(object)
     }
 
     fn answer(

@@ -40,12 +40,13 @@ pub async fn remaining(
     if upgrade.to.split(['+', '-']).next() != VERSION.split(['+', '-']).next() {
         return steps;
     }
+    // This comes first, because a finalized cluster refuses installs with packs that are too old.
+    if visible::all(permissions, ObjectKind::Content) {
+        steps.extend(of_content(app));
+    }
     if upgrade.schema < muster_storage::schema::CURRENT {
         let reason = format!("the cluster still uses schema {}", upgrade.schema);
         steps.push(step("muster cluster finalize", reason));
-    }
-    if visible::all(permissions, ObjectKind::Content) {
-        steps.extend(of_content(app));
     }
     if visible::all(permissions, ObjectKind::Medium) {
         steps.extend(of_media(app).await);
@@ -65,7 +66,7 @@ pub fn outdated_common(app: &App, permissions: &Permissions) -> Option<String> {
         .cluster
         .read(|state| Some(state.outdated_common()?.version.clone()))?;
     Some(format!(
-        "content pack `common` {version} is too old: once the upgrade is finalized, installs that build on it are refused; run \
+        "content pack `common` {version} is too old, and a finalized cluster refuses the installs that build on it; run \
          `muster content upgrade`"
     ))
 }
@@ -137,7 +138,7 @@ async fn of_agents(app: &App) -> Vec<UpgradeStep> {
             Some(false) => continue,
             Some(true) => format!("machines get an agent for {arch} that is older than {VERSION}"),
             None => {
-                format!("this node has no copy of the agent for {arch} to check; ask another node")
+                format!("this node has no copy of the agent for {arch} to check")
             }
         };
         steps.push(step(

@@ -13,7 +13,8 @@ use crate::terminal;
 /// The spaces between two columns.
 const GAP: u16 = 2;
 
-/// How narrow a column may get, even if the table is then too wide.
+/// How narrow columns may get: so that a MAC or a network stays whole, or further if only that makes the table fit.
+const WHOLE_VALUES: usize = 18;
 const NARROWEST: usize = 8;
 
 /// The most lines into which a cell is wrapped.
@@ -113,6 +114,19 @@ impl Column {
         style::painted_cell(style::of_cell(self.cell(0), text), cell)
     }
 
+    /// The least width if words of up to `limit` columns stay whole. Those of the heading always do.
+    fn least_width(&self, limit: usize) -> usize {
+        let longest_word = |cell: &str| cell.split([' ', ',']).map(str::width).max();
+        let in_cells = self
+            .cells
+            .iter()
+            .filter_map(|cell| longest_word(cell))
+            .max();
+        let in_cells = in_cells.unwrap_or_default().clamp(NARROWEST, limit);
+        let in_heading = longest_word(self.cell(0)).unwrap_or_default();
+        in_cells.max(in_heading).min(self.width)
+    }
+
     fn is_empty(&self) -> bool {
         self.cells
             .iter()
@@ -129,6 +143,21 @@ fn whole_line(columns: &[Column], row: usize) -> String {
         line += &" ".repeat(column.width.saturating_sub(text.width()) + usize::from(GAP));
     }
     format!("{}\n", line.trim_end())
+}
+
+/// The longest words that are not broken in a table of this width.
+fn word_limit(columns: &[Column], width: u16) -> usize {
+    let fits = |limit| {
+        let keys = columns.first().map_or(0, |column| column.width);
+        let others = columns.iter().skip(1);
+        let others = others.map(|column| column.least_width(limit) + usize::from(GAP));
+        keys + others.sum::<usize>() <= usize::from(width)
+    };
+    let limits = [WHOLE_VALUES, NARROWEST];
+    limits
+        .into_iter()
+        .find(|it| fits(*it))
+        .unwrap_or(WHOLE_VALUES)
 }
 
 /// Leaves out empty columns, and wraps the widest ones. The first has the keys, and stays as it is.
@@ -148,8 +177,9 @@ fn wrapped(mut columns: Vec<Column>, rows: RangeInclusive<usize>, width: u16) ->
         row.max_height(CELL_LINES_MAX);
         table.add_row(row);
     }
+    let limit = word_limit(&columns, width);
     for (laid_out, column) in table.column_iter_mut().zip(&columns) {
-        let least = Width::Fixed(column.width.min(NARROWEST) as u16 + GAP);
+        let least = Width::Fixed(column.least_width(limit) as u16 + GAP);
         let constraint = match laid_out.index {
             0 => ColumnConstraint::ContentWidth,
             _ => ColumnConstraint::LowerBoundary(least),

@@ -66,3 +66,24 @@ fn a_list_is_broken_between_its_items() {
         "a  52:54:00:00:00:01\n   52:54:00:00:00:02\n"
     );
 }
+
+#[test]
+fn an_address_is_broken_only_if_that_makes_the_table_fit() {
+    let rows = [["n1", "192.168.100.200", "the disk is slow to sync"]
+        .map(str::to_owned)
+        .to_vec()];
+    let shown = |width| {
+        let narrow = Layout {
+            width: Some(width),
+            ..Layout::default()
+        };
+        narrow.render(&["NAME", "ADDRESS", "TRANSFERS"], &rows)
+    };
+    for (width, is_whole, fits) in [(34, true, true), (26, false, true), (20, true, false)] {
+        let shown = shown(width);
+        assert!(shown.contains("TRANSFERS"), "{shown}");
+        assert_eq!(shown.contains("192.168.100.200"), is_whole, "{shown}");
+        let widest = shown.lines().map(str::len).max().unwrap();
+        assert_eq!(widest <= width.into(), fits, "{shown}");
+    }
+}

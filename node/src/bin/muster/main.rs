@@ -75,6 +75,7 @@ impl From<DataError> for CliError {
     fn from(error: DataError) -> Self {
         match error {
             DataError::Command(error) => error,
+            DataError::Data(muster_raft::ClusterError::NeedsDecision(what)) => Self::Usage(what),
             DataError::Data(error) => Self::Failed(error.to_string()),
             DataError::Output(error) => Self::Output(error),
         }

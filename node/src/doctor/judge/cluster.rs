@@ -21,6 +21,7 @@ pub fn findings(cluster: &ClusterFacts, nodes: &[ExaminedNode]) -> Vec<Finding> 
     findings.extend(quorum(cluster));
     findings.extend(members(cluster));
     findings.extend(versions(cluster));
+    findings.extend(outdated_common(cluster));
     findings.extend(ca_rotation(cluster));
     findings.extend(old_keys(cluster));
     findings.extend(backup_of_keys(cluster));
@@ -188,6 +189,17 @@ fn versions(cluster: &ClusterFacts) -> Option<Finding> {
             "finish the upgrade",
         )
     })
+}
+
+fn outdated_common(cluster: &ClusterFacts) -> Option<Finding> {
+    let version = cluster.outdated_common.as_ref()?;
+    Some(found(
+        Severity::Warning,
+        "versions",
+        format!("content pack `common` {version} is too old for this version"),
+        "a finalized cluster refuses the installs that build on it",
+        "run `muster content upgrade`",
+    ))
 }
 
 fn ca_rotation(cluster: &ClusterFacts) -> Option<Finding> {
