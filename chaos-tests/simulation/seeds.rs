@@ -322,6 +322,6 @@ mutants! {
     on_splits_place: OnSplitsPlace by 4,
     search_then_claim: SearchThenClaim by 2,
     drop_late_answers: DropLateAnswers by 3,
-    remove_last_copy: RemoveLastCopy by 3,
+    remove_last_copy: RemoveLastCopy by 11,
     unblock_alone: UnblockAlone by 33,
 }
