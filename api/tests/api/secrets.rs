@@ -3,6 +3,7 @@
 
 mod accounts;
 mod former;
+mod placeholder;
 
 use crate::common::Api;
 use serde_json::{Value, json};
