@@ -259,22 +259,6 @@ pub fn missing_secret(field: &str, why: impl Into<String>) -> Problem {
     Problem::invalid(field, why).because(ProblemReason::MissingSecret)
 }
 
-/// Refuses a new secret that has the placeholder in it. Its writer has edited an answer, and would lose the real secret.
-pub fn check_new_secret(field: &str, value: &Value) -> Result<(), Problem> {
-    if value == HIDDEN {
-        return Err(missing_secret(field, no_value()));
-    }
-    // With an end tag it is an element of XML, as in the `web.xml` of a cloud-config.
-    let text = value.to_string();
-    if text.matches(HIDDEN).count() > text.matches("</secure>").count() {
-        let why = format!(
-            "contains `{HIDDEN}`, which only stands for a hidden secret; write the whole secret itself"
-        );
-        return Err(missing_secret(field, why));
-    }
-    Ok(())
-}
-
 /// The problem of a secret that was sent hidden, while none is stored.
 pub fn no_value() -> String {
     format!(

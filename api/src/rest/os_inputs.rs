@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use muster_input::check_new_secret;
 use muster_input::params::ssh_keys;
 use muster_input::user_data::{SIZE_MAX as PARAMS_MAX, UserData};
+use muster_input::{missing_secret, no_value};
 use muster_raft::Purpose;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::dhcp_notes;
 use muster_site::param_schemas::Declared;
-use muster_site::prepare::{misspelt_params, seal_secret};
-use muster_storage::State;
+use muster_site::prepare::misspelt_params;
 use muster_storage::access::Permissions;
 use muster_storage::model::{HIDDEN, MachineClaim, Sealed};
 use muster_storage::state::INSTALL_MEDIUM;
@@ -112,8 +111,8 @@ fn unpack_user_data(values: &mut Values) -> Result<Vec<String>, Problem> {
 fn typed_values(app: &App, values: Values) -> Result<Values, Problem> {
     let schemas = app.cluster.read(Declared::of).schemas();
     let typed = values.into_iter().map(|(name, value)| {
-        if value == HIDDEN || app.cluster.read(|state| is_secret(state, &name)) {
-            check_new_secret(&format!("params.{name}"), &value)?;
+        if value == HIDDEN {
+            return Err(missing_secret(&format!("params.{name}"), no_value()));
         }
         app.cluster
             .read(|state| muster_site::prepare::check_param_is_current(state, &name))?;
@@ -125,10 +124,6 @@ fn typed_values(app: &App, values: Values) -> Result<Values, Problem> {
     typed.collect()
 }
 
-fn is_secret(state: &State, name: &str) -> bool {
-    name == MachineClaim::USER_DATA || state.is_secure(name)
-}
-
 /// The plain params and the encrypted ones. These are the secure ones, the user data, and those in `also`.
 pub fn sealed(
     app: &App,
@@ -137,16 +132,23 @@ pub fn sealed(
     also: &[&String],
 ) -> Result<(Values, BTreeMap<String, Sealed>), Problem> {
     let (secrets, plain): (Values, Values) = app.cluster.read(|state| {
+        let is_secret = |name: &String| {
+            name == MachineClaim::USER_DATA || state.is_secure(name) || also.contains(&name)
+        };
         values
             .clone()
             .into_iter()
-            .partition(|(name, _)| is_secret(state, name) || also.contains(&name))
+            .partition(|(name, _)| is_secret(name))
     });
     let mut sealed = BTreeMap::new();
     for (name, value) in secrets {
         let keyring = app.cluster.keyring().or_problem()?;
-        let secret = seal_secret(&keyring, &MachineClaim::place(holder, &name), &value)?;
-        sealed.insert(name, secret);
+        let secret = keyring.seal(
+            Purpose::Params,
+            value.to_string().as_bytes(),
+            &MachineClaim::place(holder, &name),
+        );
+        sealed.insert(name, secret.or_problem()?);
     }
     Ok((plain, sealed))
 }

@@ -3,7 +3,6 @@
 
 mod accounts;
 mod former;
-mod placeholder;
 
 use crate::common::Api;
 use serde_json::{Value, json};

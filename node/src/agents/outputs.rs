@@ -165,7 +165,6 @@ impl Keeping {
                 .typed(name, text.as_str().into())
                 .map_err(|(field, why)| format!("{field}: {why}"))?;
             if *is_secure {
-                muster_input::check_new_secret(name, &value).map_err(|problem| problem.detail)?;
                 let sealed = seal(keyring, &value.to_string(), &self.owner().place(name))?;
                 report.sealed.insert(name.clone(), sealed);
             } else {

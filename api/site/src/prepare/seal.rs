@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use muster_input::check_new_secret;
 use muster_input::secrets::names::is_password_setting;
+use muster_input::{missing_secret, no_value};
 use muster_raft::{Cluster, Keyring, Purpose};
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{
@@ -139,7 +139,7 @@ impl Sealing {
         let mut before = Vec::with_capacity(2 * self.holders.len());
         for record in self.holders {
             let mut object = record.object.clone();
-            seal_object(&self.secure, keyring, &mut object, Some(&record.object))?;
+            seal_object(&self.secure, keyring, &mut object, None)?;
             before.push(Command::Expect {
                 kind: object.kind(),
                 key: object.key(),
@@ -180,13 +180,8 @@ fn seal_object(
     let (kind, key) = (object.kind(), object.key());
     let owner = Owner { kind, key: &key };
     let seal = |name: &str, field: &str, value: &Value| {
-        let place = owner.place(name);
-        // A stored value must not stay in plain text because of what it contains.
-        if known.and_then(|known| value_in(known, name)) == Some(Kept::Plain(value)) {
-            return seal_secret(keyring, &place, value);
-        }
         let known = known.and_then(|known| sealed_in(known, name));
-        seal_value(keyring, &place, field, value, known)
+        seal_value(keyring, &owner.place(name), field, value, known)
     };
     // The rules see only the encrypted password.
     if let Some(wrong) = object
@@ -445,6 +440,9 @@ fn seal_value(
     value: &Value,
     known: Option<&Sealed>,
 ) -> Result<Sealed, Problem> {
+    if value == HIDDEN {
+        return Err(missing_secret(field, no_value()));
+    }
     // Keep the stored form of an unchanged value, so that writing it again is not a change.
     let same = |sealed: &&Sealed| {
         let opened = keyring.open_sealed(Purpose::Params, sealed, place).ok();
@@ -454,16 +452,10 @@ fn seal_value(
     match known.filter(same) {
         Some(sealed) => Ok(sealed.clone()),
         None => {
-            check_new_secret(field, value)?;
-            seal_secret(keyring, place, value)
+            let text = value.to_string();
+            Ok(keyring
+                .seal(Purpose::Params, text.as_bytes(), place)
+                .or_problem()?)
         }
     }
-}
-
-/// Encrypts a secret, so that it opens only at `place`.
-pub fn seal_secret(keyring: &Keyring, place: &str, value: &Value) -> Result<Sealed, Problem> {
-    let text = value.to_string();
-    keyring
-        .seal(Purpose::Params, text.as_bytes(), place)
-        .or_problem()
 }

@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 
 use axum::Json;
 use axum::extract::State;
-use muster_raft::Keyring;
+use muster_raft::{Keyring, Purpose};
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::param_schemas::Declared;
-use muster_site::prepare::seal_secret;
 use muster_site::view;
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::model;
@@ -310,9 +309,12 @@ fn read(app: &App, caller: &Caller, keyring: &Keyring, new: NewJob) -> Result<Jo
             .typed(&name, value)
             .map_err(|(field, why)| Problem::invalid(&field, why))?;
         if secure.contains(&name) {
-            muster_input::check_new_secret(&format!("params.{name}"), &value)?;
-            let sealed = seal_secret(keyring, &model::Job::place(&name), &value)?;
-            order.sealed.insert(name, sealed);
+            let sealed = keyring.seal(
+                Purpose::Params,
+                value.to_string().as_bytes(),
+                &model::Job::place(&name),
+            );
+            order.sealed.insert(name, sealed.or_problem()?);
         } else {
             order.params.insert(name, value);
         }
