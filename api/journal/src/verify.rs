@@ -86,7 +86,7 @@ async fn checked(
         Ok(None) => (
             None,
             format!(
-                "no other node has it; copy it from a backup to {}",
+                "no other node has it; restore a backup into a spare directory, and copy it from there to {}",
                 path.display()
             ),
         ),

@@ -1,5 +1,6 @@
 //! The journal: how it is sealed, trimmed, searched and verified.
 
+mod backup;
 mod chain;
 mod index;
 mod search;

@@ -68,7 +68,7 @@ endpoints! {
     pub const CANCEL_CA_ROTATION: Endpoint<Done> = delete("/cluster/ca-rotation", ADMIN);
     /// Replace the keyring, encrypt all secrets with a new key, and delete the older keys. `force` goes on despite installs.
     pub const ROTATE_KEYS: Endpoint<Rotation> = post("/cluster/rotate-keys", ADMIN);
-    /// A backup of the cluster. Its keys are encrypted with the passphrase in Muster-Passphrase.
+    /// A backup of the cluster. It is encrypted with the passphrase in Muster-Passphrase.
     pub const GET_BACKUP: Endpoint<Raw, (), BackupQuery> = get("/cluster/backup", Permission(Secrets, Backups))
         .sends(File("application/x-tar")).headers(&["Muster-Passphrase"], &["Content-Disposition"]).refuses(&[422]);
     /// Problems of the site, with the facts behind them.

@@ -24,14 +24,14 @@ pub struct BackupOptions {
     /// File to write, or to check with `--check`. An existing file is replaced only when the new
     /// backup is complete.
     pub file: PathBuf,
-    /// Read the passphrase that seals the cluster's keys from this file; `-` for standard input.
+    /// Read the passphrase that encrypts the backup from this file; `-` for standard input.
     #[arg(long, value_name = "FILE", required_unless_present = "check")]
     pub passphrase_file: Option<PathBuf>,
     /// Include the contents of all artifacts.
     #[arg(long, conflicts_with = "check")]
     pub artifacts: bool,
-    /// Check an existing backup instead of making one. With `--passphrase-file`, also check that
-    /// the passphrase opens it.
+    /// Check an existing backup instead of making one. With `--passphrase-file`, decrypt it and
+    /// check its contents; without, check only its checksums.
     #[arg(long)]
     pub check: bool,
 }
@@ -151,7 +151,7 @@ impl Partial {
         move |error| CliError::Failed(format!("cannot write {path}: {error}"))
     }
 
-    /// Only the owner can read the file: it has password hashes and params.
+    /// Only the owner can read the file: it has data of the site.
     pub(super) fn create(&self) -> Result<Guarded<File>, CliError> {
         let mut options = OpenOptions::new();
         options.write(true).create_new(true).mode(0o600);

@@ -16,7 +16,7 @@ pub trait HostProgram {
     fn run(&self, printer: Printer, dir: &Path, command: HostCommand)
     -> Result<ExitCode, CliError>;
 
-    /// Checks all of a backup, and describes it.
+    /// Checks as much of a backup as can be read, and describes it.
     fn check_backup(&self, file: &Path, passphrase: Option<&str>) -> Result<Value, CliError>;
 
     /// The diagnosis of this host, whose node does not serve. A node that runs gives a `refusal`.

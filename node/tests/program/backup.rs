@@ -80,18 +80,28 @@ fn a_cluster_is_backed_up_restored_and_recovered() {
     // What the client alone checks before it keeps a backup.
     assert_eq!(check_sums(&file).unwrap()["revision"], made["revision"]);
     let mut changed = before.clone();
-    let kernel = changed.windows(7).rposition(|it| it == b"kernel\0");
-    changed[kernel.unwrap()] = b'K';
+    let piece = changed.windows(10).position(|it| it == b"encrypted/");
+    changed[piece.unwrap() + 1024] ^= 1;
     for damaged in [&changed[..], &before[..before.len() - 2048]] {
         fs::write(path("damaged"), damaged).unwrap();
         check_sums(&path("damaged")).unwrap_err();
+        refused(&old, &["backup", "--check", &text(&path("damaged"))], 1);
     }
 
     let check = ["backup", "--check", &file_text];
-    assert_eq!(done(&old, &check)["digest"], made["digest"]);
+    let checked = done(&old, &check);
+    assert_eq!(checked["digest"], made["digest"]);
+    assert_eq!(checked["encrypted"], true);
+    assert_eq!(checked.get("rows"), None);
     let with = |pass| [&check[..], &["--passphrase-file", pass]].concat();
-    done(&old, &with(&pass_text));
+    assert_eq!(done(&old, &with(&pass_text)), made);
     refused(&old, &with(&wrong_text), 1);
+
+    // A wrong passphrase creates not even the directories.
+    let restore = ["restore", &file_text, "--passphrase-file", &wrong_text];
+    let why = refused(&path("unused/data"), &restore, 1);
+    assert!(why.contains("not the passphrase"), "{why}");
+    assert!(!path("unused").exists());
 
     let restore = ["restore", &file_text, "--passphrase-file", &pass_text];
     let not_empty = refused(&old, &restore, 1);

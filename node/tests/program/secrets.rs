@@ -62,6 +62,7 @@ fn a_secret_is_nowhere_on_the_disk_and_opens_after_a_restore() {
     for place in [&old, Path::new(file), &old.with_extension("log")] {
         assert_eq!(holders(place, SECRET.as_bytes()), Vec::<String>::new());
     }
+    assert_eq!(holders(Path::new(file), b"open-text"), Vec::<String>::new());
     let dump = Operator::of(&old).done(&["node", "dump"]);
     assert!(dump.contains("<sealed>") && dump.contains("<secure>"));
     assert!(!dump.contains(SECRET) && !dump.contains("octets"), "{dump}");

@@ -5,12 +5,13 @@ use std::fs::File;
 use std::io::{BufReader, Read};
 use std::path::Path;
 
-use muster_storage::backup::{self, ArtifactNote, Header};
+use muster_storage::backup::{self, Archive, ArtifactNote, DataKey, Header, Reader};
 use muster_storage::engine::{DecodedPage, Decoder, Pair};
 use muster_storage::journal::JournalFile;
 use muster_storage::state::{DecodedRow, Digest, StateRow};
 
-use super::{seal, section};
+use super::seal::{self, BackupKeys};
+use super::section;
 use crate::ClusterError;
 
 /// A backup that is whole.
@@ -47,23 +48,52 @@ struct Discard;
 
 impl Contents for Discard {}
 
-impl Backup {
-    /// Reads a backup and checks all of it; with the passphrase also that it opens the key.
-    pub fn check(file: &Path, passphrase: Option<&str>) -> Result<Self, ClusterError> {
-        let (backup, keys) = Self::read(file, &mut Discard)?;
-        if let Some(passphrase) = passphrase {
-            seal::open(&keys, passphrase, backup.header.cluster_id)?;
+/// A backup of which only the beginning is read.
+pub(super) type FileReader<'a> = Reader<'a, BufReader<File>>;
+
+pub(super) fn open(file: &Path) -> Result<Archive<BufReader<File>>, ClusterError> {
+    let opened = File::open(file);
+    let opened = opened.map_err(ClusterError::io(format!("cannot read {}", file.display())))?;
+    Ok(Archive::new(BufReader::with_capacity(1 << 20, opened)))
+}
+
+/// Reads the beginning of a backup, and opens its keys.
+pub(super) fn unlock<'a>(
+    file: &'a mut Archive<BufReader<File>>,
+    passphrase: &str,
+) -> Result<(FileReader<'a>, BackupKeys), ClusterError> {
+    let reader = Reader::new(file)?;
+    match seal::open(&reader.keys, passphrase, reader.header.cluster_id) {
+        Ok(keys) => Ok((reader, keys)),
+        Err(error) => {
+            // Damaged keys look like a wrong passphrase, and only the checksums tell them apart.
+            reader.check_sums()?;
+            Err(error)
         }
-        Ok(backup)
+    }
+}
+
+impl Backup {
+    /// Reads a backup and checks all of it; with the passphrase also that it opens the keys.
+    ///
+    /// # Errors
+    /// Without the passphrase, an encrypted backup whose checksums are right gives
+    /// [`Encrypted`](backup::BackupFileError::Encrypted).
+    pub fn check(file: &Path, passphrase: Option<&str>) -> Result<Self, ClusterError> {
+        let mut file = open(file)?;
+        let Some(passphrase) = passphrase else {
+            return Self::read(Reader::new(&mut file)?, None, &mut Discard);
+        };
+        let (reader, keys) = unlock(&mut file, passphrase)?;
+        Self::read(reader, keys.data.as_ref(), &mut Discard)
     }
 
-    /// Reads and checks a backup. Returns it with its encrypted key.
+    /// Reads and checks the rest of a backup.
     pub(super) fn read(
-        file: &Path,
+        file: FileReader<'_>,
+        key: Option<&DataKey>,
         contents: &mut dyn Contents,
-    ) -> Result<(Self, Vec<u8>), ClusterError> {
-        let opened = File::open(file);
-        let opened = opened.map_err(ClusterError::io(format!("cannot read {}", file.display())))?;
+    ) -> Result<Self, ClusterError> {
         let mut reader = SectionReader {
             contents,
             decoder: Decoder::default(),
@@ -71,12 +101,10 @@ impl Backup {
             rows: 0,
             digest: Digest::default(),
             artifacts: Vec::new(),
-            keys: Vec::new(),
             journal_missing: BTreeMap::new(),
             damage: None,
         };
-        let opened = BufReader::with_capacity(1 << 20, opened);
-        let header = backup::read(opened, |name, bytes| reader.section(name, bytes))?;
+        let header = file.read(key, |name, bytes| reader.section(name, bytes))?;
         reader.finish(header)
     }
 }
@@ -89,7 +117,6 @@ struct SectionReader<'a> {
     rows: u64,
     digest: Digest,
     artifacts: Vec<ArtifactNote>,
-    keys: Vec<u8>,
     /// By the names of the sections that would have them.
     journal_missing: BTreeMap<String, JournalFile>,
     /// Reported at the end only, because a wrong checksum says more.
@@ -111,8 +138,6 @@ impl SectionReader<'_> {
         if name.starts_with(backup::BLOBS) {
             self.journal_missing.remove(name);
             self.contents.blob(name, bytes)?;
-        } else if name == backup::KEYS {
-            self.keys = backup::whole(bytes).map_err(backup::BackupFileError::Disk)?;
         } else if name == backup::ARTIFACTS {
             let text = backup::whole(bytes).map_err(backup::BackupFileError::Disk)?;
             match serde_json::from_slice(&text) {
@@ -153,7 +178,7 @@ impl SectionReader<'_> {
         });
     }
 
-    fn finish(mut self, header: Header) -> Result<(Backup, Vec<u8>), ClusterError> {
+    fn finish(mut self, header: Header) -> Result<Backup, ClusterError> {
         self.take_all_pages();
         if let Some(damage) = self.damage {
             return Err(damage.into());
@@ -166,12 +191,11 @@ impl SectionReader<'_> {
         }
         let mut journal_missing: Vec<JournalFile> = self.journal_missing.into_values().collect();
         journal_missing.sort_by_key(|file| (file.stream, file.first));
-        let backup = Backup {
+        Ok(Backup {
             header,
             rows: self.rows,
             artifacts: self.artifacts,
             journal_missing,
-        };
-        Ok((backup, self.keys))
+        })
     }
 }

@@ -1,4 +1,4 @@
-//! Backups: a node's rows at one revision, with the key to the cluster's secrets sealed by a
+//! Backups: a node's rows at one revision, with the key to the cluster's secrets, encrypted with a
 //! passphrase. `docs/operate/backup.md` says how they are used.
 
 mod check;
@@ -10,7 +10,7 @@ use std::io::{self, Write};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use muster_storage::backup::{self, ArtifactNote, Header, Writer};
+use muster_storage::backup::{self, ArtifactNote, DataKey, Encrypting, Header, Writer};
 use muster_storage::blobs::Blobs;
 use muster_storage::engine::Rows;
 use muster_storage::journal::JournalFile;
@@ -57,12 +57,14 @@ pub fn write(
     let rows = rows.open_checkpoint(&files).map_err(writing())?;
     let (header, cluster) = header(&*rows, &node.options.version)?;
     // The key of the copy, because a rotation may be under way.
-    let keys = seal::seal(&secrets.sealer(&cluster)?, passphrase, node.cluster_id)?;
+    let keyring = secrets.sealer(&cluster)?;
+    let key: DataKey = rand::random();
+    let keys = seal::seal(&keyring, &key, passphrase, node.cluster_id)?;
 
-    let mut writer = Writer::new(out);
+    // Also before an upgrade is finalized: a restore keeps the schema, so the older version can run what it makes.
+    let encrypting = Encrypting::new(out, &header, &keys, &key).map_err(writing())?;
+    let mut writer = Writer::new(encrypting);
     let mut sections = || -> io::Result<()> {
-        writer.section(backup::HEADER, &serde_json::to_vec_pretty(&header)?)?;
-        writer.section(backup::KEYS, &keys)?;
         let (mut notes, mut journal) = (Vec::new(), Vec::new());
         writer.rows(&*rows, |key, value| {
             match StateRow::decode(key, value).map_err(io::Error::other)?.1 {
@@ -106,7 +108,10 @@ pub fn write(
         Ok(())
     };
     sections().map_err(writing())?;
-    let mut out = writer.finish().map_err(writing())?;
+    let mut out = writer
+        .finish()
+        .and_then(Encrypting::finish)
+        .map_err(writing())?;
     out.flush().map_err(writing())?;
     Ok(header)
 }

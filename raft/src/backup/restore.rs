@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::Path;
 
-use muster_storage::backup::{self, ArtifactNote, Header};
+use muster_storage::backup::{self, ArtifactNote, DataKey, Header};
 use muster_storage::blobs::Blobs;
 use muster_storage::engine::{Engine, Pair};
 use muster_storage::journal::JournalFile;
@@ -12,13 +12,13 @@ use muster_storage::model::Sha256;
 use muster_storage::state::{DecodedRow, PartialState, RowWrite};
 use muster_storage::{Command, State};
 
-use super::check::Contents;
-use super::{Backup, seal};
+use super::Backup;
+use super::check::{self, Contents, FileReader};
+use super::seal::BackupKeys;
 use crate::ClusterError;
 use crate::identity::{Files, IDENTITY_FILE, RESTORING};
 use crate::refound::{NewMember, Occasion, Refounded, refound};
 use crate::store::OpenStores;
-use crate::tls::Sealer;
 
 /// What was made of a backup.
 #[derive(Clone, Debug)]
@@ -43,6 +43,8 @@ pub fn restore(
     node_name: &str,
     changes: impl FnOnce(&State) -> Vec<Command>,
 ) -> Result<Restored, ClusterError> {
+    let mut file = check::open(file)?;
+    let (reader, keys) = check::unlock(&mut file, passphrase)?;
     let is_new = !dir.exists();
     fs::create_dir_all(dir)
         .map_err(ClusterError::io(format!("cannot create {}", dir.display())))?;
@@ -50,7 +52,7 @@ pub fn restore(
     check_empty(dir)?;
     let unpacked = dir.join(RESTORING);
     fs::create_dir(&unpacked).map_err(writing(dir))?;
-    let restored = prepare(file, &unpacked, passphrase, node_name, changes).inspect_err(|_| {
+    let restored = prepare(reader, &keys, &unpacked, node_name, changes).inspect_err(|_| {
         // The first error says more than one of this.
         let _ = fs::remove_dir_all(&unpacked);
         if is_new {
@@ -63,13 +65,13 @@ pub fn restore(
 
 /// Makes the empty directory `dir` that of the new cluster's node.
 fn prepare(
-    file: &Path,
+    file: FileReader<'_>,
+    keys: &BackupKeys,
     dir: &Path,
-    passphrase: &str,
     node_name: &str,
     changes: impl FnOnce(&State) -> Vec<Command>,
 ) -> Result<Restored, ClusterError> {
-    let (backup, mut state, keyring) = unpack(file, dir, passphrase)?;
+    let (backup, mut state) = unpack(file, keys.data.as_ref(), dir)?;
     state.migrate();
     let occasion = Occasion::Loss(changes(&state));
     let member = NewMember::named(node_name);
@@ -77,7 +79,7 @@ fn prepare(
         dir,
         state,
         backup.header.applied,
-        &keyring,
+        &keys.keyring,
         member,
         occasion,
     )?;
@@ -130,12 +132,12 @@ impl Contents for Unpacker<'_> {
     }
 }
 
-/// Returns the backup with its state, and the key to its secrets.
+/// Returns the backup with its state.
 fn unpack(
-    file: &Path,
+    file: FileReader<'_>,
+    key: Option<&DataKey>,
     dir: &Path,
-    passphrase: &str,
-) -> Result<(Backup, State, Sealer), ClusterError> {
+) -> Result<(Backup, State), ClusterError> {
     let mut unpacker = Unpacker {
         dir,
         stores: OpenStores(Engine::open(dir).map_err(writing(dir))?),
@@ -143,13 +145,12 @@ fn unpack(
         state: PartialState::default(),
         failure: None,
     };
-    let (backup, keys) = Backup::read(file, &mut unpacker)?;
+    let backup = Backup::read(file, key, &mut unpacker)?;
     unpacker.failure.map_or(Ok(()), Err)?;
-    let keyring = seal::open(&keys, passphrase, backup.header.cluster_id)?;
     unpacker.stores.0.rows.sync().map_err(writing(dir))?;
     let state = unpacker.state.finish();
     let state = state.map_err(|error| ClusterError::Corrupt(error.to_string()))?;
-    Ok((backup, state, keyring))
+    Ok((backup, state))
 }
 
 /// Moves all that is in `inner` into its parent `dir`, and removes `inner`. The identity comes last, because it makes

@@ -1,7 +1,7 @@
-//! The key to the cluster's secrets, sealed by a passphrase.
+//! The keys of a backup, sealed by a passphrase.
 
 use argon2::{Algorithm, Argon2, Params, Version};
-use muster_storage::backup::{self, KEYS};
+use muster_storage::backup::{self, DataKey, KEYS};
 use muster_storage::model::Octets;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -35,12 +35,21 @@ struct Cost {
     lanes: u32,
 }
 
-/// The section `keys.json`: the keyring under ChaCha20-Poly1305, whose key Argon2id makes of the
+/// What the passphrase opens.
+pub struct BackupKeys {
+    /// The key to the cluster's secrets.
+    pub keyring: Sealer,
+    /// The key to the data in the backup. None in a backup that is not encrypted.
+    pub data: Option<DataKey>,
+}
+
+/// The section `keys.json`: the keys under ChaCha20-Poly1305, whose key Argon2id makes of the
 /// passphrase and the salt.
 #[derive(Debug, Serialize, Deserialize)]
 struct Sealed {
     argon2id: Cost,
     salt: Octets,
+    /// The keyring, and then the data key. They are sealed together, so that nobody can take the data key away.
     keyring: Octets,
 }
 
@@ -68,20 +77,26 @@ pub fn check_passphrase(passphrase: &str) -> Result<(), ClusterError> {
     Ok(())
 }
 
-/// Seals a keyring for a backup of `cluster`.
-pub fn seal(keyring: &Sealer, passphrase: &str, cluster: Uuid) -> Result<Vec<u8>, ClusterError> {
+/// Seals the keys for a backup of `cluster`.
+pub fn seal(
+    keyring: &Sealer,
+    data: &DataKey,
+    passphrase: &str,
+    cluster: Uuid,
+) -> Result<Vec<u8>, ClusterError> {
     check_passphrase(passphrase)?;
     let salt: [u8; 16] = rand::random();
+    let keys = [keyring.key().as_slice(), data.as_slice()].concat();
     let sealed = Sealed {
         argon2id: COST,
-        keyring: sealer(passphrase, &salt, COST)?.seal(keyring.key(), &purpose(cluster))?,
+        keyring: sealer(passphrase, &salt, COST)?.seal(&keys, &purpose(cluster))?,
         salt: Octets(salt.to_vec()),
     };
     serde_json::to_vec_pretty(&sealed).map_err(|error| ClusterError::Corrupt(error.to_string()))
 }
 
 /// Opens what [`seal`] made.
-pub fn open(bytes: &[u8], passphrase: &str, cluster: Uuid) -> Result<Sealer, ClusterError> {
+pub fn open(bytes: &[u8], passphrase: &str, cluster: Uuid) -> Result<BackupKeys, ClusterError> {
     let damaged = |problem: String| {
         ClusterError::Backup(backup::BackupFileError::Damaged {
             section: KEYS.to_owned(),
@@ -97,12 +112,16 @@ pub fn open(bytes: &[u8], passphrase: &str, cluster: Uuid) -> Result<Sealer, Clu
     {
         return Err(damaged(format!("it asks for too much work: {cost:?}")));
     }
-    let key = sealer(passphrase, &sealed.salt.0, cost)?
+    let keys = sealer(passphrase, &sealed.salt.0, cost)?
         .open(&sealed.keyring, &purpose(cluster))
         .map_err(|_| {
             ClusterError::Refused("this is not the passphrase of this backup".to_owned())
         })?;
-    let key = key.try_into();
-    key.map(Sealer::new)
-        .map_err(|_| damaged("the key has the wrong length".to_owned()))
+    let (keyring, data) = match keys.as_chunks::<32>() {
+        ([keyring], []) => (*keyring, None),
+        ([keyring, data], []) => (*keyring, Some(*data)),
+        _ => return Err(damaged("the keys have the wrong length".to_owned())),
+    };
+    let keyring = Sealer::new(keyring);
+    Ok(BackupKeys { keyring, data })
 }

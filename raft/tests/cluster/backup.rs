@@ -193,18 +193,20 @@ async fn a_damaged_backup_makes_nothing() {
     assert!(!backup.artifacts.is_empty());
     assert!(backup.artifacts.iter().all(|artifact| !artifact.included));
 
-    let mut bytes = fs::read(&file).unwrap();
-    let mut windows = bytes.windows(4);
-    let at = windows.position(|window| window == b"\x10p19").or_else(|| {
-        let mut windows = bytes.windows(3);
-        windows.position(|window| window == b"p19")
-    });
-    bytes[at.unwrap() + 1] ^= 1;
-    fs::write(&file, &bytes).unwrap();
+    let whole = fs::read(&file).unwrap();
     let target = dirs[1].path().join("data");
-    let why = restore(&file, &target, PASSPHRASE, "new", |_| Vec::new())
-        .err()
-        .unwrap();
-    assert!(why.to_string().contains("rows/000000"), "{why}");
-    assert!(!target.exists());
+    // Damaged keys are not taken for a wrong passphrase.
+    for section in ["keys.json", "encrypted/000000"] {
+        let mut bytes = whole.clone();
+        let mut windows = whole.windows(section.len());
+        let name = windows.position(|it| it == section.as_bytes()).unwrap();
+        // The contents begin after the 512 bytes of tar's header.
+        bytes[name + 512 + 150] ^= 1;
+        fs::write(&file, &bytes).unwrap();
+        let why = restore(&file, &target, PASSPHRASE, "new", |_| Vec::new())
+            .err()
+            .unwrap();
+        assert!(why.to_string().contains(section), "{why}");
+        assert!(!target.exists());
+    }
 }

@@ -3,17 +3,27 @@
 //! | section | contents |
 //! |---|---|
 //! | `backup.json` | [`Header`]: the cluster and the revision of the backup |
-//! | `keys.json` | the key to the cluster's secrets, encrypted with a passphrase |
+//! | `keys.json` | the key to the cluster's secrets and the [`DataKey`], encrypted with a passphrase |
+//! | `encrypted/000000` … | a second archive, encrypted with the data key in pieces of 1 MiB; see `cipher.rs` |
+//! | `SHA256SUMS` | the checksums of all sections before this one, in the format of `sha256sum` |
+//! | `END` | the checksum of `SHA256SUMS`; a backup without this section is not complete |
+//!
+//! The second archive has the site's data, and ends like the first:
+//!
+//! | section | contents |
+//! |---|---|
 //! | `rows/000000` … | the rows of the state in the order of their keys, some MiB in each section |
 //! | `artifacts.json` | an [`ArtifactNote`] for each artifact |
 //! | `artifacts/SHA256` … | the bytes of the artifacts, if the backup includes them, and the files of the journal |
-//! | `SHA256SUMS` | the checksums of all sections before this one, in the format of `sha256sum` |
-//! | `END` | the checksum of `SHA256SUMS`; a backup without this section is not complete |
+//!
+//! A backup of format 1 has these sections in the place of the encrypted ones, and no data key.
 //!
 //! In the sections with rows, each row begins with the lengths of its key and of its value, four bytes each, big
 //! endian. Then follow the key and the value, as they are stored.
 
+mod cipher;
 mod read;
+mod sections;
 mod write;
 
 use std::io;
@@ -24,15 +34,20 @@ use uuid::Uuid;
 use muster_model::state::Digest;
 use muster_model::{Revision, Sha256, Timestamp};
 
-pub use read::{read, rows, whole};
+pub use cipher::{DataKey, Encrypting};
+pub use read::{Reader, rows};
+pub use sections::whole;
+pub use tar::Archive;
 pub use write::Writer;
 
-/// The format that this version writes and reads.
-pub const FORMAT: u32 = 1;
+/// The format that this version writes.
+pub const FORMAT: u32 = 2;
+/// The format of the versions up to 0.8.0, which encrypted only the key.
+const PLAIN_FORMAT: u32 = 1;
 
 /// The name of the first section.
 pub const HEADER: &str = "backup.json";
-/// The name of the section with the encrypted key.
+/// The name of the section with the encrypted keys.
 pub const KEYS: &str = "keys.json";
 /// The directory of the sections with rows.
 pub const ROWS: &str = "rows/";
@@ -40,10 +55,11 @@ pub const ROWS: &str = "rows/";
 pub const ARTIFACTS: &str = "artifacts.json";
 /// The directory of the sections with the bytes of artifacts.
 pub const BLOBS: &str = "artifacts/";
+const ENCRYPTED: &str = "encrypted/";
 const SUMS: &str = "SHA256SUMS";
 const END: &str = "END";
 
-/// The first section of a backup.
+/// The first section of a backup. It is not encrypted, so it must have no data of the site.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
     /// The format of the backup.
@@ -60,6 +76,13 @@ pub struct Header {
     pub at: Timestamp,
     /// The digest of all rows.
     pub digest: Digest,
+}
+
+impl Header {
+    /// Whether the site's data in the backup is encrypted.
+    pub fn is_encrypted(&self) -> bool {
+        self.format != PLAIN_FORMAT
+    }
 }
 
 /// An artifact of the cluster.
@@ -95,12 +118,15 @@ pub enum BackupFileError {
     /// The end of the backup is missing.
     #[error("the backup ends early, after section `{0}`; use another backup")]
     Truncated(String),
+    /// The checksums are right, but there is no key to read more than this header.
+    #[error("the backup is encrypted; give its passphrase with --passphrase-file")]
+    Encrypted(Box<Header>),
     /// The file is not a backup.
     #[error("the file is not a backup: {0}")]
     Other(String),
     /// A newer version wrote the backup.
     #[error(
-        "the backup has format {0}, but this version of muster reads only {FORMAT}; use a newer one"
+        "the backup has format {0}, but this version of muster reads only up to {FORMAT}; use a newer one"
     )]
     Newer(u32),
 }

@@ -1,7 +1,25 @@
+use std::io::{Read, Write as _};
+
+use super::cipher::PIECE;
 use super::*;
 use crate::engine::{MemoryRows, Rows as _};
 use muster_model::state::RowWrite;
 
+const KEY: DataKey = [9; 32];
+
+fn header(format: u32) -> Header {
+    Header {
+        format,
+        version: "test".into(),
+        cluster_id: Uuid::nil(),
+        revision: Revision(7),
+        applied: 1,
+        at: Timestamp(1),
+        digest: Digest::default(),
+    }
+}
+
+/// A backup that is not encrypted. Its sections are read as those of any archive.
 fn backup() -> Vec<u8> {
     let rows = MemoryRows::default();
     let writes: Vec<RowWrite> = (0..3000u32)
@@ -11,15 +29,7 @@ fn backup() -> Vec<u8> {
         })
         .collect();
     rows.write(&writes, &[]).unwrap();
-    let header = Header {
-        format: FORMAT,
-        version: "test".into(),
-        cluster_id: Uuid::nil(),
-        revision: Revision(7),
-        applied: 1,
-        at: Timestamp(1),
-        digest: Digest::default(),
-    };
+    let header = header(PLAIN_FORMAT);
     let mut writer = Writer::new(Vec::new());
     writer
         .section(HEADER, &serde_json::to_vec(&header).unwrap())
@@ -31,7 +41,15 @@ fn backup() -> Vec<u8> {
 }
 
 fn check(bytes: &[u8]) -> Result<Header, BackupFileError> {
-    read(bytes, |_, _| Ok::<_, BackupFileError>(()))
+    read(bytes, None, |_, _| Ok(()))
+}
+
+fn read(
+    bytes: &[u8],
+    key: Option<&DataKey>,
+    each: impl FnMut(&str, &mut dyn Read) -> Result<(), BackupFileError>,
+) -> Result<Header, BackupFileError> {
+    Reader::new(&mut Archive::new(bytes))?.read(key, each)
 }
 
 #[test]
@@ -39,14 +57,10 @@ fn what_was_written_is_read() {
     let bytes = backup();
     let mut names = Vec::new();
     let mut found = Vec::new();
-    let header = read(&bytes[..], |name, contents| {
+    let header = read(&bytes, None, |name, contents| {
         names.push(name.to_owned());
         if name.starts_with(ROWS) {
             found.extend(rows(name, contents)?);
-        } else if name == KEYS {
-            let mut keys = String::new();
-            contents.read_to_string(&mut keys)?;
-            assert_eq!(keys, "keys");
         }
         Ok::<_, BackupFileError>(())
     })
@@ -124,10 +138,103 @@ fn what_is_no_backup_or_a_newer_one_says_so() {
         BackupFileError::Other(_)
     ));
     let mut writer = Writer::new(Vec::new());
-    writer.section(HEADER, br#"{"format": 2}"#).unwrap();
+    writer.section(HEADER, br#"{"format": 3}"#).unwrap();
     let newer = writer.finish().unwrap();
     assert!(matches!(
         check(&newer).unwrap_err(),
-        BackupFileError::Newer(2)
+        BackupFileError::Newer(3)
     ));
+}
+
+/// An encrypted backup with one artifact. The archive in it is filled up to `length`.
+fn encrypted(artifact: &[u8], length: usize) -> Vec<u8> {
+    let mut inner = Writer::new(Vec::new());
+    inner.section("artifacts/x", artifact).unwrap();
+    let mut inner = inner.finish().unwrap();
+    assert!(inner.len() <= length);
+    inner.resize(length, 0);
+    let mut file = Encrypting::new(Vec::new(), &header(FORMAT), b"keys", &KEY).unwrap();
+    file.write_all(&inner).unwrap();
+    file.finish().unwrap()
+}
+
+/// The contents of all encrypted sections.
+fn decrypted(bytes: &[u8], key: &DataKey) -> Result<Vec<u8>, BackupFileError> {
+    let mut found = Vec::new();
+    read(bytes, Some(key), |_, contents| {
+        contents.read_to_end(&mut found)?;
+        Ok(())
+    })?;
+    Ok(found)
+}
+
+#[test]
+fn only_the_key_reads_an_encrypted_backup_wherever_its_last_piece_ends() {
+    let artifact = b"marker".repeat(1000);
+    for length in [20_000, PIECE - 1, PIECE, PIECE + 1] {
+        let bytes = encrypted(&artifact, length);
+        assert_eq!(decrypted(&bytes, &KEY).unwrap(), artifact, "{length}");
+        decrypted(&bytes, &[8; 32]).unwrap_err();
+        assert!(!bytes.windows(6).any(|it| it == b"marker"), "{length}");
+        let why = check(&bytes).unwrap_err();
+        assert!(matches!(why, BackupFileError::Encrypted(_)), "{why}");
+    }
+}
+
+#[test]
+fn an_encrypted_backup_that_is_cut_short_is_refused_with_and_without_its_key() {
+    let bytes = encrypted(&vec![7; 2 * PIECE], 2 * PIECE + 20_000);
+    for cut in [PIECE / 2, 2 * PIECE, bytes.len() - 2048] {
+        let cut = &bytes[..cut];
+        for why in [check(cut).unwrap_err(), decrypted(cut, &KEY).unwrap_err()] {
+            assert!(matches!(why, BackupFileError::Truncated(_)), "{why}");
+        }
+    }
+}
+
+/// Writes a backup again with right checksums, after `change` has changed the contents of its sections.
+fn rewritten(bytes: &[u8], change: fn(&mut Vec<Vec<u8>>)) -> Vec<u8> {
+    let mut archive = Archive::new(bytes);
+    let entries = archive.entries().unwrap();
+    let mut sections = Vec::from_iter(entries.map(|entry| whole(entry.unwrap()).unwrap()));
+    sections.truncate(sections.len() - [SUMS, END].len());
+    change(&mut sections);
+    let pieces = (0..sections.len()).map(|number| format!("{ENCRYPTED}{number:06}"));
+    let names = [HEADER, KEYS].map(str::to_owned).into_iter().chain(pieces);
+    let mut writer = Writer::new(Vec::new());
+    for (name, contents) in names.zip(&sections) {
+        writer.section(&name, contents).unwrap();
+    }
+    writer.finish().unwrap()
+}
+
+#[test]
+fn a_change_is_found_although_the_checksums_are_right() {
+    type Change = fn(&mut Vec<Vec<u8>>);
+    // The header, the keys, two full pieces and an empty one.
+    let bytes = encrypted(&vec![7; PIECE], 2 * PIECE);
+    decrypted(&rewritten(&bytes, |_| ()), &KEY).unwrap();
+    let cases: [(Change, &str); 8] = [
+        (|all| all[0].push(b' '), "encrypted/000000"),
+        (|all| all[3][100] ^= 1, "encrypted/000001"),
+        (|all| all[3].push(0), "encrypted/000001"),
+        (|all| all[3].truncate(100), "encrypted/000001"),
+        (|all| all.swap(2, 3), "encrypted/000000"),
+        (|all| drop(all.remove(3)), "encrypted/000001"),
+        (|all| all.truncate(4), "encrypted/000002"),
+        (|all| all.push(Vec::new()), "encrypted/000003"),
+    ];
+    for (number, (change, expected)) in cases.into_iter().enumerate() {
+        let why = decrypted(&rewritten(&bytes, change), &KEY).unwrap_err();
+        assert!(
+            matches!(&why, BackupFileError::Damaged { section, .. } if section == expected),
+            "case {number}: {why}"
+        );
+    }
+}
+
+#[test]
+fn the_keys_of_an_encrypted_backup_open_no_data_that_is_not_encrypted() {
+    let why = decrypted(&backup(), &KEY).unwrap_err();
+    assert!(matches!(why, BackupFileError::Damaged { .. }), "{why}");
 }

@@ -1,4 +1,4 @@
-//! Writes a backup, section by section.
+//! Writes an archive of a backup, section by section.
 
 use std::io::{self, Read, Write};
 
@@ -13,7 +13,7 @@ const SECTION_OCTETS: usize = 4 << 20;
 /// The number of rows to read at a time.
 const PAGE: usize = 1024;
 
-/// Writes the sections of a backup. Without [`Writer::finish`] the backup has no end, and readers refuse it.
+/// Writes the sections of an archive. Without [`Writer::finish`] the archive has no end, and readers refuse it.
 pub struct Writer<W: Write> {
     tar: tar::Builder<W>,
     sums: String,
@@ -51,7 +51,7 @@ impl<R: Read> Read for Hashing<R> {
 }
 
 impl<W: Write> Writer<W> {
-    /// Begins a backup.
+    /// Begins an archive.
     pub fn new(out: W) -> Self {
         Self {
             tar: tar::Builder::new(out),
@@ -62,7 +62,7 @@ impl<W: Write> Writer<W> {
     fn append(&mut self, name: &str, size: u64, from: impl Read) -> io::Result<Sha256> {
         let mut header = tar::Header::new_gnu();
         header.set_size(size);
-        // Only the owner may read the files, because they contain password hashes and params.
+        // Only the owner may read the files, because the passphrase can be guessed with them.
         header.set_mode(0o600);
         header.set_mtime(0);
         let mut from = Hashing::new(from.take(size));

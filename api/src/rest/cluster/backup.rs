@@ -114,8 +114,8 @@ fn passphrase(headers: &HeaderMap) -> Result<String, Problem> {
         Problem::invalid(
             "passphrase",
             format!(
-                "send the header {PASSPHRASE} in Base64; it encrypts the keys, and you need it to restore the \
-                 backup"
+                "send the header {PASSPHRASE} in Base64; it encrypts the backup, and you need it for a \
+                 restore"
             ),
         )
     })?;

@@ -23,7 +23,7 @@ const HEADERS: &[(&str, bool, &str, &str)] = &[
     ("Idempotency-Key", OPTIONAL, "deploy-4711",
         "A write that is sent again with the same key within a day is applied only once"),
     ("Last-Event-ID", OPTIONAL, "4352", "Resume a stream after the event with this id, on any node"),
-    ("Muster-Passphrase", REQUIRED, "Y29ycmVjdCBob3JzZSBiYXR0ZXJ5", "The passphrase for the keys of a backup, in Base64"),
+    ("Muster-Passphrase", REQUIRED, "Y29ycmVjdCBob3JzZSBiYXR0ZXJ5", "The passphrase that encrypts a backup, in Base64"),
     ("Muster-Accept-Single-Copy", OPTIONAL, "true", "Store the file even if only one node or one room can take it now"),
     ("Muster-Node", OPTIONAL, "n1", "The node that answers, once it belongs to a cluster"),
     ("Muster-Leader", OPTIONAL, "n2", "The leader, if this node knows it"),

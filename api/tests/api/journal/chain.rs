@@ -99,7 +99,9 @@ async fn a_lost_file_is_reported_and_stops_neither_reading_nor_backups() {
         let file = dir.path().join("backup");
         fs::write(&file, backup.bytes).unwrap();
         assert_eq!(
-            Backup::check(&file, None).unwrap().journal_missing,
+            Backup::check(&file, Some("correct horse"))
+                .unwrap()
+                .journal_missing,
             files[1..2]
         );
     }

@@ -132,7 +132,7 @@ fn backups_and_snapshots_go_from_version_to_version() -> Result<()> {
     drop(first);
 
     for (giver, taker) in [(&old, &new), (&new, &old)] {
-        let mut cluster = restored(giver, &sealed("restore", &backup))?;
+        let mut cluster = restored(giver, giver, &sealed("restore", &backup))?;
         let joiner = cluster.prepare_joiner()?;
         with_logs(&cluster, || {
             let node = cluster.node(joiner);
@@ -154,19 +154,21 @@ fn backups_and_snapshots_go_from_version_to_version() -> Result<()> {
         let again = place(&format!("of {}", taker.display()).replace('/', "-"));
         call(cluster.node(0), &sealed("backup", &again))?;
         drop(cluster);
-        let back = restored(taker, &sealed("restore", &again))?;
+        // Only the new version reads its backups, but both run what it restores.
+        let back = restored(&new, taker, &sealed("restore", &again))?;
         call(back.node(0), &["profiles", "get", "kept"])?;
     }
     Ok(())
 }
 
-/// Restores a cluster of one with this binary.
-fn restored(binary: &Path, restore: &[String]) -> Result<LabCluster> {
+/// Restores a cluster of one with one binary, and runs it with another.
+fn restored(restorer: &Path, runner: &Path, restore: &[String]) -> Result<LabCluster> {
     let mut cluster = LabCluster::empty(Lab::new()?);
     let founder = cluster.prepare_founder()?;
     let node = cluster.node(founder);
-    node.set_binary(binary);
+    node.set_binary(restorer);
     call(node, restore)?;
+    node.set_binary(runner);
     node.start()?;
     node.wait_serving(TIMEOUT)?;
     Ok(cluster)

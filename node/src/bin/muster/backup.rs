@@ -4,7 +4,8 @@ use std::path::Path;
 
 use muster_cli::Printer;
 use muster_cli::host::RestoreOptions;
-use muster_raft::Backup;
+use muster_raft::{Backup, ClusterError, Header};
+use muster_storage::backup::BackupFileError;
 use muster_storage::command::PutMode;
 use muster_storage::journal::JournalFile;
 use muster_storage::listing::shortened;
@@ -114,22 +115,39 @@ fn removals_of_receivers(state: &State) -> Vec<Command> {
     webhooks.chain(syslog).chain(zones).collect()
 }
 
-/// Checks all of a backup, and describes it.
+/// Checks a backup, and describes it. Without the passphrase, an encrypted one shows only its checksums and its header.
 pub fn check(file: &Path, passphrase: Option<&str>) -> Result<Value, DataError> {
-    let backup = Backup::check(file, passphrase)?;
+    let backup = match Backup::check(file, passphrase) {
+        Err(ClusterError::Backup(BackupFileError::Encrypted(header))) if passphrase.is_none() => {
+            muster_cli::tell(
+                format_args!(
+                    "muster: the checksums are right; the backup is encrypted, so add --passphrase-file to check its contents too"
+                ),
+                "\n",
+            );
+            return Ok(describe(file, &header));
+        }
+        checked => checked?,
+    };
     let included = backup.artifacts.iter().filter(|note| note.included);
-    Ok(json!({
-            "file": file,
-            "cluster_id": backup.header.cluster_id,
-            "version": backup.header.version,
-            "revision": backup.header.revision.0,
-            "at": backup.header.at.to_string(),
-            "rows": backup.rows,
-            "digest": backup.header.digest.to_string(),
-            "artifacts": {"named": backup.artifacts.len(), "included": included.count()},
-            "artifacts_missing": report_unavailable(&backup.artifacts),
-            "journal_missing": report_missing(&backup.journal_missing),
-    }))
+    let mut described = describe(file, &backup.header);
+    described["rows"] = json!(backup.rows);
+    described["artifacts"] = json!({"named": backup.artifacts.len(), "included": included.count()});
+    described["artifacts_missing"] = json!(report_unavailable(&backup.artifacts));
+    described["journal_missing"] = json!(report_missing(&backup.journal_missing));
+    Ok(described)
+}
+
+fn describe(file: &Path, header: &Header) -> Value {
+    json!({
+        "file": file,
+        "cluster_id": header.cluster_id,
+        "version": header.version,
+        "revision": header.revision.0,
+        "at": header.at.to_string(),
+        "digest": header.digest.to_string(),
+        "encrypted": header.is_encrypted(),
+    })
 }
 
 /// Warns of the artifacts that had to be left out, and returns their paths.

@@ -147,6 +147,7 @@ fn opened_and_restored(version: &str) -> Value {
         "--passphrase-file",
         passphrase.to_str().unwrap(),
     ];
+    Operator::of(&restored).done(&["backup", "--check", backup.to_str().unwrap()]);
     Operator::of(&restored).done(&restore);
     let ca = restored.join("ca.pem");
     let (_node, port, restored) = open(&restored);
