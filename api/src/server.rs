@@ -9,6 +9,7 @@ mod client_limit;
 mod header_timeout;
 mod limited_body;
 mod linger;
+mod listeners;
 mod plain_http;
 
 pub use balancers::client_address;
@@ -16,6 +17,7 @@ pub(crate) use client_limit::REFUSED;
 pub use client_limit::{ClientLimit, ClientPermit};
 pub use limited_body::{BodyError, read_limited};
 pub use linger::Linger;
+pub use listeners::Listeners;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -35,7 +37,7 @@ use hyper_util::service::TowerToHyperService;
 use muster_raft::Cluster;
 use parking_lot::RwLock;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
-use tokio::net::{TcpListener, TcpStream, UnixListener};
+use tokio::net::{TcpStream, UnixListener};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
@@ -115,7 +117,8 @@ impl Serving {
 }
 
 /// Serves HTTPS until `stop`; then lets open requests end.
-pub async fn serve_tls(listener: TcpListener, serving: Serving, stop: CancellationToken) {
+pub async fn serve_tls(listener: impl Into<Listeners>, serving: Serving, stop: CancellationToken) {
+    let listener: Listeners = listener.into();
     let connections = Connections::new(serving);
     let client_limit = ClientLimit::of(CONNECTIONS_MAX / 2, "api");
     while let Some((stream, peer, permit)) = connections.accept(&stop, || listener.accept()).await {
@@ -241,18 +244,6 @@ pub fn listen_unix(path: &Path) -> io::Result<UnixListener> {
     let listener = UnixListener::bind(path)?;
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o660))?;
     Ok(listener)
-}
-
-/// Listens on a TCP port on all addresses.
-pub async fn listen_tcp(port: u16) -> io::Result<TcpListener> {
-    // IPv6 sockets take IPv4 as well, unless the machine has no IPv6.
-    match TcpListener::bind(SocketAddr::from((std::net::Ipv6Addr::UNSPECIFIED, port))).await {
-        Ok(listener) => Ok(listener),
-        Err(error) if error.kind() == io::ErrorKind::AddrInUse => Err(error),
-        Err(_) => {
-            TcpListener::bind(SocketAddr::from((std::net::Ipv4Addr::UNSPECIFIED, port))).await
-        }
-    }
 }
 
 /// Removes a socket's file when the server is done.

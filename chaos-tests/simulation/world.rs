@@ -11,7 +11,7 @@ use muster_raft::test_support::{
     Identity, NewCluster, NodeHost, NodeKey, OpenStores, PeerCertificate, PeerService, Setup,
     assemble, founding, meet_peers, note, propose_founding, proto,
 };
-use muster_raft::{Cluster, ClusterError, Limits, NodeOptions, Start, Timing};
+use muster_raft::{Cluster, ClusterError, Limits, ListenAddresses, NodeOptions, Start, Timing};
 use muster_storage::blobs::Blobs;
 use muster_storage::model::{Member, Sha256};
 use muster_storage::{Actor, Command, Effect, NodeId, Proposal, RequestId, Timestamp};
@@ -81,6 +81,7 @@ fn options(scratch: &Path, node: u64, mutant: Option<Mutant>) -> NodeOptions {
         data_dir: scratch.to_owned(),
         node_name: format!("n{node}"),
         advertise: address(node),
+        listen: ListenAddresses::default(),
         peer_port: 8093,
         api_port: 8092,
         boot_port: 8091,

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use muster_raft::{Cluster, Limits, NodeOptions, Start, Timing};
+use muster_raft::{Cluster, Limits, ListenAddresses, NodeOptions, Start, Timing};
 use muster_storage::command::{Bind, DhcpClient, PutMode};
 use muster_storage::model::{Mac, Object};
 use muster_storage::{Actor, Command, NodeId, Proposal, RequestId};
@@ -268,6 +268,7 @@ fn options(dir: &Path, name: &str, start: Start) -> NodeOptions {
         data_dir: dir.to_owned(),
         node_name: name.into(),
         advertise: IpAddr::V4(Ipv4Addr::LOCALHOST),
+        listen: ListenAddresses::default(),
         peer_port: 0,
         api_port: 1,
         boot_port: 2,

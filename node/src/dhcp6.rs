@@ -20,7 +20,7 @@ use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_raft::Cluster;
+use muster_raft::{Cluster, ListenAddresses};
 use muster_storage::model::RelayInterface;
 use parking_lot::{Mutex, RwLock};
 use serde::{Deserialize, Serialize};
@@ -53,10 +53,10 @@ pub struct ServedLink {
     pub addresses: Vec<Ipv6Addr>,
 }
 
-/// The served interfaces that have a global IPv6 address, by their indices.
-pub fn links(interfaces: &Interfaces) -> BTreeMap<u32, ServedLink> {
+/// The served interfaces that have a global IPv6 address in `listen`, by their indices.
+pub fn links(interfaces: &Interfaces, listen: &ListenAddresses) -> BTreeMap<u32, ServedLink> {
     let mut links: BTreeMap<u32, ServedLink> = BTreeMap::new();
-    for entry in ipv6_addresses::stable() {
+    for entry in ipv6_addresses::served(listen) {
         if interfaces.includes(&entry.interface) {
             let link = links.entry(entry.index).or_default();
             link.name = entry.interface;
@@ -123,13 +123,17 @@ impl Dhcp6Server {
     }
 
     async fn keep_listening(&self) {
+        let listen = self.cluster.listen_addresses();
+        let has_ipv6 = listen
+            .listed()
+            .is_none_or(|listed| listed.iter().any(IpAddr::is_ipv6));
         let mut listener = None;
         loop {
             let (is_wanted, virtual_ips) = self
                 .cluster
                 .read(|state| (state.serves_dhcp6(), state.virtual_ips()));
             let mut status = Dhcp6Status::default();
-            if !is_wanted || self.options.interfaces == Interfaces::None {
+            if !is_wanted || !has_ipv6 || self.options.interfaces == Interfaces::None {
                 listener = None;
             } else if listener.is_none() {
                 match Listener::open(&self.service, &self.options.interfaces) {
@@ -141,7 +145,7 @@ impl Dhcp6Server {
                 }
             }
             if let Some(listener) = &mut listener {
-                status = listener.follow(links(&self.options.interfaces));
+                status = listener.follow(links(&self.options.interfaces, listen));
             }
             let unserved = virtual_ips.iter().map(|network| network.addr());
             let unserved: BTreeSet<IpAddr> = unserved
@@ -304,7 +308,11 @@ impl Receiver {
             };
             is_failing = false;
             let link = self.links.read().get(&datagram.index).cloned();
+            // No list has the groups and the link-local addresses, which belong to a served link.
+            let to = datagram.destination;
+            let is_for_link = link.is_some() && (to.is_multicast() || to.is_unicast_link_local());
             match link {
+                _ if !is_for_link && !self.service.takes_unicast_to(to) => {}
                 Some(link) if link.has_link_socket && LinkSocket::hears(&datagram) => {}
                 Some(link) => self.service.handle(&self.socket, datagram, link.addresses),
                 None if self.interfaces.admits_relays_on(datagram.index) => {

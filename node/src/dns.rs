@@ -182,7 +182,7 @@ impl DnsService {
         )
     }
 
-    /// The IPv4 addresses of this host, and those in IPv6 subnets.
+    /// The IPv4 addresses of this host, and those in IPv6 subnets, as far as the node listens at them.
     fn host_addresses(&self) -> Vec<places::InterfacePlace> {
         let mut ipv6 = ipv6_addresses::stable();
         self.cluster
@@ -190,7 +190,10 @@ impl DnsService {
         let ipv6 = ipv6
             .into_iter()
             .map(|entry| (entry.interface, entry.address.into()));
-        places::ipv4_of_host().into_iter().chain(ipv6).collect()
+        let listen = self.cluster.listen_addresses();
+        let all = places::ipv4_of_host().into_iter().chain(ipv6);
+        all.filter(|(_, address)| listen.includes(*address))
+            .collect()
     }
 
     fn standing(&self) -> Standing {

@@ -25,6 +25,7 @@ pub mod reconcile;
 pub mod scrape;
 pub mod serve;
 pub mod spans;
+mod tcp_port;
 pub mod telemetry;
 pub mod tftp;
 pub mod upkeep;

@@ -1,7 +1,9 @@
 //! Who has a port, as the kernel tells in `/proc`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 
+use muster_raft::ListenAddresses;
 use procfs::net::{self, TcpState, UdpState};
 use procfs::process::{FDTarget, all_processes};
 use serde::{Deserialize, Serialize};
@@ -49,19 +51,23 @@ pub struct WantedPort {
 /// A socket that waits for peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Listening {
-    port: u16,
+    address: SocketAddr,
     uid: u32,
     inode: u64,
 }
 
-/// Who has each port, beside this process and those that it began.
-pub fn look(wanted: &[WantedPort]) -> Vec<Port> {
+/// Who has each port at an address in `listen`, beside this process and those that it began.
+pub fn look(wanted: &[WantedPort], listen: &ListenAddresses) -> Vec<Port> {
     let sockets = BTreeMap::from([("udp", bound_udp()), ("tcp", listening_tcp())]);
     let on = |wanted: &WantedPort| {
         let sockets = sockets.get(wanted.protocol).into_iter().flatten();
         let port = wanted.port;
         sockets
-            .filter(move |it| it.port == port)
+            .filter(move |it| it.address.port() == port)
+            .filter(|it| {
+                let address = it.address.ip().to_canonical();
+                address.is_unspecified() || listen.includes(address)
+            })
             .copied()
             .collect::<Vec<_>>()
     };
@@ -98,7 +104,7 @@ fn bound_udp() -> Vec<Listening> {
     let sockets = [net::udp(), net::udp6()].into_iter().flatten().flatten();
     let waiting = sockets.filter(|socket| socket.state == UdpState::Close);
     Vec::from_iter(waiting.map(|socket| Listening {
-        port: socket.local_address.port(),
+        address: socket.local_address,
         uid: socket.uid,
         inode: socket.inode,
     }))
@@ -108,7 +114,7 @@ fn listening_tcp() -> Vec<Listening> {
     let sockets = [net::tcp(), net::tcp6()].into_iter().flatten().flatten();
     let waiting = sockets.filter(|socket| socket.state == TcpState::Listen);
     Vec::from_iter(waiting.map(|socket| Listening {
-        port: socket.local_address.port(),
+        address: socket.local_address,
         uid: socket.uid,
         inode: socket.inode,
     }))
@@ -168,6 +174,6 @@ mod tests {
             protocol: "udp",
             port,
         };
-        assert_eq!(look(&[wanted])[0].others, []);
+        assert_eq!(look(&[wanted], &ListenAddresses::default())[0].others, []);
     }
 }

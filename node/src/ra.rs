@@ -151,9 +151,10 @@ impl RaServer {
 
 /// The interfaces on which DHCPv6 is served or an IPv4 subnet enables advertisements, by their indices.
 fn wanted(cluster: &Cluster, interfaces: &Interfaces) -> BTreeMap<u32, LinkSettings> {
+    let listen = cluster.listen_addresses();
     let (ipv4, ipv6) = (
-        interfaces.present().unwrap_or_default(),
-        dhcp6::links(interfaces),
+        interfaces.present(listen).unwrap_or_default(),
+        dhcp6::links(interfaces, listen),
     );
     let mut wanted: BTreeMap<u32, LinkSettings> = BTreeMap::new();
     cluster.read(|state| {

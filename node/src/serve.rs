@@ -6,6 +6,7 @@ mod bootstrap_tls;
 mod create_or_join;
 mod drain;
 mod files;
+mod interface_flags;
 mod node_api;
 mod services;
 mod settings;
@@ -34,6 +35,7 @@ use crate::minority::Minority;
 use crate::notify::{feed_watchdog, notify};
 use crate::spans::Spans;
 use crate::telemetry::{self, ProcessLog};
+use crate::virtual_ip::VirtualIps;
 use muster_config::ServeOptions;
 
 /// How long running threads may take to end. A store should not be writing when the process ends, but a
@@ -91,8 +93,7 @@ pub fn check(data_dir: &Path, options: &ServeOptions) -> Result<(), ServeError> 
     let address = settings::prepare(data_dir, options)?.find(Duration::ZERO)?;
     Settings::new(options, address)?;
     backups::Schedule::of(options, data_dir).map_err(ServeError::Usage)?;
-    services::dns_interfaces(options)?;
-    interfaces(&options.dhcp_interfaces).map(drop)
+    interface_flags::check(options)
 }
 
 /// Runs a node until it is told to stop; the exit code.
@@ -160,8 +161,11 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &ProcessLog) -> Resul
         () = stop_signal.wait() => return Ok(()),
     };
 
+    interface_flags::check(options)?;
+
     make_data_dir(data_dir)?;
-    let api = Api::listen(data_dir, &settings).await?;
+    let virtual_ips = VirtualIps::default();
+    let api = Api::listen(data_dir, &settings, &virtual_ips)?;
     let begun = tokio::select! {
         cluster = create_or_join(data_dir, options, &settings) => Some(cluster?),
         () = stop_signal.wait() => None,
@@ -189,8 +193,13 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &ProcessLog) -> Resul
         _ => Spans::default(),
     };
     let recorder = Recorder::start(cluster.clone(), spans, stopping.clone());
-    let dhcp = services::dhcp(&cluster, options, &settings, recorder.clone())?;
-    let virtual_ips = dhcp.virtual_ips().clone();
+    let dhcp = services::dhcp(
+        &cluster,
+        options,
+        &settings,
+        recorder.clone(),
+        virtual_ips.clone(),
+    )?;
     let dns = crate::dns::DnsService::new(
         cluster.clone(),
         options.dns_port,

@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use async_io::Async;
 use async_tftp::server::TftpServerBuilder;
-use muster_raft::Cluster;
+use muster_raft::{Cluster, ListenAddresses};
 use muster_storage::State;
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::time::{Instant, sleep};
@@ -163,7 +163,7 @@ impl Servers {
     /// Starts servers for new addresses, restarts failed ones, and stops those of addresses that are gone. `kept` is
     /// served even if no interface has it.
     async fn follow_addresses(&mut self, kept: IpAddr) {
-        let mut present = match own_addresses() {
+        let mut present = match own_addresses(self.tree.cluster().listen_addresses()) {
             Ok(present) => present,
             Err(error) => {
                 tracing::warn!(%error, "cannot read this node's addresses");
@@ -288,8 +288,11 @@ fn socket_for(address: SocketAddr) -> io::Result<Socket> {
     Ok(socket)
 }
 
-/// All addresses of this node that can be listened on without naming an interface.
-fn own_addresses() -> io::Result<BTreeSet<IpAddr>> {
+/// The listed addresses, or else all of this host that can be listened on without naming an interface.
+fn own_addresses(listen: &ListenAddresses) -> io::Result<BTreeSet<IpAddr>> {
+    if let Some(listed) = listen.listed() {
+        return Ok(listed.clone());
+    }
     let interfaces = interface_entries()?;
     let addresses = interfaces.filter_map(|interface| interface.routable());
     Ok(addresses.collect())

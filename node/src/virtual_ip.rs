@@ -66,6 +66,10 @@ pub struct VirtualIps {
 /// A service without whose port a node goes on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum EssentialService {
+    /// Port 8092.
+    Api,
+    /// Port 8091.
+    Boot,
     /// Port 547.
     Dhcp6,
     /// Port 53.
@@ -81,6 +85,17 @@ impl VirtualIps {
     /// Which nodes machines reach. One that they do not reach leaves the addresses to the others.
     pub fn reachability(&self) -> &Reachability {
         &self.reachability
+    }
+
+    /// The addresses of the settings, whoever holds them. This node takes none that is not here yet.
+    pub fn addresses(&self) -> BTreeSet<IpAddr> {
+        self.began.lock().keys().map(IpNet::addr).collect()
+    }
+
+    /// Whether an address is one of them.
+    pub fn contains(&self, address: IpAddr) -> bool {
+        let began = self.began.lock();
+        began.keys().any(|network| network.addr() == address)
     }
 
     /// Whether a live node holds an address.

@@ -32,6 +32,7 @@ use crate::health::HealthMonitor;
 use crate::heartbeat::Heartbeats;
 use crate::leadership::Leadership;
 use crate::lease_promises::{LeasePromises, VouchedByAll};
+use crate::listen_addresses::ListenAddresses;
 use crate::membership::{self, Membership};
 use crate::node::LocalNode;
 use crate::outage::Outages;
@@ -137,6 +138,11 @@ impl Cluster {
     /// What peers and machines reach of this node.
     pub fn advertise(&self) -> IpAddr {
         self.parts.node.options.advertise
+    }
+
+    /// The addresses of its host at which this node serves.
+    pub fn listen_addresses(&self) -> &ListenAddresses {
+        &self.parts.node.options.listen
     }
 
     /// Where this node's peer link listens.

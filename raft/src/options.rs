@@ -9,6 +9,7 @@ use openraft::{Config, SnapshotPolicy};
 use uuid::Uuid;
 
 use crate::ClusterError;
+use crate::listen_addresses::ListenAddresses;
 use crate::tls::CertificateNames;
 
 /// Everything a node needs to know to start.
@@ -20,6 +21,8 @@ pub struct NodeOptions {
     pub node_name: String,
     /// What peers and machines reach.
     pub advertise: IpAddr,
+    /// Where it accepts anything. It includes `advertise`.
+    pub listen: ListenAddresses,
     /// Port of the peer link; 0 takes any free one.
     pub peer_port: u16,
     /// HTTPS port of the API, for the member record.

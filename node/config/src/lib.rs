@@ -61,6 +61,16 @@ pub struct ServeOptions {
     /// IPv4 before IPv6].
     #[arg(long, value_name = "IP", env = "MUSTER_ADVERTISE")]
     pub advertise: Option<IpAddr>,
+    /// Serve only at these addresses of the host, separated by commas, and at the virtual IPs. The
+    /// advertised address must be one of them [default: all addresses].
+    #[arg(
+        long,
+        value_name = "IP",
+        value_delimiter = ',',
+        env = "MUSTER_LISTEN",
+        value_parser = listen_address
+    )]
+    pub listen: Vec<IpAddr>,
     /// Serve DHCP on these interfaces: names separated by commas, `all` or `none`.
     #[arg(
         long,
@@ -229,6 +239,20 @@ pub enum LogFormat {
 fn backups_to_keep(typed: &str) -> Result<NonZeroUsize, &'static str> {
     let hint = "write a number from 1 up; to make no backups, leave out --backup-dir";
     typed.parse().map_err(|_| hint)
+}
+
+fn listen_address(typed: &str) -> Result<IpAddr, &'static str> {
+    let hint = "write IP addresses of this host, without ports or prefixes and separated by commas; to serve at all \
+                addresses, leave out --listen and MUSTER_LISTEN";
+    let address = typed.trim().parse::<IpAddr>().map_err(|_| hint)?;
+    match address.to_canonical() {
+        any if any.is_unspecified() || any.is_multicast() => Err(hint),
+        IpAddr::V4(v4) if v4.is_broadcast() => Err(hint),
+        IpAddr::V6(v6) if v6.is_unicast_link_local() => {
+            Err("write a global address of that interface, not a link-local one")
+        }
+        unicast => Ok(unicast),
+    }
 }
 
 /// Letter case does not tell rooms apart. A variable may be set to nothing.

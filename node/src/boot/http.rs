@@ -16,9 +16,9 @@ use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::GracefulShutdown;
-use muster_api::server::{ClientLimit, count_malformed};
+use muster_api::server::{ClientLimit, Listeners, count_malformed};
 use socket2::SockRef;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -73,7 +73,7 @@ fn unsent_max(connections: usize) -> u32 {
 }
 
 /// Serves until `stop`, then lets running requests end within [`DRAIN`].
-pub(super) async fn serve(listener: TcpListener, tree: Tree, stop: CancellationToken) {
+pub(super) async fn serve(listener: Listeners, tree: Tree, stop: CancellationToken) {
     let mut builder = hyper::server::conn::http1::Builder::new();
     builder
         .timer(TokioTimer::new())
@@ -152,10 +152,7 @@ async fn wants_capitals(stream: &TcpStream) -> bool {
 }
 
 /// The next connection; none when the service stops.
-async fn accept(
-    listener: &TcpListener,
-    stop: &CancellationToken,
-) -> Option<(TcpStream, SocketAddr)> {
+async fn accept(listener: &Listeners, stop: &CancellationToken) -> Option<(TcpStream, SocketAddr)> {
     loop {
         let accepted = tokio::select! {
             () = stop.cancelled() => return None,

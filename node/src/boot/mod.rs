@@ -29,15 +29,17 @@ mod target;
 mod tree;
 
 use std::io;
-use std::net::{IpAddr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use muster_api::server::Listeners;
 use muster_raft::Cluster;
-use socket2::{Domain, Protocol, Socket, TcpKeepalive, Type};
-use tokio::net::TcpListener;
+use socket2::{Socket, TcpKeepalive};
 use tokio_util::sync::CancellationToken;
 
+use crate::tcp_port::TcpPort;
+use crate::virtual_ip::{EssentialService, VirtualIps};
 pub use content::BootContentReader;
 pub use isos::Isos;
 pub use recorder::Recorder;
@@ -79,21 +81,30 @@ pub(crate) const DRAIN: Duration = Duration::from_secs(5);
 pub async fn serve(
     cluster: Cluster,
     options: BootServiceOptions,
+    virtual_ips: VirtualIps,
     stop: CancellationToken,
 ) -> Result<(), BootServiceError> {
     let port = options.boot_port;
-    let listener = listen(port).map_err(|source| BootServiceError::Listen { port, source })?;
+    let tcp = TcpPort {
+        service: EssentialService::Boot,
+        port,
+        configure: end_dead_connections,
+    };
+    let listener = tcp
+        .open(cluster.listen_addresses(), &virtual_ips)
+        .map_err(|source| BootServiceError::Listen { port, source })?;
     serve_on(listener, cluster, options, stop).await;
     Ok(())
 }
 
 /// Like [`serve`], on an existing listener.
 pub async fn serve_on(
-    listener: TcpListener,
+    listener: impl Into<Listeners>,
     cluster: Cluster,
     options: BootServiceOptions,
     stop: CancellationToken,
 ) {
+    let listener: Listeners = listener.into();
     metrics::describe();
     tracing::info!(
         url = %format!("http://{}", SocketAddr::new(options.advertise, options.boot_port)),
@@ -107,34 +118,12 @@ pub async fn serve_on(
     }
 }
 
-/// A socket for IPv6 and IPv4, or for IPv4 alone where the system has no IPv6.
-fn listen(port: u16) -> io::Result<TcpListener> {
-    let any = SocketAddr::from((Ipv6Addr::UNSPECIFIED, port));
-    let socket = match Socket::new(Domain::IPV6, Type::STREAM, Some(Protocol::TCP)) {
-        Ok(socket) => {
-            socket.set_only_v6(false)?;
-            socket.set_reuse_address(true)?;
-            socket.bind(&any.into()).map(|()| socket)
-        }
-        Err(error) => Err(error),
-    };
-    let socket = match socket {
-        Err(error) if error.kind() != io::ErrorKind::AddrInUse => {
-            let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP))?;
-            socket.set_reuse_address(true)?;
-            socket.bind(&SocketAddr::from(([0, 0, 0, 0], port)).into())?;
-            socket
-        }
-        bound => bound?,
-    };
-    // Connections inherit these: a machine that lost power must not hold one for hours.
+/// A machine that lost power must not hold a connection for hours.
+fn end_dead_connections(socket: &Socket) -> io::Result<()> {
     socket.set_tcp_keepalive(
         &TcpKeepalive::new()
             .with_time(Duration::from_secs(30))
             .with_interval(Duration::from_secs(10)),
     )?;
-    socket.set_tcp_user_timeout(Some(Duration::from_secs(60)))?;
-    socket.set_nonblocking(true)?;
-    socket.listen(1024)?;
-    TcpListener::from_std(socket.into())
+    socket.set_tcp_user_timeout(Some(Duration::from_secs(60)))
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 
+use muster_raft::ListenAddresses;
 use muster_storage::Mac;
 use nix::net::if_::{InterfaceFlags, if_indextoname, if_nametoindex};
 
@@ -33,7 +34,7 @@ pub struct Interface {
     pub name: String,
     /// Its index. It changes if the interface is created again under the same name.
     pub index: u32,
-    /// Its IPv4 addresses, in the kernel's order: the primary one first.
+    /// The IPv4 addresses at which the node listens, in the kernel's order: the primary one first.
     pub addresses: Vec<Ipv4Addr>,
 }
 
@@ -48,7 +49,7 @@ pub struct Routed {
 }
 
 /// Whether an interface has no link and only holds host addresses: the loopback, or a dummy.
-fn has_no_link(flags: InterfaceFlags) -> bool {
+pub(crate) fn has_no_link(flags: InterfaceFlags) -> bool {
     let silent = InterfaceFlags::IFF_BROADCAST | InterfaceFlags::IFF_NOARP;
     flags.contains(InterfaceFlags::IFF_LOOPBACK) || flags.contains(silent)
 }
@@ -102,7 +103,7 @@ impl Interfaces {
     }
 
     /// The addresses and interfaces that are now served through routes.
-    pub fn routed(&self) -> nix::Result<Routed> {
+    pub fn routed(&self, listen: &ListenAddresses) -> nix::Result<Routed> {
         let (mut addresses, mut wanted) = (Vec::new(), BTreeSet::new());
         let mut by_any = *self == Self::All;
         for entry in interface_entries()? {
@@ -117,7 +118,11 @@ impl Interfaces {
                 by_any |= no_link;
                 wanted.extend(if_nametoindex(name));
             }
-            addresses.extend(entry.ipv4().filter(|it| no_link && !it.is_loopback()));
+            addresses.extend(
+                entry
+                    .ipv4()
+                    .filter(|it| no_link && !it.is_loopback() && listen.includes(*it)),
+            );
         }
         if !by_any && wanted.is_empty() {
             addresses.clear();
@@ -134,13 +139,14 @@ impl Interfaces {
         self.includes(name) && (is_link || *self != Self::All)
     }
 
-    /// The interfaces to serve now, by name.
-    pub fn present(&self) -> nix::Result<BTreeMap<String, Interface>> {
+    /// The interfaces to serve now, by name. One without an address in `listen` is not served.
+    pub fn present(&self, listen: &ListenAddresses) -> nix::Result<BTreeMap<String, Interface>> {
         let mut found: BTreeMap<String, Interface> = BTreeMap::new();
         for entry in interface_entries()? {
             let name = entry.name.as_str();
             let up = entry.flags.contains(InterfaceFlags::IFF_UP);
-            let (true, Some(address)) = (up && self.wants(name, entry.flags), entry.ipv4()) else {
+            let address = entry.ipv4().filter(|it| listen.includes(*it));
+            let (true, Some(address)) = (up && self.wants(name, entry.flags), address) else {
                 continue;
             };
             // It may be gone since it was listed.

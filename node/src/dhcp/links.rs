@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use muster_raft::ListenAddresses;
 use muster_site::node::QUICK_PROBE;
 use nix::net::if_::if_nametoindex;
 use serde::{Deserialize, Serialize};
@@ -62,8 +63,8 @@ impl Interfaces {
 }
 
 /// The wanted links, as the kernel reports them.
-pub fn links(wanted: &Interfaces) -> nix::Result<Links> {
-    let (present, routed) = (wanted.present()?, wanted.routed()?);
+pub fn links(wanted: &Interfaces, listen: &ListenAddresses) -> nix::Result<Links> {
+    let (present, routed) = (wanted.present(listen)?, wanted.routed(listen)?);
     // If the host has its addresses on the loopback interface, other interfaces need none.
     let (only_by, mut addresses) = (routed.only_by, routed.addresses);
     let any = !addresses.is_empty();
@@ -94,7 +95,8 @@ pub fn links(wanted: &Interfaces) -> nix::Result<Links> {
 impl DhcpServer {
     /// What this node knows of its links. With `probe`, it first looks for other DHCP servers there.
     pub async fn links(&self, probe: bool) -> Links {
-        let mut links = links(&self.options.interfaces).unwrap_or_default();
+        let listen = self.cluster.listen_addresses();
+        let mut links = links(&self.options.interfaces, listen).unwrap_or_default();
         let probed = async {
             if probe {
                 self.probe(&mut links).await;
@@ -110,7 +112,7 @@ impl DhcpServer {
 
     /// The interfaces on which both this node and another program on its host hand out addresses.
     async fn contested(&self) -> Vec<String> {
-        let mut served = self.options.interfaces.present().unwrap_or_default();
+        let mut served = self.present().unwrap_or_default();
         self.cluster.read(|state| {
             served.retain(|_, link| {
                 link.addresses
@@ -134,7 +136,7 @@ impl DhcpServer {
 
     /// Looks for servers on all links at once, and notes those that should not be there.
     async fn probe(&self, links: &mut Links) {
-        let present = self.options.interfaces.present().unwrap_or_default();
+        let present = self.present().unwrap_or_default();
         let asked = present.into_values().map(|interface| async move {
             let found = self.others_on(&interface, QUICK_PROBE).await;
             (interface, found)

@@ -38,7 +38,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_raft::Cluster;
+use muster_raft::{Cluster, ListenAddresses};
 use muster_site::node::About;
 use muster_storage::command::DhcpClient;
 use muster_storage::model::{Member, NodeId};
@@ -54,6 +54,7 @@ use crate::boot::Recorder;
 use crate::ethernet::ipv6_addresses;
 use crate::virtual_ip::VirtualIps;
 use conflict::Way;
+use interfaces::Interface;
 pub use interfaces::Interfaces;
 use routes::Routes;
 use service::DhcpService;
@@ -89,6 +90,12 @@ pub struct DhcpServiceOptions {
 }
 
 impl DhcpServiceOptions {
+    /// Whether a packet to this address of the host is taken. The sockets of DHCP have all addresses, because they must
+    /// hear broadcasts.
+    pub fn takes_unicast_to(&self, listen: &ListenAddresses, address: IpAddr) -> bool {
+        listen.includes(address) || self.virtual_ips.contains(address)
+    }
+
     /// Whether firmware can be sent to a virtual IP: a node holds it, and a URL would work at whichever node does.
     pub fn serves_firmware_at(&self, state: &State, virtual_ip: IpAddr) -> bool {
         let has_usual_ports = self.tftp_port == 69
@@ -153,6 +160,13 @@ impl DhcpServer {
     /// The interfaces to serve.
     pub fn interfaces(&self) -> &Interfaces {
         &self.options.interfaces
+    }
+
+    /// Those that are served now, by name.
+    fn present(&self) -> nix::Result<BTreeMap<String, Interface>> {
+        self.options
+            .interfaces
+            .present(self.cluster.listen_addresses())
     }
 
     /// Says which virtual IPs are held.
@@ -237,8 +251,11 @@ async fn run(
     let mut routes = Routes::default();
     let mut first = true;
     loop {
-        let found = options.interfaces.present();
-        let (present, routed) = match found.and_then(|it| Ok((it, options.interfaces.routed()?))) {
+        let listen = cluster.listen_addresses();
+        let found = options.interfaces.present(listen);
+        let (present, routed) = match found
+            .and_then(|it| Ok((it, options.interfaces.routed(listen)?)))
+        {
             Ok(found) => found,
             Err(problem) if first => return Err(problem.into()),
             Err(problem) => {
@@ -387,7 +404,7 @@ fn pause_after(registered: bool) -> Duration {
 async fn register(cluster: &Cluster, mut addresses: Vec<Ipv4Addr>) -> bool {
     addresses.sort_unstable();
     addresses.dedup();
-    let ipv6 = ipv6_addresses::stable();
+    let ipv6 = ipv6_addresses::served(cluster.listen_addresses());
     let known = cluster.read(|state| {
         addresses.retain(|it| !state.is_virtual_ip(*it));
         let member = state.member(cluster.node_id())?;

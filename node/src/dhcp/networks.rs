@@ -16,7 +16,7 @@ const RESOLVER_FILES: [&str; 2] = ["/etc/resolv.conf", "/run/systemd/resolve/res
 impl DhcpServer {
     /// The networks on the interfaces that this node serves, each once.
     pub fn networks(&self) -> Vec<HostNetwork> {
-        let served = self.options.interfaces.present().unwrap_or_default();
+        let served = self.present().unwrap_or_default();
         let gateways = default_gateways();
         let dns_servers = dns_servers();
         let mut networks: Vec<HostNetwork> = Vec::new();
@@ -29,7 +29,8 @@ impl DhcpServer {
                 known.interface == interface && known.address.contains(&address)
             };
             // A /32 is alone in its network.
-            let is_served = served.contains_key(interface) && address.prefix_len() < 32;
+            let link = served.get(interface).filter(|_| address.prefix_len() < 32);
+            let is_served = link.is_some_and(|link| link.addresses.contains(&address.addr()));
             if is_served && !networks.iter().any(is_listed) {
                 networks.push(HostNetwork {
                     interface: interface.to_owned(),
@@ -51,11 +52,7 @@ impl DhcpServer {
         network: &HostNetwork,
         wait: Duration,
     ) -> io::Result<Vec<Ipv4Addr>> {
-        let interface = self
-            .options
-            .interfaces
-            .present()?
-            .remove(&network.interface);
+        let interface = self.present()?.remove(&network.interface);
         let interface = interface.ok_or(io::ErrorKind::NetworkDown)?;
         let others = self.others_on(&interface, wait).await?;
         Ok(others.on_host.into_iter().chain(others.elsewhere).collect())

@@ -53,7 +53,8 @@ impl DhcpServer {
             protocol: "udp",
             port: dhcproto::v4::SERVER_PORT,
         };
-        let found = tokio::task::spawn_blocking(move || ports::look(&[wanted])).await;
+        let listen = self.cluster.listen_addresses().clone();
+        let found = tokio::task::spawn_blocking(move || ports::look(&[wanted], &listen)).await;
         found.is_ok_and(|found| found.iter().any(|port| !port.others.is_empty()))
     }
 }

@@ -175,10 +175,17 @@ impl DhcpService {
         }
     }
 
+    /// Whether a packet is a broadcast on a served link, or was sent to an address at which the node listens.
+    fn is_addressed(&self, link: &LinkSockets, packet: &ReceivedPacket) -> bool {
+        let (listen, to) = (self.cluster.listen_addresses(), packet.arrival.destination);
+        (to.is_broadcast() && link.index != 0) || self.options.takes_unicast_to(listen, to.into())
+    }
+
     /// Decides a batch of packets from one link.
     pub fn receive(self: &Arc<Self>, link: &Arc<LinkSockets>, batch: Vec<ReceivedPacket>) {
         let mut exchanges: Vec<Exchange> = batch
             .into_iter()
+            .filter(|packet| self.is_addressed(link, packet))
             .filter_map(
                 |packet| match Request::parse(&packet.bytes, packet.arrival) {
                     Ok(request) if super::search::is_own(&request) => None,

@@ -184,6 +184,12 @@ impl Dhcp6Service {
         self.copied_duids.lock().shared(Instant::now())
     }
 
+    /// Whether a packet to this address of the host is taken.
+    pub fn takes_unicast_to(&self, address: Ipv6Addr) -> bool {
+        let listen = self.cluster.listen_addresses();
+        self.dhcp.options().takes_unicast_to(listen, address.into())
+    }
+
     /// Handles a packet. `link` has the addresses of the interface on which it came.
     pub fn handle(
         self: &Arc<Self>,

@@ -5,6 +5,7 @@ use std::io;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::Path;
 
+use muster_raft::ListenAddresses;
 use nix::sys::resource::{Resource, getrlimit};
 use nix::sys::statvfs::statvfs;
 use nix::unistd::{AccessFlags, access};
@@ -29,7 +30,7 @@ pub fn look(
         data_dir: data_dir.to_owned(),
         loader_dir: loader_dir.clone(),
         os_family: OsFamily::of_host(),
-        ports: ports::look(&wanted(options)),
+        ports: ports::look(&wanted(options), &ListenAddresses::new(&options.listen)),
         open_files: getrlimit(Resource::RLIMIT_NOFILE)
             .ok()
             .map(|(_, hard)| hard),

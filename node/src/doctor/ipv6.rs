@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::Ipv6Addr;
 
+use muster_raft::ListenAddresses;
 use muster_site::prepare::subnet6_asks_nodes;
 use muster_storage::State;
 use muster_storage::model::{Machine, Subnet6};
@@ -17,7 +18,7 @@ use crate::ra::LinkRouters;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NodeIpv6 {
-    /// The stable global addresses of the host.
+    /// The stable global addresses of the host at which the node listens.
     pub addresses: Vec<Ipv6Addr>,
     /// The interfaces for DHCP that have such an address.
     pub interfaces: Vec<String>,
@@ -30,9 +31,13 @@ pub struct NodeIpv6 {
 
 impl NodeIpv6 {
     /// The facts about this host.
-    pub fn look(interfaces: &Interfaces, dhcp6: dhcp6::Dhcp6Status) -> Self {
-        let addresses = ipv6_addresses::stable().into_iter();
-        let links = dhcp6::links(interfaces).into_values();
+    pub fn look(
+        interfaces: &Interfaces,
+        listen: &ListenAddresses,
+        dhcp6: dhcp6::Dhcp6Status,
+    ) -> Self {
+        let addresses = ipv6_addresses::served(listen).into_iter();
+        let links = dhcp6::links(interfaces, listen).into_values();
         Self {
             addresses: addresses.map(|entry| entry.address).collect(),
             interfaces: links.map(|link| link.name).collect(),

@@ -94,7 +94,11 @@ impl Inspector {
             links: self.without_admitted_servers(links),
             ipv6: (!self.options.witness).then(|| NodeIpv6 {
                 routers,
-                ..NodeIpv6::look(self.dhcp.interfaces(), self.dhcp6.status())
+                ..NodeIpv6::look(
+                    self.dhcp.interfaces(),
+                    self.cluster.listen_addresses(),
+                    self.dhcp6.status(),
+                )
             }),
             dns_problems: self.dns.problems(),
             dns_interfaces_absent: self.dns.absent_interfaces(),

@@ -2,6 +2,7 @@
 
 use std::net::Ipv6Addr;
 
+use muster_raft::ListenAddresses;
 use muster_storage::State;
 use muster_storage::model::Subnet6;
 
@@ -33,6 +34,13 @@ pub fn stable() -> Vec<StableAddress> {
     let table = std::fs::read_to_string(TABLE).unwrap_or_default();
     let mut addresses: Vec<StableAddress> = table.lines().filter_map(stable_in).collect();
     addresses.sort_by_key(|entry| entry.address);
+    addresses
+}
+
+/// Those of them at which the node listens.
+pub fn served(listen: &ListenAddresses) -> Vec<StableAddress> {
+    let mut addresses = stable();
+    addresses.retain(|entry| listen.includes(entry.address));
     addresses
 }
 

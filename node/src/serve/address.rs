@@ -3,10 +3,14 @@
 //! Without `--advertise`, a member keeps the address that it had, whatever else the host has gained since: a virtual IP
 //! that a crash has left behind, or the bridge of a container engine. If the address is missing, as early in a boot, the
 //! member waits for it. It takes another one only if the host has clearly been renumbered.
+//!
+//! With `--listen`, the address is one of that list, and the host must have them all.
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
+
+use muster_raft::ListenAddresses;
 
 use super::ServeError;
 use super::files::write_file;
@@ -160,14 +164,26 @@ impl Recorded {
 pub(super) struct AddressFinder {
     interface_file: PathBuf,
     configured: Option<IpAddr>,
+    listen: ListenAddresses,
     recorded: Option<Recorded>,
 }
 
 impl AddressFinder {
-    pub fn new(data_dir: &Path, configured: Option<IpAddr>, is_member: bool) -> Self {
+    pub fn new(
+        data_dir: &Path,
+        configured: Option<IpAddr>,
+        listen: ListenAddresses,
+        is_member: bool,
+    ) -> Result<Self, ServeError> {
         let interface_file = data_dir.join(INTERFACE_FILE);
         let address =
             muster_raft::certified_address(data_dir).filter(|_| is_member && configured.is_none());
+        if let Some(unheard) = configured.or(address).filter(|it| !listen.includes(*it)) {
+            return Err(ServeError::Usage(format!(
+                "other nodes and machines are told to reach this node at {unheard}, which is not in --listen; add it to \
+                 --listen (MUSTER_LISTEN), or set --advertise (MUSTER_ADVERTISE) to one of those addresses"
+            )));
+        }
         let text = std::fs::read_to_string(&interface_file).unwrap_or_default();
         let mut lines = text.lines();
         let recorded = address.map(|address| Recorded {
@@ -175,16 +191,19 @@ impl AddressFinder {
             interface: lines.next().map(str::to_owned),
             other_addresses: lines.filter_map(|line| line.parse().ok()).collect(),
         });
-        Self {
+        Ok(Self {
             interface_file,
             configured,
+            listen,
             recorded,
-        }
+        })
     }
 
     /// The address, if the host has it now.
     pub fn find(&self, waited: Duration) -> Result<IpAddr, ServeError> {
-        let host = host_addresses()?;
+        let mut host = host_addresses()?;
+        check_listed(&self.listen, &host)?;
+        host.retain(|entry| entry.address.is_none_or(|it| self.listen.includes(it)));
         match (self.configured, &self.recorded) {
             (Some(address), _) => check_configured(address, &host),
             (None, Some(recorded)) => recorded
@@ -233,6 +252,19 @@ impl AddressFinder {
                 .map(|other| other.to_string()),
         );
         write_file(&self.interface_file, lines.join("\n").as_bytes(), 0o600)
+    }
+}
+
+/// Refuses a list with an address that this host does not have. Otherwise a mistyped one would go unnoticed.
+fn check_listed(listen: &ListenAddresses, host: &[HostAddress]) -> Result<(), ServeError> {
+    let mut addresses = listen.listed().into_iter().flatten();
+    match addresses.find(|it| !crate::ethernet::is_own_address(**it)) {
+        None => Ok(()),
+        Some(address) => Err(ServeError::Service(format!(
+            "this host does not have the address {address} of --listen (it has {}); give it this address, or remove it \
+             from --listen (MUSTER_LISTEN), where a virtual IP is not needed",
+            listed(host)
+        ))),
     }
 }
 

@@ -9,6 +9,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::settings::Settings;
 use super::{ServeError, bootstrap_tls, system};
+use crate::tcp_port::TcpPort;
+use crate::virtual_ip::{EssentialService, VirtualIps};
 
 /// The console of a node in a cluster.
 pub(super) fn console(cluster: &muster_raft::Cluster) -> axum::Router {
@@ -44,7 +46,11 @@ pub(super) struct Api {
 }
 
 impl Api {
-    pub async fn listen(data_dir: &Path, settings: &Settings) -> Result<Self, ServeError> {
+    pub fn listen(
+        data_dir: &Path,
+        settings: &Settings,
+        virtual_ips: &VirtualIps,
+    ) -> Result<Self, ServeError> {
         let why = "this node does not belong to a cluster yet, or is still starting";
         let tls = bootstrap_tls::self_signed(&settings.node_name, settings.advertise)?;
         let serving = Serving::new(
@@ -57,9 +63,16 @@ impl Api {
             .map_err(system(format!("cannot listen on {}", path.display())))?;
         let socket = SocketFile(path);
         let port = settings.api_port;
-        let tcp = server::listen_tcp(port).await.map_err(system(format!(
-            "cannot listen on TCP port {port} (--api-port)"
-        )))?;
+        let tcp = TcpPort {
+            service: EssentialService::Api,
+            port,
+            configure: |_| Ok(()),
+        };
+        let tcp = tcp
+            .open(&settings.listen, virtual_ips)
+            .map_err(system(format!(
+                "cannot listen on TCP port {port} (--api-port)"
+            )))?;
         let tasks = vec![
             tokio::spawn(server::serve_unix(unix, serving.clone(), stop.clone())),
             tokio::spawn(server::serve_tls(tcp, serving.clone(), stop.clone())),

@@ -112,6 +112,7 @@ fn cluster_options(
         data_dir: data_dir.to_owned(),
         node_name: settings.node_name.clone(),
         advertise: settings.advertise,
+        listen: settings.listen.clone(),
         peer_port: options.peer_port,
         api_port: options.api_port,
         boot_port: options.boot_port,

@@ -54,6 +54,7 @@ pub fn dhcp(
     options: &ServeOptions,
     settings: &Settings,
     recorder: Recorder,
+    virtual_ips: VirtualIps,
 ) -> Result<dhcp::DhcpServer, ServeError> {
     let dhcp_options = dhcp::DhcpServiceOptions {
         interfaces: interfaces(&options.dhcp_interfaces)?,
@@ -64,7 +65,7 @@ pub fn dhcp(
         loader_dir: options.effective_loader_dir(),
         advertise: settings.advertise,
         recorder,
-        virtual_ips: VirtualIps::default(),
+        virtual_ips,
     };
     Ok(dhcp::DhcpServer::new(cluster.clone(), dhcp_options))
 }
@@ -141,7 +142,13 @@ fn serve_machines(
         loader_dir: options.effective_loader_dir(),
         recorder: recorder.clone(),
     };
-    let http = boot::serve(cluster.clone(), boot_options, stop.clone());
+    let virtual_ips = dhcp.virtual_ips().clone();
+    let http = boot::serve(
+        cluster.clone(),
+        boot_options,
+        virtual_ips.clone(),
+        stop.clone(),
+    );
     services.spawn(http.map_err(failed));
 
     let tftp_options = tftp::TftpServiceOptions {
@@ -151,7 +158,7 @@ fn serve_machines(
         advertise: settings.advertise,
         loader_dir: options.effective_loader_dir(),
         recorder,
-        virtual_ips: dhcp.virtual_ips().clone(),
+        virtual_ips,
     };
     let tftp = tftp::serve(cluster.clone(), tftp_options, stop.clone());
     services.spawn(tftp.map_err(failed));

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::path::Path;
 
-use muster_raft::belongs_to_cluster;
+use muster_raft::{ListenAddresses, belongs_to_cluster};
 
 use super::ServeError;
 use muster_config::DEFAULT_PEER_PORT;
@@ -16,6 +16,7 @@ use muster_config::ServeOptions;
 pub(super) struct Settings {
     pub node_name: String,
     pub advertise: IpAddr,
+    pub listen: ListenAddresses,
     pub api_port: u16,
 }
 
@@ -27,6 +28,7 @@ impl Settings {
                 None => hostname()?,
             },
             advertise,
+            listen: ListenAddresses::new(&options.listen),
             api_port: options.api_port,
         })
     }
@@ -41,7 +43,8 @@ pub(super) fn prepare(
     if !is_member {
         check_beginning(data_dir, options)?;
     }
-    Ok(AddressFinder::new(data_dir, options.advertise, is_member))
+    let listen = ListenAddresses::new(&options.listen);
+    AddressFinder::new(data_dir, options.advertise, listen, is_member)
 }
 
 /// Whether the flags say how to begin with an empty data directory. A node that belongs to a

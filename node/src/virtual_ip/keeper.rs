@@ -173,16 +173,15 @@ impl Keeper {
             .all
             .reachability
             .is_unreachable_in(self.cluster.node_id(), self.network);
+        let is_closed = |service| self.all.is_closed(service, self.network.addr());
         Lacks {
             replication: self.cluster.is_left_behind(),
             dhcp: is_unreachable || !serves_dhcp,
-            dns: self
-                .all
-                .is_closed(EssentialService::Dns, self.network.addr()),
+            dns: is_closed(EssentialService::Dns),
             tftp: is_unreachable
-                || self
-                    .all
-                    .is_closed(EssentialService::Tftp, self.network.addr()),
+                || is_closed(EssentialService::Tftp)
+                || is_closed(EssentialService::Boot)
+                || is_closed(EssentialService::Api),
         }
     }
 

@@ -39,6 +39,7 @@ mod ipv6;
 mod job_metrics;
 mod last_release;
 mod lease_files;
+mod listen;
 mod login;
 mod media;
 mod migration;

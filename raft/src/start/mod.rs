@@ -69,11 +69,13 @@ impl Cluster {
 }
 
 async fn listen(options: &mut NodeOptions) -> Result<TcpListener, ClusterError> {
-    let any = match options.advertise {
+    let local = match options.advertise {
+        // Peers know no other address, so a limited node offers this port at no other.
+        advertised if options.listen.listed().is_some() => advertised,
         IpAddr::V4(_) => IpAddr::V4(Ipv4Addr::UNSPECIFIED),
         IpAddr::V6(_) => IpAddr::V6(Ipv6Addr::UNSPECIFIED),
     };
-    let address = SocketAddr::new(any, options.peer_port);
+    let address = SocketAddr::new(local, options.peer_port);
     let doing = || {
         ClusterError::io(format!(
             "cannot listen for peers on port {}",

@@ -13,6 +13,7 @@ use super::found::{NewCluster, founding, propose_founding};
 use crate::cluster::Cluster;
 use crate::host::NodeHost;
 use crate::identity::Identity;
+use crate::listen_addresses::ListenAddresses;
 use crate::options::{Limits, NodeOptions, Start, Timing};
 use crate::store::OpenStores;
 
@@ -66,6 +67,7 @@ async fn solo_on(engine: Engine, blobs_dir: Option<PathBuf>, schema: u16) -> Clu
         data_dir: scratch.path().to_owned(),
         node_name: "solo".into(),
         advertise: IpAddr::V4(Ipv4Addr::LOCALHOST),
+        listen: ListenAddresses::default(),
         peer_port: 8093,
         api_port: 8092,
         boot_port: 8091,

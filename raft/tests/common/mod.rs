@@ -5,7 +5,9 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 use std::time::Duration;
 
-use muster_raft::{Cluster, ClusterError, Limits, NodeOptions, Role, Start, Timing};
+use muster_raft::{
+    Cluster, ClusterError, Limits, ListenAddresses, NodeOptions, Role, Start, Timing,
+};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, Profile};
 use muster_storage::{Actor, Command, NodeId, Proposal, ProposalOutcome, RequestId};
@@ -20,6 +22,7 @@ pub fn options(dir: &Path, name: &str, start: Start) -> NodeOptions {
         data_dir: dir.to_owned(),
         node_name: name.into(),
         advertise: IpAddr::V4(Ipv4Addr::LOCALHOST),
+        listen: ListenAddresses::default(),
         peer_port: 0,
         api_port: 1,
         boot_port: 2,

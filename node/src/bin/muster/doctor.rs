@@ -9,6 +9,7 @@ use muster_node::dhcp6;
 use muster_node::doctor::ipv6::NodeIpv6;
 use muster_node::doctor::{ExaminedNode, SiteFacts, host, judge};
 use muster_node::serve;
+use muster_raft::ListenAddresses;
 use muster_types::cluster::{Finding, Severity};
 use serde_json::{Value, json};
 
@@ -45,11 +46,14 @@ fn this_node(dir: &Path, options: &ServeOptions, running: bool) -> ExaminedNode 
     }
     // If the setting is wrong, `settings_problems` says so.
     let wanted = serve::interfaces(&options.dhcp_interfaces).ok();
-    let links = wanted.as_ref().and_then(|wanted| links(wanted).ok());
+    let listen = ListenAddresses::new(&options.listen);
+    let links = wanted
+        .as_ref()
+        .and_then(|wanted| links(wanted, &listen).ok());
     ExaminedNode {
         name: options.node_name.clone().unwrap_or_default(),
         links: links.unwrap_or_default(),
-        ipv6: wanted.map(|wanted| NodeIpv6::look(&wanted, dhcp6::Dhcp6Status::default())),
+        ipv6: wanted.map(|wanted| NodeIpv6::look(&wanted, &listen, dhcp6::Dhcp6Status::default())),
         host,
         ..ExaminedNode::default()
     }

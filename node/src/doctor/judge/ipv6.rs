@@ -51,7 +51,7 @@ fn without_address(ipv6: &NodeIpv6, has_server: bool) -> Option<Finding> {
             "the site serves IPv6 subnets, but the node has no stable global IPv6 address",
             "no machine can boot from this node over IPv6",
             "give the host a fixed address in the IPv6 subnet, or one that relays reach; see `ip -6 addr`. Temporary and \
-             deprecated addresses do not count",
+             deprecated addresses do not count, nor those that --listen leaves out",
         )
         .because("nodes have no IPv6 address")
     })

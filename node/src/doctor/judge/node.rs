@@ -231,7 +231,7 @@ fn interfaces(node: &ExaminedNode, needs_ipv4: bool) -> Vec<Finding> {
             "interfaces",
             "no interface is up and has an IPv4 address",
             "this node does not serve DHCP",
-            "see `ip addr`, and bring an interface up",
+            "see `ip addr`, and bring an interface up; if the node has --listen, add its address there",
         ));
     }
     findings

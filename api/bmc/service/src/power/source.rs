@@ -25,7 +25,13 @@ pub async fn find(
         }
         _ => None,
     };
-    let base = cluster.read(|state| base_url(state, &member, own.unwrap_or(member.address)));
+    let base = cluster.read(|state| {
+        let is_served = |own: &IpAddr| {
+            cluster.listen_addresses().includes(*own) || virtual_ip_beside(state, *own).is_some()
+        };
+        let own = own.filter(is_served).unwrap_or(member.address);
+        base_url(state, &member, own)
+    });
     let Some(BmcChange::Firmware(update)) = change else {
         return Some(ImageSource {
             url: base + &iso_path(machine),
@@ -52,12 +58,14 @@ fn base_url(state: &State, member: &Member, own: IpAddr) -> String {
     if let Some(url) = &state.settings().bmc_base_url {
         return url.trim_end_matches('/').to_owned();
     }
-    let shared = state
-        .virtual_ips()
-        .into_iter()
-        .find(|network| network.contains(&own));
-    let address = shared.map_or(own, |network| network.addr());
+    let address = virtual_ip_beside(state, own).unwrap_or(own);
     format!("http://{}", SocketAddr::new(address, member.boot_port))
+}
+
+fn virtual_ip_beside(state: &State, own: IpAddr) -> Option<IpAddr> {
+    let mut all = state.virtual_ips().into_iter();
+    let network = all.find(|network| network.contains(&own))?;
+    Some(network.addr())
 }
 
 /// The address from which this node talks to a host. No packet is sent to find it.
