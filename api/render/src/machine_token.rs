@@ -4,7 +4,7 @@
 //! Every node makes and checks it by the cluster's keyring, so it is nowhere stored.
 
 use muster_raft::{Cluster, Keyring, Purpose};
-use muster_storage::model::{Attempt, Revision};
+use muster_storage::model::{Attempt, Revision, Sha256};
 use muster_storage::{State, Timestamp};
 use uuid::Uuid;
 
@@ -12,10 +12,11 @@ use uuid::Uuid;
 const INSTALL: &str = "mmt_";
 const BOOT: &str = "mbt_";
 
-/// How long the token of a boot is good at least, in seconds. It ends at a full hour, so that what
+/// How long the token of a boot is good at least, in seconds. It ends in the minute after a full hour, so that what
 /// is rendered again for the same boot is the same.
 const LIFE_SECS: u64 = 24 * 3600;
 const HOUR_SECS: u64 = 3600;
+const MINUTE_MS: u64 = 60_000;
 
 /// What stands for a token where the machine is not the one that reads.
 pub const HIDDEN: &str = "<token>";
@@ -39,13 +40,14 @@ pub enum Grant {
 }
 
 /// The token for a machine now: of the attempt to install it that is open, or of a boot that begins
-/// now. Absent when the cluster has no keyring.
+/// now. Absent when the cluster has no keyring, or no such machine.
 pub fn issue(state: &State, keyring: &Keyring, machine: Uuid, now: Timestamp) -> Option<String> {
     match open_attempt(state, machine) {
         Some(attempt) => text(keyring, machine, Grant::Install(attempt)),
         None => {
-            let grant = Grant::Boot(end_of_boot(steady(state, now)));
-            text(keyring, bearer(state, machine), grant)
+            let tag = bootenv_tag(&state.machine_with_uuid(machine)?.bootenv);
+            let until = Timestamp(end_of_boot(steady(state, now)).0.saturating_add(tag));
+            text(keyring, bearer(state, machine), Grant::Boot(until))
         }
     }
 }
@@ -138,6 +140,40 @@ pub fn is_good(cluster: &Cluster, machine: Uuid, token: &str) -> bool {
         }
         Some(Grant::Diskless(_)) | None => false,
     }
+}
+
+/// As [`is_good`], for whatever may reveal a secret: the token of a boot also ends when the machine gets another bootenv.
+pub fn may_read(cluster: &Cluster, machine: Uuid, token: &str) -> bool {
+    let keyring = cluster.keyring().ok();
+    let grant = keyring.and_then(|keyring| read_now(cluster, &keyring, machine, token));
+    let has_its_bootenv = match grant {
+        Some(Grant::Boot(until)) => cluster.read(|state| has_bootenv_of(state, machine, until)),
+        // An attempt ends with its bootenv anyway.
+        Some(Grant::Install(_)) => true,
+        Some(Grant::Diskless(_)) | None => false,
+    };
+    has_its_bootenv && is_good(cluster, machine, token)
+}
+
+/// Whether a machine still has the bootenv for which the token with this end was made.
+fn has_bootenv_of(state: &State, machine: Uuid, until: Timestamp) -> bool {
+    let Some(machine) = state.machine_with_uuid(machine) else {
+        return false;
+    };
+    match until.0 % MINUTE_MS {
+        // Nodes of 0.8.0 name no bootenv. But they give such a token neither to a disk nor to an installer.
+        0 => state
+            .bootenv(&machine.bootenv)
+            .is_some_and(|bootenv| !bootenv.installs),
+        tag => tag == bootenv_tag(&machine.bootenv),
+    }
+}
+
+/// The milliseconds after the full hour at which the tokens of a bootenv end; never 0. The end is signed, so it binds a
+/// token to its bootenv, in a format that the nodes of 0.8.0 accept too.
+fn bootenv_tag(bootenv: &str) -> u64 {
+    let [a, b, c, d, ..] = Sha256::of(bootenv.as_bytes()).0;
+    1 + u64::from(u32::from_be_bytes([a, b, c, d])) % (MINUTE_MS - 1)
 }
 
 /// Whether the token of a boot has expired.

@@ -308,7 +308,7 @@ async fn tokens_are_for_machines_alone() {
     let Some(Grant::Boot(until)) = read(&token) else {
         panic!("{token}");
     };
-    assert!(now.plus_secs(24 * 3600) <= until && until <= now.plus_secs(25 * 3600));
+    assert!(now.plus_secs(24 * 3600) <= until && until <= now.plus_secs(25 * 3600 + 60));
     assert!(machine_token::is_good(&api.cluster, uuid, &token));
     assert_eq!(machine_token::read(&keyring, Uuid::nil(), &token), None);
     let longer = token.replacen(&until.0.to_string(), &until.plus_secs(1).0.to_string(), 1);

@@ -75,7 +75,7 @@ fn admission(
         match machine_token::read_now(cluster, &keyring, machine, token) {
             Some(Grant::Install(attempt)) => Some(Admission::Install(attempt)),
             Some(Grant::Boot(_)) => {
-                machine_token::is_good(cluster, machine, token).then_some(Admission::Boot)
+                machine_token::may_read(cluster, machine, token).then_some(Admission::Boot)
             }
             Some(Grant::Diskless(_)) => {
                 machine_token::end_of_diskless(cluster, machine, token).map(Admission::Diskless)

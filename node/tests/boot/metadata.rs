@@ -5,9 +5,10 @@ use std::process;
 
 use crate::support::{BootTestSite, MAC, UUID};
 use muster_raft::Purpose;
+use muster_render::machine_token::{self, Grant};
 use muster_storage::command::{Bind, ClaimCommand, ClaimOrder, DhcpClient};
-use muster_storage::model::{MachineClaim, NodeId, ObjectKind, Octets};
-use muster_storage::{Command, State};
+use muster_storage::model::{Machine, MachineClaim, NodeId, ObjectKind, Octets};
+use muster_storage::{Command, State, Timestamp};
 use serde_json::{Value, json};
 
 const OTHER: &str = "52:54:00:00:00:51";
@@ -353,11 +354,55 @@ async fn token_of_a_boot_tells_nothing_of_an_install() {
         attempts: None,
     })
     .await;
-    assert_eq!(site.get(&file).await.ok_text(), boot, "what was shown");
+    assert_eq!(site.get(&file).await.status, 403, "the install is pending");
     let install = token(&site).await.unwrap();
     assert!(install.starts_with("mmt_"), "{install}");
     assert_eq!(site.get(&file).await.status, 403);
     assert_eq!(site.get(&path(&install, "given")).await.ok_text(), install);
+}
+
+/// Changes `m1`, and keeps what `change` leaves alone.
+async fn change_machine(site: &BootTestSite, change: impl FnOnce(&mut Machine)) {
+    let mut machine = site
+        .cluster
+        .read(|state| state.machine("m1").unwrap().clone());
+    change(&mut machine);
+    site.apply(&json!({ "machine": machine }).to_string()).await;
+}
+
+#[tokio::test]
+async fn token_of_a_boot_ends_with_its_bootenv() {
+    let site = site().await;
+    let params = path(&token(&site).await.unwrap(), "params.json");
+    change_machine(&site, |machine| machine.params.clear()).await;
+    assert!(site.get(&params).await.ok_text().contains("hunter2"));
+    for bootenv in ["told", "local", "hold"] {
+        change_machine(&site, |machine| machine.bootenv = bootenv.to_owned()).await;
+        assert_eq!(site.get(&params).await.status, 403, "{bootenv}");
+    }
+}
+
+#[tokio::test]
+async fn token_that_names_no_bootenv_reads_nothing_for_a_disk_or_an_installer() {
+    let site = site().await;
+    let installer =
+        json!({"bootenv": {"name": "installer", "kernel": "live/vmlinuz", "installs": true}});
+    site.apply(&installer.to_string()).await;
+    let hours = site.cluster.now().secs_since(Timestamp(0)) / 3600;
+    let grant = Grant::Boot(Timestamp(0).plus_secs((hours + 24) * 3600));
+    let keyring = site.cluster.keyring().unwrap();
+    let token = machine_token::text(&keyring, UUID.parse().unwrap(), grant).unwrap();
+    let params = path(&token, "params.json");
+    assert!(site.get(&params).await.ok_text().contains("hunter2"));
+    change_machine(&site, |machine| machine.bootenv = "local".to_owned()).await;
+    assert_eq!(site.get(&params).await.status, 403);
+    site.propose(Command::OrderInstall {
+        machine: UUID.parse().unwrap(),
+        bootenv: "installer".into(),
+        attempts: None,
+    })
+    .await;
+    assert_eq!(site.get(&params).await.status, 403);
 }
 
 #[tokio::test]

@@ -40,7 +40,7 @@ impl Tree {
         }
         let confirmed = self.confirm(CONFIRM).await;
         let keyring = self.cluster.keyring().map_err(|_| Problem::Interrupted)?;
-        let is_good = |token| machine_token::is_good(&self.cluster, machine, token);
+        let is_good = |token| machine_token::may_read(&self.cluster, machine, token);
         if client.is_root && token.is_some_and(is_good) {
             self.provide_host_key(machine, client, &keyring).await?;
         }
