@@ -1,12 +1,22 @@
 //! Decides whether an address belongs to a machine.
 //!
 //! A boot script is requested over plain HTTP, by a MAC that anybody can guess. So it contains the machine's private
-//! parts only if the request comes from an address of that machine.
+//! parts only if the request comes from an address of that machine. The same holds for the files that need its token.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use muster_storage::State;
-use muster_storage::model::{Lease, LeaseState, Machine, Subnet, SubnetMode};
+use muster_storage::model::{Lease, LeaseState, Mac, Machine, Subnet, SubnetMode};
+use muster_storage::state::AddressSource;
+use muster_storage::{State, Timestamp};
+
+/// The param that names the interface on which an installer runs.
+const INSTALL_INTERFACE: &str = "install-interface";
+
+/// The param with kernel arguments for an installer, which may set up its network.
+const INSTALL_KERNEL_ARGS: &str = "install-kernel-args";
+
+/// How the kernel arguments with an installer's address begin: that of dracut and initramfs-tools, and that of Debian.
+const ADDRESS_ARGUMENTS: [&str; 2] = ["ip=", "netcfg/get_ipaddress="];
 
 /// Whether an address belongs to the machine: it is leased to it or reserved for it, or it was leased to it and the
 /// machine has no other lease. In a network of another DHCP server, any address counts, unless the machine has a lease
@@ -51,6 +61,72 @@ fn is_of6(state: &State, machine: &Machine, address: Ipv6Addr) -> bool {
     !address.is_unicast_link_local()
         && is_foreign_network(state, None)
         && !has_lease(state, machine)
+}
+
+/// Whether the OS of a machine may have moved to an address that [`is_of`] does not know: a static one from its params,
+/// a lease of a bond or of a NIC that discovery has found, or one from the DHCP server of another VLAN.
+pub fn is_of_os(state: &State, machine: &Machine, address: IpAddr, now: Timestamp) -> bool {
+    let address = address.to_canonical();
+    let interfaces = state.interfaces_of(machine, now);
+    if let Some(lease) = bound_lease(state, address) {
+        let is_own = |mac: Mac| {
+            state.machine_with_mac(mac).is_none()
+                && (interfaces.iter().any(|nic| nic.mac == Some(mac))
+                    || !state.interfaces_with_mac(machine, mac).is_empty())
+        };
+        return lease.mac.is_some_and(is_own);
+    }
+    let is_static = interfaces.iter().any(|interface| {
+        let mut in_use = interface.addresses.iter();
+        interface.unused.contains(&address)
+            || in_use.any(|found| found.source == AddressSource::Static && found.address == address)
+    });
+    let param = |name: &str| {
+        let value = state.plain_param(Some(machine), state.install_param(name));
+        let text = value.and_then(|value| value.as_str());
+        text.unwrap_or_default().to_owned()
+    };
+    let arguments = param(INSTALL_KERNEL_ARGS);
+    let has_own_network =
+        !param(INSTALL_INTERFACE).is_empty() || address_arguments(&arguments).next().is_some();
+    is_static
+        || address_arguments(&arguments).any(|text| text.parse::<IpAddr>() == Ok(address))
+        || (has_own_network && is_given_by_others(state, address))
+}
+
+fn bound_lease(state: &State, address: IpAddr) -> Option<&Lease> {
+    let IpAddr::V4(address) = address else {
+        return None;
+    };
+    let lease = &state.lease(address)?.object;
+    (lease.state == LeaseState::Bound && !state.is_proxied(address)).then_some(lease)
+}
+
+/// The first field of each kernel argument that sets up an address. It is the address if that is static.
+fn address_arguments(line: &str) -> impl Iterator<Item = &str> {
+    line.split_whitespace().filter_map(|word| {
+        let value = ADDRESS_ARGUMENTS
+            .iter()
+            .find_map(|start| word.strip_prefix(*start))?;
+        match value.strip_prefix('[') {
+            Some(ipv6) => ipv6.split(']').next(),
+            // Debian takes IPv6 without brackets.
+            None if value.parse::<Ipv6Addr>().is_ok() => Some(value),
+            None => value.split(':').next(),
+        }
+    })
+}
+
+/// Whether another DHCP server may have given out this address, to any host.
+fn is_given_by_others(state: &State, address: IpAddr) -> bool {
+    match address {
+        IpAddr::V4(address) => {
+            !state.is_reserved(address) && is_foreign_network(state, Some(address))
+        }
+        IpAddr::V6(address) => {
+            state.subnet6_with(address).is_some() && state.served_subnet6(address).is_none()
+        }
+    }
 }
 
 /// Whether [`is_of`] accepts only addresses that this cluster has given to the machine.

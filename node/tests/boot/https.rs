@@ -93,6 +93,29 @@ async fn a_secret_needs_https_the_token_and_the_address() {
 }
 
 #[tokio::test]
+async fn a_static_address_gets_by_https_only_what_it_gets_by_http() {
+    let (site, path) = site().await;
+    let url = serve(&site, Ipv4Addr::LOCALHOST).await;
+    for object in [
+        json!({"bootenv": {"name": "lab", "kernel": "lab/vmlinuz", "files": [
+            {"path": "key", "template": "key", "https_only": true}, {"path": "seed", "template": "key"}]}}),
+        json!({"machine": {"name": "m1", "macs": [MAC], "uuid": UUID, "bootenv": "lab",
+            "params": {"install-kernel-args": "ip=127.0.0.2:::8::eth0:none"}}}),
+    ] {
+        site.apply(&object.to_string()).await;
+    }
+    for (file, answer) in [
+        ("seed", SECRET),
+        ("key", "127.0.0.2 is not an address"),
+        ("params.json", "127.0.0.2 is not an address"),
+    ] {
+        let line = format!("{CURL} --interface 127.0.0.2 {url}{path}/{file}");
+        let text = output(&site, &line).await;
+        assert!(text.starts_with(answer), "{file}: {text}");
+    }
+}
+
+#[tokio::test]
 #[ignore = "needs wget"]
 async fn curl_and_wget_trust_a_node_at_its_second_address() {
     let (site, path) = site().await;

@@ -336,6 +336,74 @@ async fn machine_for_which_an_address_is_kept_has_no_other_in_that_network() {
 }
 
 #[tokio::test]
+async fn a_token_reads_nothing_from_the_address_of_another() {
+    let site = site().await;
+    let token = token(&site).await.unwrap();
+    site.lease("127.0.0.2", MAC).await;
+    for name in ["params.json", "user-data", SEED, "secret"] {
+        assert_eq!(site.get(&path(&token, name)).await.status, 403, "{name}");
+    }
+    let open = site.get(&format!("/machines/{UUID}/open")).await;
+    assert_eq!(open.ok_text(), "for m1");
+}
+
+/// The param `network`, with one NIC.
+fn network(mac: &str, addresses: &[&str]) -> Value {
+    json!({"ethernets": {"lan": {"match": {"macaddress": mac}, "addresses": addresses}}})
+}
+
+/// Gives `m1` only these plain params, and returns the status of a request from 127.0.0.1.
+async fn status_with(site: &BootTestSite, params: &Value, file: &str) -> u16 {
+    let params = serde_json::from_value(params.clone()).unwrap();
+    change_machine(site, |machine| machine.params = params).await;
+    site.get(file).await.status
+}
+
+#[tokio::test]
+async fn an_os_reads_from_its_static_address_unless_another_has_leased_that() {
+    let site = site().await;
+    let file = path(&token(&site).await.unwrap(), "secret");
+    site.lease("127.0.0.2", MAC).await;
+    let fixed = json!({"network": network(MAC, &["127.0.0.1/8"])});
+    let arguments = |line: &str| json!({ "install-kernel-args": line });
+    for (params, status) in [
+        (fixed.clone(), 200),
+        (json!({"network": network(MAC, &["127.0.0.3/8"])}), 403),
+        (arguments("quiet ip=127.0.0.1::127.0.0.9:8::eth0:none"), 200),
+        (arguments("ip=127.0.0.9::127.0.0.1:8::eth0:none"), 403),
+        (arguments("netcfg/get_ipaddress=127.0.0.1"), 200),
+        (json!({"install-interface": "lan"}), 403),
+    ] {
+        assert_eq!(status_with(&site, &params, &file).await, status, "{params}");
+    }
+    site.lease("127.0.0.1", OTHER).await;
+    assert_eq!(status_with(&site, &fixed, &file).await, 403);
+    let own_nic = json!({"network": network(OTHER, &[])});
+    assert_eq!(status_with(&site, &own_nic, &file).await, 200);
+}
+
+#[tokio::test]
+async fn an_installer_with_its_own_network_reads_from_the_vlan_of_another_server() {
+    let site = site().await;
+    let file = path(&token(&site).await.unwrap(), "secret");
+    for subnet in [
+        json!({"name": "far", "cidr": "10.9.0.0/24", "pools": ["10.9.0.5-10.9.0.9"]}),
+        json!({"name": "near", "cidr": "127.0.0.0/24", "mode": "off"}),
+    ] {
+        site.apply(&json!({ "subnet": subnet }).to_string()).await;
+    }
+    site.lease_in("10.9.0.5", MAC).await;
+    for (params, status) in [
+        (json!({}), 403),
+        (json!({"install-kernel-args": "nomodeset"}), 403),
+        (json!({"install-kernel-args": "ip=br0:dhcp"}), 200),
+        (json!({"install-interface": "vlan20"}), 200),
+    ] {
+        assert_eq!(status_with(&site, &params, &file).await, status, "{params}");
+    }
+}
+
+#[tokio::test]
 async fn token_of_a_boot_tells_nothing_of_an_install() {
     let site = site().await;
     let boot = token(&site).await.unwrap();

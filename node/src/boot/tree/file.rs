@@ -1,13 +1,14 @@
 //! What is below `/machines/UUID/`: the rendered files of the machine's bootenv, and data about the
-//! machine. Files with secrets need the machine's token. By HTTPS every file needs it, and an address of the machine.
+//! machine. Files with secrets need the machine's token, and by HTTPS every file does. A token counts only from an address
+//! of the machine.
 
 use muster_input::params::ssh_keys;
 use muster_raft::Keyring;
 use muster_render::machine_token;
 use muster_render::template::{self, NodeView, RenderContext, RenderJob};
-use muster_storage::State;
 use muster_storage::model::{self, BIOS_PARAM, Machine, RenderedFile, bios_passwords};
 use muster_storage::state::Kept;
+use muster_storage::{State, Timestamp};
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
@@ -47,8 +48,12 @@ impl Tree {
         let (node, nodes) = template::nodes_for(&self.cluster, Some(client.address));
         let found_now = || self.found(machine, path, (client, token), &keyring, (&node, &nodes));
         let mut found = found_now();
+        let is_unknown = matches!(
+            found,
+            None | Some((FoundBootFile::Refused(Problem::Stranger(_)), _))
+        );
         // This node may be behind.
-        if !confirmed && (found.is_none() || !token.is_none_or(is_good)) {
+        if !confirmed && (is_unknown || !token.is_none_or(is_good)) {
             if !self.confirm(CATCH_UP.saturating_sub(CONFIRM)).await {
                 return Err(Problem::Unconfirmed);
             }
@@ -106,7 +111,7 @@ impl Tree {
             let machine = state.machine_with_uuid(uuid)?;
             let is_https = client.visit.protocol == Protocol::Https;
             let refused = |problem| Some((FoundBootFile::Refused(problem), Provenance::default()));
-            if is_https && !addressee::is_of(state, machine, client.address) {
+            if token.is_some() && !is_from_machine(state, machine, path, client, now) {
                 return refused(Problem::Stranger(client.address));
             }
             if token.is_some() && !client.is_root && state.has_public_boot_token(machine) {
@@ -185,6 +190,23 @@ impl Tree {
             Some((found, provenance))
         })
     }
+}
+
+/// Whether the client's address may read this path of a machine. What only HTTPS gives out needs an address that the
+/// machine could boot from. For the rest, one that its OS has set up is enough.
+fn is_from_machine(
+    state: &State,
+    machine: &Machine,
+    path: &str,
+    client: Requester,
+    now: Timestamp,
+) -> bool {
+    // The default metadata has more secrets by HTTPS, and the files of a diskless OS are never sent by HTTP.
+    let is_same_by_http = !state.has_public_boot_token(machine)
+        && file_of(state, machine, path).is_some_and(|(_, file)| !file.https_only);
+    let is_guarded = client.visit.protocol == Protocol::Https && !is_same_by_http;
+    addressee::is_of(state, machine, client.address)
+        || (!is_guarded && addressee::is_of_os(state, machine, client.address, now))
 }
 
 fn has_decrypted_bios_password(
