@@ -108,6 +108,8 @@ END
 check_root_archive() {
     machine_for "$rendering" bios
     [ "$(install_root 'curl() { first_node_fails "$@"; }; pieces 7')" = archive ]
+    # Of the made-up curl, only HTTPS gives files.
+    [ "$(install_root "$(grep -E '^ +download .*user-data' "$rendering/install-root.sh")")" = "$(<"$rendering/user-data")" ]
     install_root 'muster_check_storage && check_room' >&2
     [ ! -e "$root/reports" ]
     if install_root 'space1=1200; check_room' >&2; then false; fi

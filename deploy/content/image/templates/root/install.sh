@@ -45,15 +45,22 @@ tell() {
     muster_report "" "$1" || true
 }
 
-# download PATH FILE: fetches a file of this machine from any node.
+# download HTTP|HTTPS PATH FILE: fetches a file of this machine from any node. One that can have secrets needs HTTPS.
 download() {
+    download_by=$1 download_path=$2 download_file=$3
+    case $download_by in
+        HTTP) set --{% for url in machine.urls %} {{ url | shell }}{% endfor %} ;;
+        *) set --{% for url in machine.https_urls %} {{ url | shell }}{% endfor %} ;;
+    esac
+    echo {{ ca | trim | shell }} >ca.pem
     for pause in 0 2 8 20 30; do
         sleep "$pause"
-        for url in{% for url in machine.urls %} {{ url | shell }}{% endfor %}; do
-            curl -fgsS -m 20 -o "$2" "$url/t/{{ machine.token }}/$1" && return
+        for url; do
+            curl -fgsS -m 20 --cacert ca.pem -o "$download_file" "$url/t/{{ machine.token }}/$download_path" && return
         done
     done
-    again "no node sent $1"
+    tell "no node sent $download_path by $download_by; check that the machine reaches that port, and its clock: $(date)"
+    again "no node sent $download_path"
 }
 
 # All that can fail without a write to a disk.
@@ -64,9 +71,9 @@ prepare() {
         fail "This machine has started by $firmware, but the root archive has no GRUB for that. Nothing was erased. Change the boot mode, or the archive." ;;
     esac
     mkdir seed
-    download meta-data seed/meta-data
-    download user-data seed/user-data
-    download {{ "" if params.network or params["network-hook"] else "var/lib/cloud/seed/nocloud/" }}network-config seed/network-config
+    download HTTP meta-data seed/meta-data
+    download HTTPS user-data seed/user-data
+    download {{ "HTTPS " if params.network or params["network-hook"] else "HTTP var/lib/cloud/seed/nocloud/" }}network-config seed/network-config
     {%- if params["install-passphrase"] %}
     muster_secret passphrase >"$muster_key_file"
     {%- endif %}
