@@ -7,6 +7,8 @@ mod multipart;
 mod part;
 
 use crate::read::{self, InputFault, Room};
+use crate::yaml::yaml;
+use muster_model::HIDDEN;
 use serde_json::Value;
 
 /// The most bytes of user data, with the keys and the params that come with it. Clouds allow 16 to 256 KiB.
@@ -43,9 +45,39 @@ pub enum UserDataError {
     Json(#[from] serde_json::Error),
     #[error("`ignition.version` must be 3.x; create the config with a current `butane`")]
     IgnitionVersion,
+    #[error("must be a text, or a map with the keys of a cloud-config")]
+    NoText,
 }
 
 impl UserData {
+    /// Reads the value of the param `user-data`. A map stands for a cloud-config.
+    pub fn of_value(value: &Value) -> Result<Self, UserDataError> {
+        match value {
+            Value::String(text) => Self::read(text, SIZE_MAX),
+            Value::Object(_) => Self::read(&format!("#cloud-config\n{}", yaml(value)), SIZE_MAX),
+            // It overrides the user data of a profile.
+            Value::Null => Self::read("", SIZE_MAX),
+            Value::Bool(_) | Value::Number(_) | Value::Array(_) => Err(UserDataError::NoText),
+        }
+    }
+
+    /// A text in the format of this user data, but with nothing of its contents. With it, the checks of a bootenv can
+    /// refuse what its OS cannot read.
+    pub fn placeholder(text: &str) -> String {
+        let start = text.trim_start();
+        if start.is_empty() {
+            String::new()
+        } else if part::type_of(start).is_some() || multipart::is_mime(start) {
+            format!("#cloud-config\n# {HIDDEN}\n")
+        } else if is_ignition(start) {
+            format!(r#"{{"ignition": "{HIDDEN}"}}"#)
+        } else if text.contains("v1alpha1") {
+            format!("version: v1alpha1\nmachine: {{token: \"{HIDDEN}\"}}\n")
+        } else {
+            format!("# {HIDDEN}\n")
+        }
+    }
+
     /// Reads what a user has sent. Compressed data may grow to `limit` bytes.
     pub fn read(given: &str, limit: usize) -> Result<Self, UserDataError> {
         let text = encoding::unpack(given, limit)?;

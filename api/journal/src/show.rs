@@ -122,7 +122,8 @@ fn shown_act(
 /// The params of an order, without those that have been secrets since.
 fn params(state: &State, entry: &JournalEntry, act: &Act) -> Map<String, Value> {
     let shown = act.params.iter().map(|(name, value)| {
-        let mut value = match state.is_secret_since(name, entry.revision) {
+        let is_secret = state.is_secret(name) || state.is_secret_since(name, entry.revision);
+        let mut value = match is_secret {
             true => Value::from(HIDDEN),
             false => masked(value.clone()),
         };

@@ -276,7 +276,7 @@ impl RenderJob {
                 variables.get_mut(PARAMS).and_then(Value::as_object_mut),
             ) {
                 (Some(value), Some(params)) if self.masks => {
-                    secret.put(params, context::masked(value))
+                    secret.put(params, context::masked(&secret.name, value))
                 }
                 (Some(value), Some(params)) => secret.put(params, value),
                 _ => {

@@ -19,7 +19,7 @@ use muster_storage::State;
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::layout::{LAYOUT_FORMAT, StorageLayout};
 use muster_storage::model::{
-    BIOS_PARAM, HIDDEN, Listed as _, Object, ObjectKind, Param, StoredRecord,
+    BIOS_PARAM, HIDDEN, Listed as _, MachineClaim, Object, ObjectKind, Param, StoredRecord,
 };
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_types::Problem;
@@ -176,7 +176,7 @@ impl Schemas {
             };
         }
         // The causes quote the value, and their places the names in it.
-        if check.secure || !measured.can_explain(&value) {
+        if check.secure || param == MachineClaim::USER_DATA || !measured.can_explain(&value) {
             return Err((field.to_owned(), UNFIT.to_owned() + &check.advice));
         }
         // An encrypted BIOS password was checked when it was written. Its placeholder need not fit.
@@ -249,6 +249,7 @@ pub fn affected(permissions: &Permissions, state: &State, objects: &[Object]) ->
             let target = AccessTarget::object(state, &record.object);
             match value_in(&record.object, &param.name) {
                 Some(Kept::Sealed(_)) => permissions.may(Verb::Secrets, &target),
+                _ if state.is_secret(&param.name) => permissions.may(Verb::Secrets, &target),
                 _ => permissions.may(Verb::Read, &target.field(format!("params.{}", param.name))),
             }
         });

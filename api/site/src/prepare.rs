@@ -19,6 +19,7 @@ mod seal;
 mod sets;
 mod size;
 mod steps;
+mod user_data;
 mod warnings;
 
 pub use applying::{ApplyStep, Applying, became, editable};
@@ -30,8 +31,9 @@ pub use newer_params::check_param_is_current;
 pub use param_typos::misspelt_params;
 pub use seal::{
     Sealing, open_headers, open_secret, open_value, reseal, reseal_bmc_password, resealed,
-    seal_bmc_password, seal_user_data, sealed_for_key, sealing,
+    seal_bmc_password, seal_secret, seal_user_data, sealed_for_key, sealing,
 };
 pub use size::weight;
 pub use steps::step_warnings;
+pub use user_data::user_data_text;
 pub use warnings::{Warning, told, warnings, warnings_for};

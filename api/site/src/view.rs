@@ -64,7 +64,7 @@ pub fn add_problems(object: &mut Value, problems: Vec<String>) {
 
 /// An object's fields without its secrets.
 pub fn public_fields(state: &State, object: &Object) -> Map<String, Value> {
-    let public = object.clone().without_secrets(|name| state.is_secure(name));
+    let public = object.clone().into_public(|name| state.is_secure(name));
     let mut map = public.fields();
     match object {
         Object::User(_) => {
@@ -397,10 +397,10 @@ pub fn stored_lease(record: &StoredRecord<Lease>) -> leases::Lease {
 }
 
 /// The fields of an object that follow from its record alone. The state accepts no secure param in plain text, so
-/// it is enough to hide what is encrypted.
+/// the declarations are not needed.
 pub fn stored_object(record: &StoredRecord<Object>) -> Value {
     with_record(
-        record.object.clone().without_secrets(|_| false).fields(),
+        record.object.clone().into_public(|_| false).fields(),
         record,
     )
 }

@@ -9,7 +9,7 @@ use muster_raft::Purpose;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::dhcp_notes;
 use muster_site::param_schemas::Declared;
-use muster_site::prepare::misspelt_params;
+use muster_site::prepare::{misspelt_params, seal_secret};
 use muster_storage::access::Permissions;
 use muster_storage::model::{HIDDEN, MachineClaim, Sealed};
 use muster_storage::state::INSTALL_MEDIUM;
@@ -92,14 +92,12 @@ pub fn check_size(values: &Values) -> Result<(), Problem> {
 
 /// Replaces the user data with what the machine will get, and returns the warnings about it.
 fn unpack_user_data(values: &mut Values) -> Result<Vec<String>, Problem> {
-    let text = match values.get_mut(MachineClaim::USER_DATA) {
-        Some(Value::String(text)) => text,
-        Some(_) => return Err(Problem::invalid("user_data", "must be a text")),
-        None => return Ok(Vec::new()),
+    let Some(value) = values.get_mut(MachineClaim::USER_DATA) else {
+        return Ok(Vec::new());
     };
-    let data = UserData::read(text, PARAMS_MAX)
+    let data = UserData::of_value(value)
         .map_err(|error| Problem::invalid("user_data", error.to_string()))?;
-    *text = data.text;
+    *value = data.text.into();
     check_size(values)?;
     let warnings = data.warnings.iter();
     Ok(warnings
@@ -132,23 +130,16 @@ pub fn sealed(
     also: &[&String],
 ) -> Result<(Values, BTreeMap<String, Sealed>), Problem> {
     let (secrets, plain): (Values, Values) = app.cluster.read(|state| {
-        let is_secret = |name: &String| {
-            name == MachineClaim::USER_DATA || state.is_secure(name) || also.contains(&name)
-        };
         values
             .clone()
             .into_iter()
-            .partition(|(name, _)| is_secret(name))
+            .partition(|(name, _)| state.is_secret(name) || also.contains(&name))
     });
     let mut sealed = BTreeMap::new();
     for (name, value) in secrets {
         let keyring = app.cluster.keyring().or_problem()?;
-        let secret = keyring.seal(
-            Purpose::Params,
-            value.to_string().as_bytes(),
-            &MachineClaim::place(holder, &name),
-        );
-        sealed.insert(name, secret.or_problem()?);
+        let secret = seal_secret(&keyring, &MachineClaim::place(holder, &name), &value)?;
+        sealed.insert(name, secret);
     }
     Ok((plain, sealed))
 }

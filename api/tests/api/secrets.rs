@@ -3,6 +3,7 @@
 
 mod accounts;
 mod former;
+mod user_data;
 
 use crate::common::Api;
 use serde_json::{Value, json};

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use muster_client::{ApiCall, ClientError};
 use muster_model::state::GLOBAL;
-use muster_model::{BIOS_PARAM, HIDDEN, MachineClaim, ObjectKind, RAID_PARAM};
+use muster_model::{BIOS_PARAM, MachineClaim, ObjectKind, RAID_PARAM};
 use muster_types::headers::JSON_PATCH;
 use muster_types::machines::GET_MACHINE_PARAMS;
 use muster_types::nearest::nearest;
@@ -15,7 +15,7 @@ use muster_types::objects::{CREATE_OBJECT, Item, ObjectBody, PATCH_OBJECT, Patch
 use serde_json::{Value, json};
 
 use crate::requests::forced;
-use crate::resource::{Look, Mode, Verb, search, stored};
+use crate::resource::{Look, Mode, Verb, stored};
 use crate::{CliError, Context, content, requests};
 use given::Given;
 use muster_content::Catalog;
@@ -113,32 +113,6 @@ pub async fn read_for_order(
     Given::file_or_prompt(file).read(name, &schema)
 }
 
-/// What stands for the declaration of the param `user-data`. A site's own template that reads it gets a YAML value.
-async fn user_data_declaration(context: &Context) -> Result<Value, CliError> {
-    let call = search("templates", None).query("fields", "name,contents,owned_by");
-    let templates = match requests::pages(context, call, None).await {
-        Err(CliError::Api(ClientError::Problem { status: 403, .. })) => Vec::new(),
-        templates => templates?,
-    };
-    let reads_it = |template: &&Value| {
-        let text = template["contents"].as_str().unwrap_or_default();
-        template["owned_by"].is_null()
-            && (text.contains(r#"["user-data"]"#) || text.contains("['user-data']"))
-    };
-    let Some(name) = templates
-        .iter()
-        .find(reads_it)
-        .and_then(|template| template["name"].as_str())
-    else {
-        return Ok(Value::Null);
-    };
-    eprintln!(
-        "muster: warning: your template `{name}` reads this param, so a cloud-config is stored as a map, which no built-in OS takes; \
-         to store a text, declare the param with `schema: {{type: string}}`"
-    );
-    Ok(json!({"schema": {}}))
-}
-
 /// What is typed at a prompt must not be stored or shown as plain text.
 fn check_secure(name: &str, declaration: &Value) -> Result<(), CliError> {
     match declaration["secure"] == true {
@@ -200,19 +174,7 @@ impl ParamPlace {
         if !may_read {
             return Ok(Value::Null);
         }
-        if self.name == MachineClaim::USER_DATA {
-            if self
-                .own_value(context)
-                .await
-                .is_none_or(|value| value != HIDDEN)
-            {
-                eprintln!(
-                    "muster: this user data is not stored as a secret; that of `muster machines install --user-data-file` is"
-                );
-            }
-            return user_data_declaration(context).await;
-        }
-        if [BIOS_PARAM, RAID_PARAM].contains(&self.name.as_str()) {
+        if [BIOS_PARAM, RAID_PARAM, MachineClaim::USER_DATA].contains(&self.name.as_str()) {
             return Ok(Value::Null);
         }
         if let Some(meant) = nearest(&self.name, GUARDED_NAMES.split_whitespace())

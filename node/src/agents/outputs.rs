@@ -125,7 +125,7 @@ impl Keeping {
             .open_run(report.machine)
             .filter(|it| it.job == report.job)?;
         let task = state.job(run.job)?.0.task(run.step)?;
-        let names = Vec::from_iter(task.kept().map(|it| (it.clone(), state.is_secure(it))));
+        let names = Vec::from_iter(task.kept().map(|it| (it.clone(), state.is_secret(it))));
         (!names.is_empty()).then(|| Self {
             machine: run.name.clone(),
             profile: run.profile(run.step).map(str::to_owned),

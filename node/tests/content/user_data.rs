@@ -81,19 +81,6 @@ fn the_values_of_the_user_win_and_those_of_muster_are_added() {
 
 #[test]
 #[ignore = "needs the lab"]
-fn user_data_that_is_not_a_string_is_reported() {
-    let site = ContentTestSite::start();
-    let params = merged(&VALUES.base, &json!({"user-data": {"packages": ["nginx"]}}));
-    for os in oses().filter(|os| os.bootenv.installs) {
-        site.assign(os, &machine(&params));
-        let template = os.bootenv.checks.as_ref().unwrap();
-        let checks = site.render(template).unwrap();
-        assert!(checks.contains("the user data"), "{}", os.name);
-    }
-}
-
-#[test]
-#[ignore = "needs the lab"]
 fn no_os_ignores_user_data_silently() {
     let site = ContentTestSite::start();
     for os in oses().filter(|os| os.bootenv.installs) {

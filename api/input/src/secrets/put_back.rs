@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use muster_model::{BIOS_PARAM, HIDDEN, Object};
+use muster_model::{BIOS_PARAM, HIDDEN, MachineClaim, Object};
 use muster_types::values::{replace_leaves, texts};
 use serde_json::Value;
 
@@ -39,7 +39,8 @@ fn put_back_fields(sent: &mut MergedFields, stored: &MergedFields, whole: &[&str
 
 pub(super) fn put_back_inside(name: &str, sent: &mut Value, stored: &Value) -> bool {
     match (sent, stored) {
-        (sent, _) if name == BIOS_PARAM && *sent == HIDDEN => {
+        // Answers hide these as a whole, also if they are stored in plain text.
+        (sent, _) if [BIOS_PARAM, MachineClaim::USER_DATA].contains(&name) && *sent == HIDDEN => {
             sent.clone_from(stored);
             true
         }

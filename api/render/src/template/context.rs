@@ -5,10 +5,13 @@ use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 
 use muster_input::params::netplan;
+use muster_input::user_data::UserData;
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
 use muster_storage::model::layout::StoragePlan;
-use muster_storage::model::{BIOS_PARAM, Bootenv, HIDDEN, Machine, Medium, Sealed, bios_passwords};
+use muster_storage::model::{
+    BIOS_PARAM, Bootenv, HIDDEN, Machine, MachineClaim, Medium, Sealed, bios_passwords,
+};
 use muster_storage::state::{Kept, ParamValue};
 use muster_types::values::replace_leaves;
 use serde_json::{Map, Value, json};
@@ -91,7 +94,10 @@ impl Secret {
 }
 
 /// A secret with its form, but without its values.
-pub(super) fn masked(mut secret: Value) -> Value {
+pub(super) fn masked(name: &str, mut secret: Value) -> Value {
+    if let Some(text) = secret.as_str().filter(|_| name == MachineClaim::USER_DATA) {
+        return UserData::placeholder(text).into();
+    }
     replace_leaves(&mut secret, &|leaf| (leaf != "").then(|| HIDDEN.to_owned()));
     secret
 }

@@ -192,7 +192,7 @@ impl<'a> Others<'a> {
         let params = self.state.params_in_job(self.job, Some(machine));
         only_readable(permissions, machine, params)
             .into_iter()
-            .filter(|(name, _)| !self.state.is_secure(name))
+            .filter(|(name, _)| !self.state.is_secret(name))
             .filter_map(|(name, it)| Some((name.to_owned(), it.value.plain()?.clone())))
             .collect()
     }

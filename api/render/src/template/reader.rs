@@ -129,6 +129,14 @@ impl RenderJob {
                 .get(name)
                 .is_some_and(|it| may_open(permissions, machine, it.from))
         };
+        if let Some(Value::Object(plain)) = Arc::make_mut(&mut self.seen.variables).get_mut(PARAMS)
+        {
+            for (name, value) in plain {
+                if !is_allowed(name) && state.is_secret(name) {
+                    *value = HIDDEN.into();
+                }
+            }
+        }
         for secret in self.seen.secrets.extract_if(.., |it| !is_allowed(&it.name)) {
             let schema = state.param(&secret.name).and_then(|it| it.schema.as_ref());
             let schema = schema.filter(|_| secret.setting.is_none());

@@ -61,7 +61,7 @@ impl StepScript<'_> {
         // Earlier steps will have set those that are kept.
         for name in self.job.tasks.values().flat_map(|it| it.kept()) {
             if params.get(name).is_none() {
-                params[name] = if state.is_secure(name) { HIDDEN } else { LATER }.into();
+                params[name] = if state.is_secret(name) { HIDDEN } else { LATER }.into();
                 made_up.insert(name.clone());
             }
         }

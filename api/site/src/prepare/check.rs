@@ -11,7 +11,7 @@ use muster_types::Problem;
 use serde_json::Value;
 
 use super::content::{origins, unpacked};
-use super::{newer_params, ratcheting, size};
+use super::{newer_params, ratcheting, size, user_data};
 use crate::param_schemas::Schemas;
 
 /// A problem of an object, with the position of the object among those that were checked.
@@ -51,6 +51,7 @@ pub fn check_all(
     let mut found = ratcheting::check(state, objects);
     found.extend(newer_params::check(state, objects));
     found.extend(size::check(state, objects));
+    found.extend(user_data::check(state, objects));
     move |objects| {
         let objects = &*unpacked(objects);
         found.extend(check_templates(&sources, objects));

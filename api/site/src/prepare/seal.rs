@@ -9,8 +9,8 @@ use muster_input::{missing_secret, no_value};
 use muster_raft::{Cluster, Keyring, Purpose};
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{
-    BIOS_PARAM, Bmc, HIDDEN, KeptPassword, Listed as _, Machine, MachineClaim, Object, ObjectKind,
-    ParamsMut, Sealed, StoredRecord, Webhook, bios_passwords, is_bios_password,
+    BIOS_PARAM, Bmc, HIDDEN, KeptPassword, MachineClaim, Object, ObjectKind, ParamsMut, Sealed,
+    StoredRecord, Webhook, bios_passwords, is_bios_password,
 };
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_storage::{Command, State, command::PutMode};
@@ -18,6 +18,7 @@ use muster_types::{Code, Problem};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::user_data::{self, user_data_text};
 use crate::cluster_error::OrProblem as _;
 
 /// How many objects are encrypted when a param becomes secure. They are written together with it.
@@ -29,8 +30,9 @@ pub struct Sealing {
     secure: BTreeSet<String>,
     /// The objects that have passwords in `bios-settings` to encrypt.
     with_bios_passwords: BTreeSet<(ObjectKind, String)>,
-    /// The machines whose user data is a secret, because it came with an install. New user data stays one.
-    with_secret_user_data: BTreeSet<(ObjectKind, String)>,
+    /// The objects that have user data to encrypt, each with its stored version if the writer may replace that user
+    /// data. So an unchanged file is no change, also for a writer who may not read secrets.
+    with_user_data: BTreeMap<(ObjectKind, String), Option<Arc<StoredRecord<Object>>>>,
     /// Whether an object has a secret outside of params.
     has_secret_field: bool,
     /// The stored objects whose secrets the writer may read. For the others every secret that is sent counts as a
@@ -99,11 +101,13 @@ pub fn sealing(
             .filter(|object| gets_bios_passwords(state, object))
             .map(|object| (object.kind(), object.key()))
             .collect(),
-        with_secret_user_data: objects
+        with_user_data: objects
             .iter()
-            .filter_map(|object| state.get::<Machine>(&Machine::of(object)?.name))
-            .filter(|stored| state.has_secret_user_data(stored.uuid))
-            .map(|stored| (ObjectKind::Machine, stored.name.clone()))
+            .filter(|object| user_data::is_given(state, object))
+            .map(|object| {
+                let stored = with_replaceable_user_data(permissions, state, object);
+                ((object.kind(), object.key()), stored)
+            })
             .collect(),
         has_secret_field: objects
             .iter()
@@ -113,12 +117,24 @@ pub fn sealing(
     })
 }
 
+/// The stored version of an object, if the writer may replace its user data.
+fn with_replaceable_user_data(
+    permissions: &Permissions,
+    state: &State,
+    object: &Object,
+) -> Option<Arc<StoredRecord<Object>>> {
+    let record = state.object(object.kind(), &object.key())?;
+    let target = AccessTarget::object(state, &record.object);
+    let may_replace = permissions.may(Verb::Write, &target.field(user_data::FIELD));
+    may_replace.then(|| Arc::clone(record))
+}
+
 impl Sealing {
     /// Whether the keyring is needed.
     pub fn is_needed(&self) -> bool {
         self.has_secret_field
             || !self.with_bios_passwords.is_empty()
-            || !self.with_secret_user_data.is_empty()
+            || !self.with_user_data.is_empty()
             || !self.secure.is_empty()
     }
 
@@ -132,14 +148,15 @@ impl Sealing {
             if self.with_bios_passwords.contains(&key) {
                 seal_bios_passwords(keyring, object, known)?;
             }
-            if self.with_secret_user_data.contains(&key) {
+            if let Some(stored) = self.with_user_data.get(&key) {
+                let known = stored.as_ref().map(|record| &record.object);
                 seal_user_data(keyring, object, known)?;
             }
         }
         let mut before = Vec::with_capacity(2 * self.holders.len());
         for record in self.holders {
             let mut object = record.object.clone();
-            seal_object(&self.secure, keyring, &mut object, None)?;
+            seal_object(&self.secure, keyring, &mut object, Some(&record.object))?;
             before.push(Command::Expect {
                 kind: object.kind(),
                 key: object.key(),
@@ -180,8 +197,27 @@ fn seal_object(
     let (kind, key) = (object.kind(), object.key());
     let owner = Owner { kind, key: &key };
     let seal = |name: &str, field: &str, value: &Value| {
-        let known = known.and_then(|known| sealed_in(known, name));
-        seal_value(keyring, &owner.place(name), field, value, known)
+        let place = owner.place(name);
+        let sealed = known.and_then(|known| sealed_in(known, name));
+        if let Some(same) = unchanged(keyring, &place, value, sealed) {
+            return Ok(same);
+        }
+        // A stored value must not stay in plain text because of what it contains.
+        if known.and_then(|known| value_in(known, name)) == Some(Kept::Plain(value)) {
+            return seal_secret(keyring, &place, value);
+        }
+        let text = (name == MachineClaim::USER_DATA).then(|| user_data_text(field, value));
+        text.transpose()
+            .and_then(|text| {
+                seal_value(
+                    keyring,
+                    &place,
+                    field,
+                    text.as_ref().unwrap_or(value),
+                    sealed,
+                )
+            })
+            .map_err(|problem| problem.inside(&owner.to_string()))
     };
     // The rules see only the encrypted password.
     if let Some(wrong) = object
@@ -443,19 +479,29 @@ fn seal_value(
     if value == HIDDEN {
         return Err(missing_secret(field, no_value()));
     }
-    // Keep the stored form of an unchanged value, so that writing it again is not a change.
-    let same = |sealed: &&Sealed| {
-        let opened = keyring.open_sealed(Purpose::Params, sealed, place).ok();
-        let opened = opened.and_then(|text| serde_json::from_slice::<Value>(&text).ok());
-        opened.as_ref() == Some(value)
-    };
-    match known.filter(same) {
-        Some(sealed) => Ok(sealed.clone()),
-        None => {
-            let text = value.to_string();
-            Ok(keyring
-                .seal(Purpose::Params, text.as_bytes(), place)
-                .or_problem()?)
-        }
+    match unchanged(keyring, place, value, known) {
+        Some(sealed) => Ok(sealed),
+        None => seal_secret(keyring, place, value),
     }
+}
+
+/// The stored form of a value that is written again. With it, the write is not a change.
+fn unchanged(
+    keyring: &Keyring,
+    place: &str,
+    value: &Value,
+    known: Option<&Sealed>,
+) -> Option<Sealed> {
+    let sealed = known?;
+    let text = keyring.open_sealed(Purpose::Params, sealed, place).ok()?;
+    let opened: Value = serde_json::from_slice(&text).ok()?;
+    (opened == *value).then(|| sealed.clone())
+}
+
+/// Encrypts a secret, so that it opens only at `place`.
+pub fn seal_secret(keyring: &Keyring, place: &str, value: &Value) -> Result<Sealed, Problem> {
+    let text = value.to_string();
+    keyring
+        .seal(Purpose::Params, text.as_bytes(), place)
+        .or_problem()
 }

@@ -8,7 +8,9 @@ use std::sync::Arc;
 use muster_raft::{Cluster, Placement};
 use muster_storage::State;
 use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
-use muster_storage::model::{HIDDEN, Lease, Machine, Object, ObjectKind, StoredRecord};
+use muster_storage::model::{
+    HIDDEN, Lease, Machine, MachineClaim, Object, ObjectKind, StoredRecord,
+};
 use muster_types::fields::{self, lookup, splits};
 use muster_types::liveness::AGENT;
 use muster_types::resource::Resource;
@@ -429,11 +431,16 @@ fn common(record: &StoredRecord<Object>, top: &str, rest: &str) -> Option<Value>
         }
         (object, "params", path) => {
             let params = object.params()?;
-            let found =
-                splits(path).find_map(|(name, rest)| match params.sealed.contains_key(name) {
-                    true => Some(lookup(&HIDDEN.into(), rest)),
-                    false => Some(lookup(params.plain.get(name)?, rest)),
-                });
+            let found = splits(path).find_map(|(name, rest)| {
+                if params.sealed.contains_key(name) {
+                    return Some(lookup(&HIDDEN.into(), rest));
+                }
+                let value = params.plain.get(name)?;
+                Some(match name {
+                    MachineClaim::USER_DATA => lookup(&HIDDEN.into(), rest),
+                    _ => lookup(value, rest),
+                })
+            });
             Some(found.unwrap_or_default())
         }
         _ => None,

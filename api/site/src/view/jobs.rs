@@ -91,7 +91,7 @@ fn step(state: &State, job: &Job, number: usize, step: &model::JobStep) -> JobSt
 
 /// A param may have become secure since the order.
 fn shown_params(state: &State, params: &BTreeMap<String, Value>) -> Map<String, Value> {
-    let shown = |(name, value): (&String, &Value)| match state.is_secure(name) {
+    let shown = |(name, value): (&String, &Value)| match state.is_secret(name) {
         true => (name.clone(), Value::from(HIDDEN)),
         false => (name.clone(), value.clone()),
     };

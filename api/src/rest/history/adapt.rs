@@ -32,7 +32,7 @@ pub fn adapt(
     kept: Option<(Machine, bool)>,
 ) -> Result<Adapted, Problem> {
     let mut object = state.version_without_secrets(earlier.object.clone(), earlier.revision);
-    let present = present.map(|it| it.clone().without_secrets(|name| state.is_secure(name)));
+    let present = present.map(|it| it.clone().without_secrets(|name| state.is_secret(name)));
     let present = present.as_ref();
     if let (Object::Machine(machine), Some((secrets, _))) = (&mut object, &kept) {
         // These are not gone, and are put in at the end.

@@ -131,7 +131,7 @@ pub(super) fn opened(
         // Otherwise the value would be stored unencrypted.
         for name in deleted.sealed.keys().filter(|name| {
             bios_passwords::setting_of(name).is_some()
-                || app.cluster.read(|state| state.is_secure(name))
+                || app.cluster.read(|state| state.is_secret(name))
         }) {
             secrets
                 .params

@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use axum::Json;
 use axum::extract::State;
-use muster_raft::{Keyring, Purpose};
+use muster_raft::Keyring;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::param_schemas::Declared;
+use muster_site::prepare::{seal_secret, user_data_text};
 use muster_site::view;
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::model;
@@ -287,7 +288,7 @@ fn read(app: &App, caller: &Caller, keyring: &Keyring, new: NewJob) -> Result<Jo
         params
             .keys()
             .try_for_each(|name| muster_site::prepare::check_param_is_current(state, name))?;
-        let secure = BTreeSet::from_iter(params.keys().filter(|it| state.is_secure(it)).cloned());
+        let secure = BTreeSet::from_iter(params.keys().filter(|it| state.is_secret(it)).cloned());
         Ok::<_, Problem>((
             found.collect::<Result<_, _>>()?,
             Declared::of(state),
@@ -309,12 +310,13 @@ fn read(app: &App, caller: &Caller, keyring: &Keyring, new: NewJob) -> Result<Jo
             .typed(&name, value)
             .map_err(|(field, why)| Problem::invalid(&field, why))?;
         if secure.contains(&name) {
-            let sealed = keyring.seal(
-                Purpose::Params,
-                value.to_string().as_bytes(),
-                &model::Job::place(&name),
-            );
-            order.sealed.insert(name, sealed.or_problem()?);
+            let field = format!("params.{name}");
+            let value = match name.as_str() {
+                model::MachineClaim::USER_DATA => user_data_text(&field, &value)?,
+                _ => value,
+            };
+            let sealed = seal_secret(keyring, &model::Job::place(&name), &value)?;
+            order.sealed.insert(name, sealed);
         } else {
             order.params.insert(name, value);
         }

@@ -235,7 +235,7 @@ async fn params(
             .map(|(name, found)| {
                 let from = secrets::source(found.from);
                 let (value, problem) = match found.value {
-                    Kept::Plain(_) if state.is_secure(name) => (HIDDEN.into(), None),
+                    Kept::Plain(_) if state.is_secret(name) => (HIDDEN.into(), None),
                     Kept::Plain(value) => (value.clone(), schemas.check("", name, value).err()),
                     Kept::Sealed(_) => (HIDDEN.into(), None),
                 };

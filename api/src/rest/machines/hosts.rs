@@ -63,7 +63,7 @@ fn with_params(
     let of_site = resolve(Some(machine), |name| state.profile(name), state.declared());
     let [params, site_params] = [state.params(Some(machine)), of_site].map(|all| {
         let readable = only_readable(permissions, machine, all).into_iter();
-        let public = readable.filter(|(name, _)| !state.is_secure(name));
+        let public = readable.filter(|(name, _)| !state.is_secret(name));
         Map::from_iter(
             public
                 .filter_map(|(name, found)| Some((name.to_owned(), found.value.plain()?.clone()))),

@@ -93,7 +93,7 @@ fn wanted<'a>(
 ) -> Result<Vec<(&'a str, ParamValue<'a>)>, Problem> {
     permissions.require(Verb::Secrets, &AccessTarget::machine(machine))?;
     let mut all = readable_params(permissions, state, machine);
-    all.retain(|_, found| found.value.plain().is_none());
+    all.retain(|name, found| found.value.plain().is_none() || state.is_secret(name));
     let Some(param) = param else {
         return Ok(all.into_iter().collect());
     };
@@ -125,10 +125,17 @@ fn wanted_of_profile<'a>(
     permissions.require(Verb::Secrets, &AccessTarget::named(kind, key))?;
     let from = Owner { kind, key };
     let mut wanted = Vec::new();
-    for (name, sealed) in state.profile(key).into_iter().flat_map(|it| &it.sealed) {
-        if param.is_none_or(|it| it == name.as_str()) {
-            let value = Kept::Sealed(sealed);
-            wanted.push((name.as_str(), ParamValue { value, from }));
+    if let Some(profile) = state.profile(key) {
+        let sealed = profile.sealed.iter();
+        let sealed = sealed.map(|(name, sealed)| (name, Kept::Sealed(sealed)));
+        let plain = profile.params.iter();
+        let plain = plain
+            .filter(|(name, _)| state.is_secret(name))
+            .map(|(name, value)| (name, Kept::Plain(value)));
+        for (name, value) in sealed.chain(plain) {
+            if param.is_none_or(|it| it == name.as_str()) {
+                wanted.push((name.as_str(), ParamValue { value, from }));
+            }
         }
     }
     match param {

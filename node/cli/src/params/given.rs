@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use muster_input::params::{self, Fitted, is_hash, ssh_keys, takes};
 use muster_input::read::{self, Content, InputNode};
-use muster_input::user_data::{self, UserData};
+use muster_input::user_data::UserData;
 use muster_model::MachineClaim;
 use serde_json::Value;
 use sha_crypt::{PasswordHasher as _, ShaCrypt};
@@ -42,11 +42,8 @@ impl Given {
     /// The value for the param of this name and schema.
     pub fn read(self, name: &str, schema: &Value) -> Result<Value, CliError> {
         let is_list = takes(schema, "array");
-        if name == MachineClaim::USER_DATA
-            && (schema.is_null() || schema["type"] == "string")
-            && !self.ask
-        {
-            return self.user_data(schema);
+        if name == MachineClaim::USER_DATA && !self.ask {
+            return self.user_data();
         }
         let text = match (self.value, self.file) {
             (Some(value), _) if value.ends_with(".pub") && !value.contains(' ') && is_list => {
@@ -93,21 +90,14 @@ impl Given {
         typed(&text, schema)
     }
 
-    /// User data is read and checked as that of an install. A site may use this name for something else.
-    fn user_data(self, schema: &Value) -> Result<Value, CliError> {
-        let given = match &self.file {
-            Some(file) => file_text::user_data(file)?,
-            None => self.value.unwrap_or_default(),
+    /// User data is read and checked as that of an install. An argument in no known format may be a map.
+    fn user_data(self) -> Result<Value, CliError> {
+        let given: Value = match (self.file, self.value.unwrap_or_default()) {
+            (Some(file), _) => file_text::user_data(&file)?.into(),
+            (None, text) if UserData::is_recognised(&text) => text.into(),
+            (None, text) => typed(&text, &Value::Null)?,
         };
-        if !given.trim().is_empty() && !UserData::is_recognised(&given) {
-            if schema.is_null() {
-                eprintln!(
-                    "muster: warning: no OS takes this as user data, so it is stored as a YAML value; the very first line of a cloud-config must be `#cloud-config`"
-                );
-            }
-            return typed(given.trim_end_matches(['\r', '\n']), schema);
-        }
-        let data = UserData::read(&given, user_data::SIZE_MAX)
+        let data = UserData::of_value(&given)
             .map_err(|error| CliError::Usage(format!("user data: {error}")))?;
         for warning in data.warnings {
             eprintln!("muster: warning: user data: {warning}");

@@ -53,8 +53,7 @@ impl Export {
                 }
                 machines if kind == ObjectKind::Machine => {
                     let machines = without_bootenvs_of_jobs(context, machines?).await?;
-                    let machines = without_host_keys(context, machines).await?;
-                    export.add(kind, without_secret_user_data(context, machines).await?);
+                    export.add(kind, without_host_keys(context, machines).await?);
                     export.omissions.count_marks(&out_of_service(context).await);
                 }
                 objects => export.add(kind, objects?),
@@ -106,29 +105,6 @@ async fn without_host_keys(
     for machine in &mut machines {
         if let Some(params) = machine.get_mut("params").and_then(Value::as_object_mut) {
             params.retain(|name, value| !names.contains(&name.as_str()) || *value != HIDDEN);
-        }
-    }
-    Ok(machines)
-}
-
-/// The user data of an install is a secret without a declaration. A value in place of its placeholder would be stored unencrypted.
-async fn without_secret_user_data(
-    context: &Context,
-    mut machines: Vec<Value>,
-) -> Result<Vec<Value>, CliError> {
-    const NAME: &str = muster_model::MachineClaim::USER_DATA;
-    let is_secret = |machine: &Value| machine["params"][NAME] == HIDDEN;
-    if !machines.iter().any(is_secret) {
-        return Ok(machines);
-    }
-    let declaration = if_allowed(super::stored::find(context, &["params", NAME]).await)?;
-    if declaration
-        .flatten()
-        .is_none_or(|declared| declared["secure"] != true)
-    {
-        let having = machines.iter_mut().filter(|machine| is_secret(machine));
-        for params in having.filter_map(|machine| machine["params"].as_object_mut()) {
-            params.remove(NAME);
         }
     }
     Ok(machines)

@@ -53,7 +53,7 @@ fn user_data_and_keys_reach_new_known_and_selected_machines_as_secrets() {
     ] {
         assert!(!desk.done(view).contains("hunter2"), "{view}");
     }
-    assert!(!desk.done("export").contains("user-data"));
+    assert!(desk.done("export").contains("user-data"));
     desk.check("machines secrets web1 user-data", 0, "hunter2");
     desk.check(
         "machines offer web1 --pool lab",
@@ -92,27 +92,22 @@ fn secret_user_data_outlasts_changes_of_its_machine() {
 }
 
 #[test]
-fn params_set_takes_user_data_as_a_text_and_other_files_as_yaml() {
+fn params_set_stores_user_data_as_a_secret_text_whatever_templates_read_it() {
     let rack = rack_with_files();
-    let stored = || rack.json("get web1")["params"]["user-data"].clone();
-    rack.desk
-        .done("params set user-data -f data.yaml --machine web1");
-    assert_eq!(stored(), CONFIG);
-    rack.desk.check(
+    let desk = &rack.desk;
+    Operator::of(&rack.site.dir)
+        .apply(r#"{kind: template, name: own, contents: "[{{ params['user-data'] }}]"}"#);
+    fs::write(desk.path("own.yaml"), "owner: ana\n").unwrap();
+    for (given, stored) in [("-f data.yaml", CONFIG), ("-f own.yaml", "owner: ana\n")] {
+        desk.done(&format!("params set user-data {given} --machine web1"));
+        assert_eq!(rack.json("get web1")["params"]["user-data"], "<secure>");
+        desk.check("render web1 own", 0, &format!("[{stored}]"));
+    }
+    desk.check(
         "params set user-data -f broken.yaml --machine web1",
         2,
         "line",
     );
-    fs::write(rack.desk.path("own.yaml"), "owner: ana\n").unwrap();
-    rack.desk
-        .done("params set user-data -f own.yaml --machine web1");
-    assert_eq!(stored()["owner"], "ana");
-
-    Operator::of(&rack.site.dir)
-        .apply(r#"{kind: template, name: own, contents: "{{ params['user-data'].runcmd[0] }}"}"#);
-    let set = "params set user-data -f data.yaml --machine web1";
-    rack.desk.check(set, 0, "stored as a map");
-    rack.desk.check("render web1 own", 0, "echo hunter2");
 }
 
 #[test]

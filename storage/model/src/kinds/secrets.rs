@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 pub use muster_agent_protocol::mask::HIDDEN;
 use serde_json::Value;
 
-use super::{Object, Param};
+use super::{Object, Param, Workflow};
+use crate::MachineClaim;
 use crate::records::Sealed;
 use crate::values::Bmc;
 
@@ -117,7 +118,38 @@ impl Object {
         }
     }
 
-    /// The object as everybody may read it. [`HIDDEN`] stands for passwords, for what is encrypted, and for the
+    /// The plain user data in the default of a param and in the steps of a workflow, also inside content.
+    pub fn user_data_outside_params(&mut self) -> Vec<&mut Value> {
+        let (params, workflows): (&mut [Param], &mut [Workflow]) = match self {
+            Self::Param(param) => (std::slice::from_mut(param), Default::default()),
+            Self::Workflow(workflow) => (Default::default(), std::slice::from_mut(workflow)),
+            Self::Content(content) => (
+                content.declares.as_mut_slice(),
+                content.workflows.as_mut_slice(),
+            ),
+            _ => return Vec::new(),
+        };
+        let declared = params
+            .iter_mut()
+            .filter(|param| param.name == MachineClaim::USER_DATA);
+        let steps = workflows
+            .iter_mut()
+            .flat_map(|workflow| workflow.steps.iter_mut().chain(&mut workflow.always));
+        declared
+            .filter_map(|param| param.default.as_mut())
+            .chain(steps.filter_map(|step| step.params.get_mut(MachineClaim::USER_DATA)))
+            .collect()
+    }
+
+    /// The object as answers show it: without its secrets, and without user data that was stored in plain text.
+    pub fn into_public(mut self, secure: impl Fn(&str) -> bool) -> Self {
+        for value in self.user_data_outside_params() {
+            *value = HIDDEN.into();
+        }
+        self.without_secrets(|name| name == MachineClaim::USER_DATA || secure(name))
+    }
+
+    /// The object as events and the journal keep it. [`HIDDEN`] stands for passwords, for what is encrypted, and for the
     /// values of params that are `secure`.
     pub fn without_secrets(mut self, secure: impl Fn(&str) -> bool) -> Self {
         // Asking to change the params would copy them.

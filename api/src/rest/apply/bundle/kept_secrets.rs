@@ -15,10 +15,7 @@ pub fn of_pruned(state: &State, now: Timestamp, deleted: &[(ObjectKind, String)]
     let end = state.end_of_grace(now);
     let warning = |name: &String| {
         let machine = state.get::<Machine>(name)?;
-        // The user data of an install never comes back.
-        let has_params =
-            machine.sealed.len() > usize::from(state.has_secret_user_data(machine.uuid));
-        let secrets = match (machine.has_real_bmc(), has_params) {
+        let secrets = match (machine.has_real_bmc(), !machine.sealed.is_empty()) {
             (true, true) => "BMC password and secure params are",
             (true, false) => "BMC password is",
             (false, true) => "secure params are",

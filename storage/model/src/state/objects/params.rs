@@ -212,9 +212,15 @@ impl State {
         self.all()
     }
 
-    /// Whether the values of a param are secrets.
+    /// Whether a param is declared as secure. The state has no value of it in plain text.
     pub fn is_secure(&self, param: &str) -> bool {
         self.param(param).is_some_and(|param| param.secure)
+    }
+
+    /// Whether nodes encrypt the new values of a param, and hide all of them. User data needs no declaration for that,
+    /// so older values of it can be in plain text.
+    pub fn is_secret(&self, param: &str) -> bool {
+        param == MachineClaim::USER_DATA || self.is_secure(param)
     }
 
     /// The machines and profiles that set this param.

@@ -1,0 +1,58 @@
+//! User data is always a secret text. A value that is stored in plain text stays as it is until it changes, because
+//! templates may read it as a map, and an unchanged file must apply to a locked machine.
+
+use muster_input::user_data::UserData;
+use muster_storage::State;
+use muster_storage::model::{MachineClaim, Object};
+use muster_storage::state::{Kept, value_in};
+use muster_types::Problem;
+use serde_json::Value;
+
+use super::check::FoundProblem;
+
+/// The field that has the user data of a machine, a profile or a job.
+pub const FIELD: &str = "params.user-data";
+
+/// The text that is stored for the user data in this field.
+pub fn user_data_text(field: &str, given: &Value) -> Result<Value, Problem> {
+    match UserData::of_value(given) {
+        Ok(data) => Ok(data.text.into()),
+        Err(error) => Err(Problem::invalid(field, error.to_string())),
+    }
+}
+
+/// Whether an object has user data to encrypt.
+pub fn is_given(state: &State, object: &Object) -> bool {
+    let given = value_in(object, MachineClaim::USER_DATA);
+    let stored = || {
+        let record = state.object(object.kind(), &object.key())?;
+        value_in(&record.object, MachineClaim::USER_DATA)
+    };
+    matches!(given, Some(Kept::Plain(_))) && given != stored()
+}
+
+/// Refuses new user data where it cannot be encrypted.
+pub fn check(state: &State, objects: &[Object]) -> Vec<FoundProblem> {
+    let problem = |object: &Object| {
+        let field = match object {
+            Object::Param(param) if !param.secure => "default",
+            Object::Workflow(_) => "steps",
+            _ => return None,
+        };
+        let stored = state.object(object.kind(), &object.key());
+        let known = stored.map_or_else(Vec::new, |record| outside_params(&record.object));
+        let is_new = outside_params(object).iter().any(|it| !known.contains(it));
+        let why = "user data is a secret, and would be stored here in plain text; set it with `muster params set user-data`";
+        is_new.then(|| Problem::invalid(field, why))
+    };
+    let numbered = objects.iter().enumerate();
+    numbered
+        .filter_map(|(index, object)| Some((index, problem(object)?)))
+        .collect()
+}
+
+fn outside_params(object: &Object) -> Vec<Value> {
+    let mut object = object.clone();
+    let values = object.user_data_outside_params().into_iter();
+    values.map(std::mem::take).collect()
+}
