@@ -1,7 +1,8 @@
 //! What a secret is, apart from those that are stored encrypted. Every output that leaves a site asks here.
 //!
 //! [`hide`] takes out what is certainly one. Exports, diffs, events, the history, the audit log, webhooks and syslog use
-//! it. A write that sends such a text back keeps the stored one. Support bundles also [`scrub`] what only may be one.
+//! it, and so does every answer for a reader without the permission `secrets`. A write that sends such a text back keeps
+//! the stored one. Support bundles also [`scrub`] what only may be one.
 
 pub mod names;
 mod put_back;
@@ -71,6 +72,18 @@ pub fn hide_inside(name: &str, value: &mut Value) {
         Value::Object(fields) => hide_fields(fields),
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
+}
+
+/// Whether [`hide_inside`] would take something out of this value.
+pub fn has_credential(name: &str, value: &Value) -> bool {
+    let mut shown = value.clone();
+    hide_inside(name, &mut shown);
+    shown != *value
+}
+
+/// As [`hide`], for a rendered file or kernel arguments.
+pub fn hidden_code(text: &str) -> String {
+    masked(text, Syntax::Code)
 }
 
 /// As [`hide`], for a message.

@@ -33,7 +33,9 @@ pub use compile::{Compiled, Problem, Sources, compile};
 pub use context::RenderContext;
 pub use option_token::options_with_token;
 pub use preview::{Preview, Previewed, preview_all};
-pub use reader::{may_open, only_readable, readable_params, reads_params, reads_storage_plan};
+pub use reader::{
+    may_open, only_readable, readable_params, reads_credentials, reads_params, reads_storage_plan,
+};
 pub use step::{
     StepScript, kinds_shown_to, params_named_by, reads_job_machines, reads_reservations,
     script_as_template,

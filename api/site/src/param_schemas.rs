@@ -247,10 +247,14 @@ pub fn affected(permissions: &Permissions, state: &State, objects: &[Object]) ->
         let holders = state.holders(&param.name).filter(|record| !written(record));
         let holders = holders.filter(|record| {
             let target = AccessTarget::object(state, &record.object);
+            let is_public = |value: &Value| {
+                !state.is_secret(&param.name) && !secrets::has_credential(&param.name, value)
+            };
             match value_in(&record.object, &param.name) {
-                Some(Kept::Sealed(_)) => permissions.may(Verb::Secrets, &target),
-                _ if state.is_secret(&param.name) => permissions.may(Verb::Secrets, &target),
-                _ => permissions.may(Verb::Read, &target.field(format!("params.{}", param.name))),
+                Some(Kept::Plain(value)) if is_public(value) => {
+                    permissions.may(Verb::Read, &target.field(format!("params.{}", param.name)))
+                }
+                _ => permissions.may(Verb::Secrets, &target),
             }
         });
         let holders = holders.take(LOOKED_AT_MAX).cloned().collect();

@@ -102,18 +102,24 @@ pub fn object(
     permissions: &Permissions,
     state: &State,
     object: &Object,
-    shown: Value,
+    mut shown: Value,
 ) -> Option<Value> {
     let target = AccessTarget::object(state, object);
+    match (
+        permissions.may(Verb::Secrets, &target),
+        reads_url(permissions, &target),
+    ) {
+        (true, true) => {}
+        (true, false) => hide_url_paths(object, &mut shown),
+        (false, true) => hide_credentials(object, &mut shown),
+        (false, false) => hide_secrets(Some(object), &mut shown),
+    }
     let mut shown = readable_fields(permissions, &target, shown)?;
     if let Some(Value::Array(problems)) = shown.get_mut("problems")
         && !problems.is_empty()
         && !(permissions.may(Verb::Read, &target) && reads_causes(permissions, object.kind()))
     {
         *problems = vec![HIDDEN_REASON.into()];
-    }
-    if !reads_url(permissions, &target) {
-        hide_url_paths(object, &mut shown);
     }
     if let Object::Reservation(reservation) = object
         && let Some((uuid, name)) = reservation.machine.zip(shown.get_mut("machine"))
@@ -123,6 +129,13 @@ pub fn object(
         *name = uuid.to_string().into();
     }
     Some(shown)
+}
+
+/// Hides the credentials in the JSON form of an object, as for a reader without the permission `secrets`.
+pub fn hide_credentials(object: &Object, shown: &mut Value) {
+    if let Value::Object(fields) = shown {
+        secrets::hide(object.kind(), fields);
+    }
 }
 
 /// Whether the whole URLs of a webhook or a driver may be read. True for all other kinds.
@@ -238,7 +251,7 @@ pub fn hide_secrets(object: Option<&Object>, shown: &mut Value) {
             hide_url_paths(object, shown);
             secrets::hide_inside("", shown);
         }
-        (Some(object), Value::Object(fields)) => secrets::hide(object.kind(), fields),
-        (_, shown) => secrets::hide_inside("", shown),
+        (Some(object), shown) => hide_credentials(object, shown),
+        (None, shown) => secrets::hide_inside("", shown),
     }
 }

@@ -2,6 +2,7 @@
 //! rendered.
 
 mod accounts;
+mod credentials;
 mod former;
 mod user_data;
 

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use muster_input::secrets::hide_inside;
 use muster_storage::State;
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{HIDDEN, Machine, ObjectKind, bios_passwords};
@@ -75,6 +76,20 @@ pub fn may_open(permissions: &Permissions, machine: &Machine, owner: Owner<'_>) 
             || permissions.may(Verb::Secrets, &AccessTarget::named(owner.kind, owner.key)))
 }
 
+/// Whether the credentials in a plain param of a machine may be read. The user of a claim has given its params.
+pub fn reads_credentials(
+    permissions: &Permissions,
+    state: &State,
+    machine: &Machine,
+    owner: Owner<'_>,
+) -> bool {
+    let is_tenant = || {
+        let claim = state.claim_of(machine.uuid);
+        claim.is_some_and(|claim| claim.user.0 == permissions.user())
+    };
+    may_open(permissions, machine, owner) || (owner.kind == ObjectKind::MachinePool && is_tenant())
+}
+
 impl RenderJob {
     /// Leaves out the templates, the params, the artifacts and the medium that may not be read.
     #[must_use]
@@ -116,7 +131,7 @@ impl RenderJob {
         self
     }
 
-    /// Puts placeholders where the secrets are that may not be read. Returns the names of the others.
+    /// Puts placeholders where the secrets and credentials are that may not be read. Returns the names of the other secrets.
     pub fn hide_secrets(
         &mut self,
         permissions: &Permissions,
@@ -131,9 +146,11 @@ impl RenderJob {
         };
         if let Some(Value::Object(plain)) = Arc::make_mut(&mut self.seen.variables).get_mut(PARAMS)
         {
-            for (name, value) in plain {
-                if !is_allowed(name) && state.is_secret(name) {
+            for (name, value) in plain.iter_mut().filter(|(name, _)| !is_allowed(name)) {
+                if state.is_secret(name) {
                     *value = HIDDEN.into();
+                } else {
+                    hide_inside(name, value);
                 }
             }
         }

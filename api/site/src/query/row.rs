@@ -5,6 +5,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use muster_input::secrets;
 use muster_raft::{Cluster, Placement};
 use muster_storage::State;
 use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
@@ -113,6 +114,8 @@ pub(super) struct ItemRow {
     joined: Map<String, Value>,
     /// Whether only `joined` is read, because the record may have hidden fields.
     is_partial: bool,
+    /// Whether its credentials are hidden. Otherwise a pattern could find them out, one character at a time.
+    hides_credentials: bool,
 }
 
 /// Reads items of one resource, as far as a user may read them.
@@ -239,6 +242,7 @@ impl ItemReader {
                 item,
                 joined: Map::new(),
                 is_partial: true,
+                hides_credentials: true,
             },
             _ => self.row(state, item),
         })
@@ -250,6 +254,8 @@ impl ItemReader {
             !self.permissions.may(Verb::Read, &target)
                 || !visible::reads_url(&self.permissions, &target)
         };
+        let hides_credentials = matches!(item, Item::Object(_))
+            && !self.permissions.may(Verb::Secrets, &item.target(state));
         let whole = OnceCell::new();
         let whole = || whole.get_or_init(|| self.show(state, &item));
         let shown = is_partial.then(whole).and_then(Value::as_object);
@@ -268,12 +274,14 @@ impl ItemReader {
                 }
                 Item::Lease(_) | Item::Node(_) => None,
             };
+            let quick = quick.map(|value| readable(hides_credentials, name, value));
             joined.insert(name.clone(), quick.unwrap_or_else(|| lookup(whole(), name)));
         }
         ItemRow {
             item,
             joined,
             is_partial,
+            hides_credentials,
         }
     }
 
@@ -392,14 +400,30 @@ impl ItemRow {
             }
             let in_whole = |make: &dyn Fn() -> Value| lookup(whole.get_or_init(make), &field.path);
             match &self.item {
-                Item::Object(record) => common(record, top, rest)
-                    .unwrap_or_else(|| in_whole(&|| view::stored_object(record))),
+                Item::Object(record) => common(record, top, rest, self.hides_credentials)
+                    .unwrap_or_else(|| in_whole(&|| self.stored_object(record))),
                 Item::Lease(record) => of_lease(&record.object, &field.path)
                     .unwrap_or_else(|| in_whole(&|| to_json(&view::stored_lease(record)))),
                 Item::Node(node) => lookup(&node.1, &field.path),
             }
         }
     }
+
+    fn stored_object(&self, record: &StoredRecord<Object>) -> Value {
+        let mut shown = view::stored_object(record);
+        if self.hides_credentials {
+            visible::hide_credentials(&record.object, &mut shown);
+        }
+        shown
+    }
+}
+
+/// The value of the field, label or param with this name, as its reader sees it.
+fn readable(hides_credentials: bool, name: &str, mut value: Value) -> Value {
+    if hides_credentials {
+        secrets::hide_inside(name, &mut value);
+    }
+    value
 }
 
 /// The fields of a lease that most searches use, straight from the record.
@@ -415,7 +439,12 @@ fn of_lease(lease: &Lease, path: &str) -> Option<Value> {
 }
 
 /// The fields that most searches use, straight from the record.
-fn common(record: &StoredRecord<Object>, top: &str, rest: &str) -> Option<Value> {
+fn common(
+    record: &StoredRecord<Object>,
+    top: &str,
+    rest: &str,
+    hides_credentials: bool,
+) -> Option<Value> {
     match (&record.object, top, rest) {
         (object, _, "") if top == object.kind().key_field() => Some(object.key().into()),
         (_, "revision", "") => Some(record.revision.0.into()),
@@ -427,7 +456,8 @@ fn common(record: &StoredRecord<Object>, top: &str, rest: &str) -> Option<Value>
         }
         (_, _, "") => None,
         (Object::Machine(machine), "labels", name) => {
-            Some(machine.labels.get(name).cloned().into())
+            let value = machine.labels.get(name).cloned().into();
+            Some(readable(hides_credentials, name, value))
         }
         (object, "params", path) => {
             let params = object.params()?;
@@ -438,7 +468,7 @@ fn common(record: &StoredRecord<Object>, top: &str, rest: &str) -> Option<Value>
                 let value = params.plain.get(name)?;
                 Some(match name {
                     MachineClaim::USER_DATA => lookup(&HIDDEN.into(), rest),
-                    _ => lookup(value, rest),
+                    _ => lookup(&readable(hides_credentials, name, value.clone()), rest),
                 })
             });
             Some(found.unwrap_or_default())

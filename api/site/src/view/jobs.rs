@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use muster_input::secrets::hide_inside;
 use muster_storage::State;
 use muster_storage::access::{AccessTarget, Denied, Permissions, Scope, Verb};
 use muster_storage::model::{
@@ -89,11 +90,15 @@ fn step(state: &State, job: &Job, number: usize, step: &model::JobStep) -> JobSt
     }
 }
 
-/// A param may have become secure since the order.
+/// As the audit log has them. A param may have become secure since the order.
 fn shown_params(state: &State, params: &BTreeMap<String, Value>) -> Map<String, Value> {
-    let shown = |(name, value): (&String, &Value)| match state.is_secret(name) {
-        true => (name.clone(), Value::from(HIDDEN)),
-        false => (name.clone(), value.clone()),
+    let shown = |(name, value): (&String, &Value)| {
+        let mut value = match state.is_secret(name) {
+            true => Value::from(HIDDEN),
+            false => value.clone(),
+        };
+        hide_inside(name, &mut value);
+        (name.clone(), value)
     };
     params.iter().map(shown).collect()
 }

@@ -1,7 +1,8 @@
 //! Who may read a claim: whoever may read the field `claim` of its machines.
 
+use muster_input::secrets;
 use muster_storage::State;
-use muster_storage::access::{AccessTarget, Permissions};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{HIDDEN, Machine, MachineClaim, Pooled};
 use muster_storage::state::AddressSource;
 use muster_types::claims::{Claim, ClaimedMachine, CreationPhase};
@@ -52,6 +53,12 @@ pub fn claim(
     let mut params: Map<String, Value> = plain.collect();
     params.extend(sealed);
     params.retain(|name, _| field(permissions, &target, &format!("params.{name}")));
+    // Its user has given these values, and programs compare them with those that they would give.
+    if claim.user.0 != permissions.user() && !permissions.may(Verb::Secrets, &target) {
+        for (name, value) in &mut params {
+            secrets::hide_inside(name, value);
+        }
+    }
     let keys = params
         .remove(MachineClaim::SSH_KEYS)
         .filter(|keys| *keys != HIDDEN);

@@ -11,6 +11,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
+use muster_input::secrets::{hidden_code, hide_inside};
 use muster_render::machine_token;
 use muster_render::template::trial::Overlay;
 use muster_render::template::{self, NodeView, RenderContext, RenderJob};
@@ -192,6 +193,11 @@ async fn rendered(
             }
             problem
         })?;
+    // The templates themselves can have credentials.
+    let text = match permissions.may(Verb::Secrets, &AccessTarget::machine(machine)) {
+        true => text,
+        false => hidden_code(&text),
+    };
     Ok((
         NO_STORE,
         [(header::CONTENT_TYPE, "text/plain; charset=utf-8")],
@@ -234,11 +240,14 @@ async fn params(
             .filter(|(name, _)| bios_passwords::setting_of(name).is_none())
             .map(|(name, found)| {
                 let from = secrets::source(found.from);
-                let (value, problem) = match found.value {
+                let (mut value, problem) = match found.value {
                     Kept::Plain(_) if state.is_secret(name) => (HIDDEN.into(), None),
                     Kept::Plain(value) => (value.clone(), schemas.check("", name, value).err()),
                     Kept::Sealed(_) => (HIDDEN.into(), None),
                 };
+                if !template::reads_credentials(&access.permissions, state, machine, found.from) {
+                    hide_inside(name, &mut value);
+                }
                 let problem = problem.map(|(place, message)| {
                     match access.permissions.may(
                         Verb::Read,

@@ -2,7 +2,8 @@
 
 use axum::Json;
 use axum::extract::State;
-use muster_render::template::only_readable;
+use muster_input::secrets::has_credential;
+use muster_render::template::{only_readable, reads_credentials};
 use muster_site::query::{Condition, Field, Item, ItemReader, Order, Scan};
 use muster_storage::access::Permissions;
 use muster_storage::model::{Machine, Object};
@@ -64,10 +65,13 @@ fn with_params(
     let [params, site_params] = [state.params(Some(machine)), of_site].map(|all| {
         let readable = only_readable(permissions, machine, all).into_iter();
         let public = readable.filter(|(name, _)| !state.is_secret(name));
-        Map::from_iter(
-            public
-                .filter_map(|(name, found)| Some((name.to_owned(), found.value.plain()?.clone()))),
-        )
+        // A tool would take a placeholder for the value, so such a param is left out.
+        Map::from_iter(public.filter_map(|(name, found)| {
+            let value = found.value.plain()?;
+            let is_shown = reads_credentials(permissions, state, machine, found.from)
+                || !has_credential(name, value);
+            is_shown.then(|| (name.to_owned(), value.clone()))
+        }))
     });
     let is_tenant = state
         .claim_of(machine.uuid)

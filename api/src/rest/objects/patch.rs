@@ -6,7 +6,7 @@ use json_patch::{PatchErrorKind, PatchOperation};
 use muster_input::Draft;
 use muster_input::read::{Content, DEPTH_MAX};
 use muster_site::{prepare, visible};
-use muster_storage::access::{AccessTarget, Permissions};
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::ObjectKind;
 use muster_types::headers::JSON_PATCH;
@@ -89,6 +89,10 @@ impl Patch {
                 Value::Object(unreadable::left_out(permissions, state, &record.object));
             if matches!(self, Self::Operations(_)) {
                 let target = AccessTarget::object(state, &record.object);
+                // Otherwise an operation could copy a credential to where it is not recognised.
+                if !permissions.may(Verb::Secrets, &target) {
+                    visible::hide_credentials(&record.object, &mut fields);
+                }
                 add_empty(kind, &mut fields, |name| {
                     visible::field(permissions, &target, name)
                 });

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use axum::Json;
 use axum::extract::State;
+use muster_input::secrets::hidden_code;
 use muster_render::kernel::{KernelLine, PXELINUX_LACKS_NAMED_INITRDS, loaded};
 use muster_render::template::{self, NodeView, RenderContext, RenderJob};
 use muster_render::{machine_token, virtual_media};
@@ -83,6 +84,12 @@ pub async fn get(
         match may_render(&app, &access, mac).await {
             Ok(()) => arguments.add_to(&mut answer).await,
             Err(problem) => answer.kernel_args_withheld = Some(problem.detail),
+        }
+        let reads_secrets = app
+            .cluster
+            .read(|state| permissions.may(Verb::Secrets, &target(state, mac)));
+        if !reads_secrets {
+            answer.kernel_args = answer.kernel_args.as_deref().map(hidden_code);
         }
         if let Some(machine) = &answer.machine {
             answer.files_problem = trial::problem_of_files(&app, machine).await;
