@@ -14,6 +14,29 @@ use super::{Draft, PASSWORD, PASSWORD_HASH};
 use crate::draft::MISSING;
 use crate::secrets::{self, has_hidden_part};
 
+/// The secrets in a write that the node itself has taken from what is stored. They are not new, so they are not refused
+/// for what they contain. Otherwise one odd value would cost a machine all of its secrets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Restored {
+    /// All were sent.
+    Nothing,
+    /// An expected machine hands it on to its machine.
+    BmcPassword,
+    /// An earlier version, or the kept secrets of a deleted machine.
+    ParamsAndBmcPassword,
+}
+
+impl Restored {
+    /// Whether the secret in this field is one of them.
+    pub fn has(self, field: &str) -> bool {
+        match self {
+            Self::Nothing => false,
+            Self::BmcPassword => field == "bmc.password",
+            Self::ParamsAndBmcPassword => field == "bmc.password" || field.starts_with("params."),
+        }
+    }
+}
+
 impl Draft {
     /// Puts back the secrets that were hidden when the object was read. So people can read an object, edit it and
     /// write it. Returns the revision of the object that the secrets came from, if there were any.
@@ -257,6 +280,22 @@ fn against_user(state: &State, user: &User) -> Option<Problem> {
 /// The problem of a field whose secret the client has to supply.
 pub fn missing_secret(field: &str, why: impl Into<String>) -> Problem {
     Problem::invalid(field, why).because(ProblemReason::MissingSecret)
+}
+
+/// Refuses a new secret that has the placeholder in it. Its writer has edited an answer, and would lose the real secret.
+pub fn check_new_secret(field: &str, value: &Value) -> Result<(), Problem> {
+    if value == HIDDEN {
+        return Err(missing_secret(field, no_value()));
+    }
+    // With an end tag it is an element of XML, as in the `web.xml` of a cloud-config.
+    let text = value.to_string();
+    if text.matches(HIDDEN).count() > text.matches("</secure>").count() {
+        let why = format!(
+            "contains `{HIDDEN}`, which only stands for a hidden secret; write the whole secret itself"
+        );
+        return Err(missing_secret(field, why));
+    }
+    Ok(())
 }
 
 /// The problem of a secret that was sent hidden, while none is stored.

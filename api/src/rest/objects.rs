@@ -169,7 +169,7 @@ async fn put(
 }
 
 /// Writes a whole object as PUT does, and answers with it. `meant` is the revision that the stored one must have.
-async fn put_draft(
+pub async fn put_draft(
     app: &App,
     caller: Caller,
     key: &str,
@@ -196,30 +196,6 @@ async fn put_draft(
     written
         .show(permissions, app, created(written.new), report)
         .await
-}
-
-/// As [`put_draft`], for an object as answers show it.
-#[allow(clippy::too_many_arguments)] // They are the parts of a PUT request.
-pub async fn put_document(
-    app: &App,
-    caller: Caller,
-    kind: ObjectKind,
-    key: &str,
-    body: Value,
-    meant: Option<Revision>,
-    mode: PutMode,
-    force: Force,
-) -> Result<Encoded<Item>, Problem> {
-    put_draft(
-        app,
-        caller,
-        key,
-        Draft::new(Some(kind), body)?,
-        meant,
-        mode,
-        force,
-    )
-    .await
 }
 
 /// Writes the object that `prepare` builds from the stored one, on the condition that the stored one has not

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use muster_input::check_new_secret;
 use muster_input::params::ssh_keys;
 use muster_input::user_data::{SIZE_MAX as PARAMS_MAX, UserData};
-use muster_input::{missing_secret, no_value};
 use muster_raft::Purpose;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::dhcp_notes;
@@ -109,8 +109,8 @@ fn unpack_user_data(values: &mut Values) -> Result<Vec<String>, Problem> {
 fn typed_values(app: &App, values: Values) -> Result<Values, Problem> {
     let schemas = app.cluster.read(Declared::of).schemas();
     let typed = values.into_iter().map(|(name, value)| {
-        if value == HIDDEN {
-            return Err(missing_secret(&format!("params.{name}"), no_value()));
+        if value == HIDDEN || app.cluster.read(|state| state.is_secret(&name)) {
+            check_new_secret(&format!("params.{name}"), &value)?;
         }
         app.cluster
             .read(|state| muster_site::prepare::check_param_is_current(state, &name))?;

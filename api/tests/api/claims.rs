@@ -142,6 +142,19 @@ async fn a_machine_that_was_read_with_its_claim_can_be_written_back() {
 }
 
 #[tokio::test]
+async fn a_claim_with_the_placeholder_in_a_secret_takes_no_machine() {
+    let api = site(1).await;
+    for brings in [
+        json!({"params": {"secret": "<secure>2"}}),
+        json!({"user_data": "#!/bin/sh\necho <secure>\n"}),
+    ] {
+        let (_, detail) = claim(&api, "a", brings).await.problem(422);
+        assert!(detail.contains("contains `<secure>`"), "{detail}");
+    }
+    claim(&api, "b", json!({})).await.expect(200);
+}
+
+#[tokio::test]
 async fn what_a_claim_brings_is_rendered_is_kept_secret_and_goes_with_it() {
     let api = site(1).await;
     let contents = r#"{% for name in ["motd", "secret", "user-data"] %}{{ params[name] | default(value="-") }} {% endfor %}"#;

@@ -4,6 +4,7 @@
 mod accounts;
 mod credentials;
 mod former;
+mod placeholder;
 mod user_data;
 
 use crate::common::Api;

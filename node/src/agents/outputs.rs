@@ -165,6 +165,7 @@ impl Keeping {
                 .typed(name, text.as_str().into())
                 .map_err(|(field, why)| format!("{field}: {why}"))?;
             if *is_secure {
+                muster_input::check_new_secret(name, &value).map_err(|problem| problem.detail)?;
                 let sealed = seal(keyring, &value.to_string(), &self.owner().place(name))?;
                 report.sealed.insert(name.clone(), sealed);
             } else {
@@ -183,6 +184,7 @@ impl Keeping {
         let known = self.bmc.clone().unwrap_or_default();
         (bmc.ssh, bmc.virtual_media, bmc.no_polling) =
             (known.ssh, known.virtual_media, known.no_polling);
+        // The script has given the BMC this password, and this is its only copy. So it is kept even with a placeholder in it.
         let password = Value::from(bmc.password.take());
         let place = self.machine().place(Bmc::SEALED_NAME);
         bmc.password_sealed = Some(seal(keyring, &password.to_string(), &place)?);

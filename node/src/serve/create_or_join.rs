@@ -159,5 +159,7 @@ async fn first_password(data_dir: &Path, options: &ServeOptions) -> Result<Strin
             password
         }
     };
+    muster_input::check_new_secret("the password of `admin`", &password.as_str().into())
+        .map_err(|problem| ServeError::Usage(problem.detail))?;
     auth::hash_password(password).await.map_err(failed)
 }

@@ -225,6 +225,33 @@ fn a_secret_is_kept_in_the_profile_of_its_task() {
 }
 
 #[test]
+fn a_secret_output_with_the_placeholder_fails_its_step() {
+    let lab = Lab::new();
+    let agent = lab.enrolled("web3");
+    lab.desk.done("run keep web3");
+    agent.end(&agent.script(), json!({"secrets": {"key": "<secure>2"}}));
+    let job = lab
+        .desk
+        .check("jobs get 1 -o json", 0, "stands for a hidden secret");
+    assert!(job.contains("\"failed\""), "{job}");
+}
+
+#[test]
+fn a_bmc_password_from_a_task_is_kept_whatever_it_contains() {
+    let lab = Lab::new();
+    Operator::of(&lab.site.dir).apply("{kind: task, name: login, keeps: [bmc], script: 'true'}");
+    let agent = lab.enrolled("web3");
+    lab.desk.done("run login web3 --yes");
+    let bmc = json!({"address": "52:54:00:00:0b:03", "user": "muster", "password": "<secure>2"});
+    agent.end(
+        &agent.script(),
+        json!({"secrets": {"bmc": bmc.to_string()}}),
+    );
+    lab.desk
+        .check("machines get web3 -o json", 0, "52:54:00:00:0b:03");
+}
+
+#[test]
 fn an_agent_does_a_step_for_another_machine() {
     let lab = Lab::new();
     let own = lab.enrolled("web3");

@@ -127,6 +127,25 @@ fn a_host_that_has_lost_its_address_names_the_flag() {
 }
 
 #[test]
+fn a_first_password_with_the_placeholder_founds_no_cluster() {
+    let scratch = tempfile::tempdir().unwrap();
+    let (dir, file) = (scratch.path().join("n1"), scratch.path().join("password"));
+    std::fs::write(&file, "<secure>-and-long-enough\n").unwrap();
+    let mut command = serve(&dir);
+    command
+        .args(["--found", "--admin-password-file"])
+        .arg(&file);
+    let mut node = NodeProcess(command.spawn().unwrap());
+    let mut status = None;
+    until("the refusal", || {
+        status = node.0.try_wait().unwrap();
+        status.is_some()
+    });
+    assert_eq!(status.unwrap().code(), Some(2));
+    assert!(!dir.join("node.json").exists());
+}
+
+#[test]
 fn the_console_is_served_without_credentials_and_beside_the_api() {
     let desk = crate::process::workstation::Workstation::new();
     let site = desk.site("a");

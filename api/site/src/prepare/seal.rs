@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use muster_input::secrets::names::is_password_setting;
-use muster_input::{missing_secret, no_value};
+use muster_input::{Restored, check_new_secret};
 use muster_raft::{Cluster, Keyring, Purpose};
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{
@@ -40,6 +40,7 @@ pub struct Sealing {
     known: BTreeMap<(ObjectKind, String), Arc<StoredRecord<Object>>>,
     /// Objects that have values of params that become secure.
     holders: Vec<Arc<StoredRecord<Object>>>,
+    restored: Restored,
 }
 
 /// Takes from the state what is needed to encrypt `objects`.
@@ -47,6 +48,7 @@ pub fn sealing(
     state: &State,
     objects: &[Object],
     permissions: &Permissions,
+    restored: Restored,
 ) -> Result<Sealing, Problem> {
     let mut secure = BTreeSet::new();
     let mut holders: BTreeMap<(ObjectKind, String), Arc<StoredRecord<Object>>> = BTreeMap::new();
@@ -114,6 +116,7 @@ pub fn sealing(
             .any(|it| it.bmc().is_some() || muster_input::secret_field(it.kind()).is_some()),
         secure,
         holders: holders.into_values().collect(),
+        restored,
     })
 }
 
@@ -144,19 +147,20 @@ impl Sealing {
             let key = (object.kind(), object.key());
             let known = self.known.get(&key);
             let known = known.map(|record| &record.object);
-            seal_object(&self.secure, keyring, object, known)?;
+            seal_object(&self.secure, keyring, object, known, self.restored)?;
             if self.with_bios_passwords.contains(&key) {
-                seal_bios_passwords(keyring, object, known)?;
+                seal_bios_passwords(keyring, object, known, self.restored)?;
             }
             if let Some(stored) = self.with_user_data.get(&key) {
                 let known = stored.as_ref().map(|record| &record.object);
-                seal_user_data(keyring, object, known)?;
+                seal_object(&only_user_data(), keyring, object, known, self.restored)?;
             }
         }
         let mut before = Vec::with_capacity(2 * self.holders.len());
         for record in self.holders {
             let mut object = record.object.clone();
-            seal_object(&self.secure, keyring, &mut object, Some(&record.object))?;
+            let known = Some(&record.object);
+            seal_object(&self.secure, keyring, &mut object, known, Restored::Nothing)?;
             before.push(Command::Expect {
                 kind: object.kind(),
                 key: object.key(),
@@ -177,12 +181,11 @@ pub fn seal_user_data(
     object: &mut Object,
     known: Option<&Object>,
 ) -> Result<(), Problem> {
-    seal_object(
-        &BTreeSet::from([MachineClaim::USER_DATA.to_owned()]),
-        keyring,
-        object,
-        known,
-    )
+    seal_object(&only_user_data(), keyring, object, known, Restored::Nothing)
+}
+
+fn only_user_data() -> BTreeSet<String> {
+    BTreeSet::from([MachineClaim::USER_DATA.to_owned()])
 }
 
 fn seal_object(
@@ -190,6 +193,7 @@ fn seal_object(
     keyring: &Keyring,
     object: &mut Object,
     known: Option<&Object>,
+    restored: Restored,
 ) -> Result<(), Problem> {
     if secure.contains(BIOS_PARAM) {
         open_bios_passwords(keyring, object)?;
@@ -197,27 +201,7 @@ fn seal_object(
     let (kind, key) = (object.kind(), object.key());
     let owner = Owner { kind, key: &key };
     let seal = |name: &str, field: &str, value: &Value| {
-        let place = owner.place(name);
-        let sealed = known.and_then(|known| sealed_in(known, name));
-        if let Some(same) = unchanged(keyring, &place, value, sealed) {
-            return Ok(same);
-        }
-        // A stored value must not stay in plain text because of what it contains.
-        if known.and_then(|known| value_in(known, name)) == Some(Kept::Plain(value)) {
-            return seal_secret(keyring, &place, value);
-        }
-        let text = (name == MachineClaim::USER_DATA).then(|| user_data_text(field, value));
-        text.transpose()
-            .and_then(|text| {
-                seal_value(
-                    keyring,
-                    &place,
-                    field,
-                    text.as_ref().unwrap_or(value),
-                    sealed,
-                )
-            })
-            .map_err(|problem| problem.inside(&owner.to_string()))
+        seal_field(keyring, owner, (name, field), value, known, restored)
     };
     // The rules see only the encrypted password.
     if let Some(wrong) = object
@@ -264,6 +248,33 @@ fn seal_object(
     Ok(())
 }
 
+/// Encrypts one secret of an object. It is stored under `name`, and people write it in `field`.
+fn seal_field(
+    keyring: &Keyring,
+    owner: Owner<'_>,
+    (name, field): (&str, &str),
+    value: &Value,
+    known: Option<&Object>,
+    restored: Restored,
+) -> Result<Sealed, Problem> {
+    let place = owner.place(name);
+    let sealed = known.and_then(|known| sealed_in(known, name));
+    if let Some(same) = unchanged(keyring, &place, value, sealed) {
+        return Ok(same);
+    }
+    // A stored value must not be lost, or stay in plain text, because of what it contains.
+    let is_stored = known.and_then(|known| value_in(known, name)) == Some(Kept::Plain(value));
+    if is_stored || restored.has(field) {
+        return seal_secret(keyring, &place, value);
+    }
+    let sealed = match name {
+        MachineClaim::USER_DATA => user_data_text(field, value)
+            .and_then(|text| seal_value(keyring, &place, field, &text, sealed)),
+        _ => seal_value(keyring, &place, field, value, sealed),
+    };
+    sealed.map_err(|problem| problem.inside(&owner.to_string()))
+}
+
 /// Settings that are stored in plain text stay as they are until they change. Otherwise a write of another field
 /// would need the permission for them, and an unchanged file would not apply to a locked machine.
 fn gets_bios_passwords(state: &State, object: &Object) -> bool {
@@ -299,19 +310,17 @@ fn seal_bios_passwords(
     keyring: &Keyring,
     object: &mut Object,
     known: Option<&Object>,
+    restored: Restored,
 ) -> Result<(), Problem> {
     let (kind, key) = (object.kind(), object.key());
+    let (owner, field) = (Owner { kind, key: &key }, format!("params.{BIOS_PARAM}"));
     let Some(ParamsMut { plain, sealed }) = object.params_mut() else {
         return Ok(());
     };
     for (setting, password) in plain_bios_passwords(plain) {
         let name = bios_passwords::sealed_name(&setting);
-        let place = Owner { kind, key: &key }.place(&name);
-        let known = known.and_then(|known| sealed_in(known, &name));
-        sealed.insert(
-            name,
-            seal_value(keyring, &place, BIOS_PARAM, &password, known)?,
-        );
+        let secret = seal_field(keyring, owner, (&name, &field), &password, known, restored)?;
+        sealed.insert(name, secret);
         bios_passwords::insert(plain.get_mut(BIOS_PARAM), &setting, HIDDEN.into());
     }
     Ok(())
@@ -476,13 +485,11 @@ fn seal_value(
     value: &Value,
     known: Option<&Sealed>,
 ) -> Result<Sealed, Problem> {
-    if value == HIDDEN {
-        return Err(missing_secret(field, no_value()));
+    if let Some(sealed) = unchanged(keyring, place, value, known) {
+        return Ok(sealed);
     }
-    match unchanged(keyring, place, value, known) {
-        Some(sealed) => Ok(sealed),
-        None => seal_secret(keyring, place, value),
-    }
+    check_new_secret(field, value)?;
+    seal_secret(keyring, place, value)
 }
 
 /// The stored form of a value that is written again. With it, the write is not a change.

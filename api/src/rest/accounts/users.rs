@@ -13,7 +13,7 @@ use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::KeyInPath;
 use crate::rest::write::conditions::Conditions;
-use crate::rest::write::passwords::check_length;
+use crate::rest::write::passwords::check_new_password;
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, busy, write};
 use crate::{SharedApp, auth};
 
@@ -35,7 +35,7 @@ async fn set_password(
             .access
             .permissions
             .check(state, &with_hash(state, &name, HIDDEN)?.0)?;
-        check_length(state, &password)
+        check_new_password(state, &password)
     })?;
     conditions.check_there()?;
     let hash = auth::hash_password(password).await?;

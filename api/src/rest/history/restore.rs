@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::IntoResponse as _;
+use muster_input::{Draft, Restored};
 use muster_raft::Kept;
 use muster_site::cluster_error::OrProblem as _;
 use muster_storage::Revision;
@@ -16,7 +17,7 @@ use muster_types::objects::Item;
 use muster_types::query::Force;
 use muster_types::{Code, Problem};
 
-use super::super::objects::put_document;
+use super::super::objects::put_draft;
 use super::super::write::Caller;
 use super::adapt::{Adapted, adapt};
 use super::deleted_secrets;
@@ -224,8 +225,9 @@ impl Restore<'_> {
         );
         let mut writer = Caller::clone(caller);
         writer.restores_tenant_network = earlier.act.as_ref().is_some_and(|act| act.tenant_network);
-        let answer =
-            put_document(app, writer, kind, &key, document, revision, mode, *force).await?;
+        let mut draft = Draft::new(Some(kind), document)?;
+        draft.restored = Restored::ParamsAndBmcPassword;
+        let answer = put_draft(app, writer, &key, draft, revision, mode, *force).await?;
         match &caller.dry_run {
             Some(dry_run) => {
                 dry_run.warn(warnings);

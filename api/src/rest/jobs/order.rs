@@ -315,6 +315,7 @@ fn read(app: &App, caller: &Caller, keyring: &Keyring, new: NewJob) -> Result<Jo
                 model::MachineClaim::USER_DATA => user_data_text(&field, &value)?,
                 _ => value,
             };
+            muster_input::check_new_secret(&field, &value)?;
             let sealed = seal_secret(keyring, &model::Job::place(&name), &value)?;
             order.sealed.insert(name, sealed);
         } else {

@@ -10,7 +10,7 @@ use axum::Json;
 use axum::extract::State;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use muster_input::Draft;
+use muster_input::{Draft, Restored};
 use muster_sheet::{Sheet, SheetFault};
 use muster_site::prepare;
 use muster_storage::Command;
@@ -282,14 +282,12 @@ async fn step(
         (Wish::Have { fields, if_new }, None) => {
             let mut all = if_new;
             json_patch::merge(&mut all, &fields);
-            let draft = admitted(
-                app,
-                permissions,
-                &key,
-                draft(kind, all)?.with_key(&key)?,
-                PutMode::Create,
-            )
-            .await?;
+            let mut draft = draft(kind, all)?.with_key(&key)?;
+            // Any other password than that of the row is the stored one of its expected machine.
+            if fields["bmc"]["password"].is_null() {
+                draft.restored = Restored::BmcPassword;
+            }
+            let draft = admitted(app, permissions, &key, draft, PutMode::Create).await?;
             let object = settle(app, permissions, draft, PutMode::Create, force)?.object;
             commands.push(Command::Put {
                 object,

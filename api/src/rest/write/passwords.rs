@@ -1,6 +1,6 @@
 //! Turns the password of a user that is written into its hash.
 
-use muster_input::{Draft, PASSWORD, PASSWORD_HASH};
+use muster_input::{Draft, PASSWORD, PASSWORD_HASH, check_new_secret};
 use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::model::{ObjectKind, Settings};
 use muster_storage::{Command, State};
@@ -30,7 +30,8 @@ pub async fn hashed(
             draft.fields.insert(PASSWORD_HASH.to_owned(), known.into());
             return Ok(draft);
         }
-        app.cluster.read(|state| check_length(state, password))?;
+        app.cluster
+            .read(|state| check_new_password(state, password))?;
     }
     if let Some(password) = draft.take_password()? {
         let hash = auth::hash_password(password).await?;
@@ -54,8 +55,9 @@ fn comparable_hash(state: &State, permissions: &Permissions, name: &str) -> Opti
     administers.then(|| user.password_hash.clone())
 }
 
-/// Refuses a password that is shorter than the settings allow.
-pub fn check_length(state: &State, password: &str) -> Result<(), Problem> {
+/// Refuses a password that contains the placeholder, or is shorter than the settings allow.
+pub fn check_new_password(state: &State, password: &str) -> Result<(), Problem> {
+    check_new_secret(PASSWORD, &password.into())?;
     let least = state
         .settings()
         .password_min_length

@@ -1,7 +1,7 @@
 //! Prepares objects for a write: asks for the permissions, checks them as far as a node can, and encrypts their secrets.
 
 use muster_bmc_service::drivers;
-use muster_input::Draft;
+use muster_input::{Draft, Restored};
 use muster_journal::webhooks;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare::{self, Digests};
@@ -10,8 +10,8 @@ use muster_storage::access::{AccessTarget, Denied, Permissions, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind};
 use muster_storage::{Command, Revision, State};
-use muster_types::Problem;
 use muster_types::query::Force;
+use muster_types::{Problem, ProblemReason};
 use uuid::Uuid;
 
 use super::super::write::{permit, unreadable};
@@ -62,7 +62,7 @@ pub fn settle(
         draft.settle_machine(|key| machine_uuid(permissions, state, key))?;
         Ok::<_, Problem>(read)
     })?;
-    let read_at = draft.read_at;
+    let (read_at, restored) = (draft.read_at, draft.restored);
     let mut object = draft.parse()?;
     permit::objects(app, permissions, [&object], mode)?;
     let unchanged = match read_at {
@@ -75,7 +75,8 @@ pub fn settle(
         )?,
         None => None,
     };
-    let before = settle_together(app, permissions, std::slice::from_mut(&mut object), force)?;
+    let objects = std::slice::from_mut(&mut object);
+    let before = check_and_seal(app, permissions, objects, restored, force)?;
     Ok(Settled {
         object,
         read: read.or(unchanged),
@@ -96,16 +97,33 @@ pub fn settle_together(
     app: &App,
     permissions: &Permissions,
     objects: &mut [Object],
+    force: Force,
+) -> Result<Vec<Command>, Problem> {
+    check_and_seal(app, permissions, objects, Restored::Nothing, force)
+}
+
+fn check_and_seal(
+    app: &App,
+    permissions: &Permissions,
+    objects: &mut [Object],
+    restored: Restored,
     Force { force }: Force,
 ) -> Result<Vec<Command>, Problem> {
-    if let Some((_, problem)) = faults(app, permissions, objects).into_iter().next() {
+    let is_about_restored_placeholder = |problem: &Problem| {
+        problem.reason() == Some(ProblemReason::MissingSecret)
+            && problem
+                .field()
+                .is_some_and(|field| field.starts_with("params.") && restored.has(field))
+    };
+    let mut found = faults(app, permissions, objects).into_iter();
+    if let Some((_, problem)) = found.find(|(_, it)| !is_about_restored_placeholder(it)) {
         return Err(problem);
     }
     let (affected, sealing) = app.cluster.read(|state| {
         let all = prepare::unpacked(objects);
         (
             param_schemas::affected(permissions, state, &all),
-            prepare::sealing(state, &all, permissions),
+            prepare::sealing(state, &all, permissions, restored),
         )
     });
     if !force && !affected.is_none() {
