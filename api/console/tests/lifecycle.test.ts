@@ -15,7 +15,14 @@ vi.hoisted(() => {
 vi.mock('../src/api/link.svelte', () => ({ link: { origin: '', health: 'ready' } }));
 vi.mock('../src/site/session.svelte', () => ({ session: { onLeave: () => {} } }));
 vi.mock('../src/site/live.svelte', () => ({
-  live: { machines: [{ name: 'well' }, { name: 'sick', maintenance: {} }] },
+  live: {
+    machines: [
+      { name: 'well' },
+      { name: 'sick', maintenance: {} },
+      { name: 'old', retired: {} },
+      { name: 'lent', retired: {}, claim: { phase: 'held' } },
+    ],
+  },
 }));
 afterEach(() => vi.restoreAllMocks());
 
@@ -73,6 +80,10 @@ test('a machine in maintenance is released only if it is chosen alone', async ()
   expect(sparing(['well', 'sick'], release).command).toBe('muster machines release well');
   expect(await sparing(['sick'], release, 2).run(DRY)).toMatchObject({ done: [], effects: [SKIPPED] });
   expect(fetch).not.toHaveBeenCalled();
+});
+
+test('a retired machine is left out once its claim is over', () => {
+  expect(sparing(['old', 'lent'], release).command).toBe('muster machines release lent');
 });
 
 test('a search leaves out the fields that the role may not read', async () => {

@@ -15,7 +15,6 @@ use futures::future::join_all;
 use muster_site::prepare;
 use muster_site::query::{self, Condition, Item, ItemReader, Order, Scan};
 use muster_types::bulk::{self as api, Bulk, BulkItem, BulkResult, Outcome, Selector};
-use muster_types::fields::{MAINTENANCE, RETIRED};
 use muster_types::lifecycle::{self, PlannedMachine};
 use muster_types::limits::PIECE_MAX;
 use muster_types::query::Force;
@@ -84,10 +83,7 @@ async fn change<C: BulkChange>(
         path: format!("{ROOT}/bulk/{}/{}", resource.plural(), C::VERB),
         action: C::action(resource, body)?,
         force,
-        spared_marks: [MAINTENANCE, RETIRED]
-            .into_iter()
-            .filter(|mark| condition.skips(mark))
-            .collect(),
+        condition: condition.clone(),
         until: Instant::now() + WORK_TIME,
         pending: Vec::new(),
         planned: 0,
@@ -151,7 +147,7 @@ struct BulkWork<'a> {
     path: String,
     action: BulkAction,
     force: Force,
-    spared_marks: Vec<&'static str>,
+    condition: Condition,
     until: Instant,
     /// Objects whose outcome is not in the answer yet, in order.
     pending: Vec<(String, Result<Decision, Problem>)>,
@@ -203,7 +199,7 @@ impl BulkWork<'_> {
         if let Some(spared) = self
             .app
             .cluster
-            .read(|state| self.action.spares(state, item, &self.spared_marks))
+            .read(|state| self.action.spares(state, item, &self.condition))
         {
             return Ok(Decision::Skip(spared));
         }

@@ -119,6 +119,43 @@ async fn a_selector_skips_a_machine_in_maintenance_and_its_name_does_not() {
 }
 
 #[tokio::test]
+async fn a_selector_skips_a_retired_machine_unless_it_asks_for_it_or_undoes_the_retirement() {
+    let api = Api::with_machines(2).await;
+    bulk(&api, "bulk/machines/retire", "name=m1", json!({})).await;
+    for (path, body) in [
+        (
+            "dry-run/bulk/machines/label",
+            json!({"labels": {"seen": "yes"}}),
+        ),
+        (
+            "dry-run/bulk/machines/patch",
+            json!({"patch": {"description": "old"}}),
+        ),
+        ("dry-run/bulk/machines/delete", json!({})),
+        ("dry-run/bulk/machines/maintenance", json!({})),
+    ] {
+        let all = bulk(&api, path, "name~m*", body.clone()).await;
+        assert_eq!(column(&all, "outcome"), "unchanged done", "{path}");
+        assert_eq!(all["items"][0]["reason"], "it is retired", "{path}");
+        let asked = bulk(&api, path, "status=retired", body).await;
+        assert_eq!(column(&asked, "outcome"), "done", "{path}");
+    }
+    let named = json!({"select": {"keys": ["m1"]}, "labels": {"seen": "yes"}});
+    api.post("/api/v1/bulk/machines/label", &named)
+        .await
+        .expect(200);
+    assert_eq!(api.names("labels.seen").await, "m1");
+    let undone = bulk(
+        &api,
+        "bulk/machines/retire",
+        "name~m*",
+        json!({"undo": true}),
+    )
+    .await;
+    assert_eq!(column(&undone, "outcome"), "done unchanged");
+}
+
+#[tokio::test]
 async fn maintenance_can_be_permitted_without_retirement() {
     let api = Api::with_machines(1).await;
     let technician = api

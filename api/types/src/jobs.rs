@@ -166,7 +166,7 @@ words! {
     /// Why a job runs without a machine.
     pub enum SkipReason {
         Locked = "locked", InJob = "in_job", Installing = "installing", NoAgent = "no_agent", AgentSilent = "agent_silent",
-        Maintenance = "maintenance", Firmware = "firmware", Unknown = "unknown",
+        Maintenance = "maintenance", Retired = "retired", Firmware = "firmware", Unknown = "unknown",
     }
 }
 

@@ -22,7 +22,7 @@ endpoints! {
     /// Retire the machines that a selector chooses, at most 256 in one call.
     pub const BULK_RETIRE_MACHINES: Endpoint<BulkResult, Bulk<RetireAll>> =
         post("/bulk/machines/retire", OfKind(Verb::Write)).dry(Dry::OwnAnswer);
-    /// The machines in maintenance, unless this condition asks for them. A client that acts on the matches one by one skips these.
+    /// The machines that are in maintenance or retired, unless this condition asks for them. A client that acts on the matches one by one skips these.
     pub const LIST_SKIPPED_MACHINES: Endpoint<Page<PlannedMachine>, (), SkippedQuery> =
         get("/skipped-machines", Permission(Verb::Read, Scope::MACHINES));
     /// The deleted machines whose secrets are still kept. The answer has only the names of the secrets.

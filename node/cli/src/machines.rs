@@ -141,6 +141,9 @@ pub enum MachineVerb {
     #[command(subcommand)]
     Maintenance(lifecycle::MaintenanceVerb),
     /// Never hand machines out again. They finish their claims, and their releases erase them.
+    ///
+    /// This command erases nothing. Once a retired machine has no claim, commands with -l or --where skip it. All
+    /// commands still work if they name it.
     Retire(lifecycle::RetireOptions),
     /// List the deleted machines whose secrets `muster undelete --with-secrets` can still bring back.
     Deleted,

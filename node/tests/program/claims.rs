@@ -152,17 +152,31 @@ fn machines_in_maintenance_and_retired_ones_are_not_claimed() {
         4,
         "1 in maintenance, 1 retired",
     );
-    user.check(
-        "run ask -l rack=r1",
-        0,
-        "skipping m10: it is in maintenance",
-    );
-    user.check("jobs get 1", 0, "Skipped m10");
+    user.check("run ask -l rack", 0, "skipping m10: it is in maintenance");
+    user.check("jobs get 1", 0, "it is retired");
     user.done("jobs approve 1");
 
     user.done("machines maintenance end -l rack=r1 --yes");
     user.done("machines retire m11 --undo");
     user.done("machines claim --pool ci --holder db --count 3");
+}
+
+#[test]
+fn a_selector_skips_a_retired_machine_only_after_its_claim_and_never_for_a_lock() {
+    let (user, _site) = offered();
+    user.done("machines claim --pool ci --holder db -l rack=r0");
+    user.done("machines retire m9 m11");
+    user.check("machines release -l rack=r0 --yes", 0, "releasing");
+
+    user.done("machines lock -l rack=r1 --yes");
+    user.check("machines unlock -l rack=r1 --yes", 0, "it is retired");
+    user.check("machines list --where locked", 0, "m11");
+    user.done("machines unlock --where retired --yes");
+    user.check(
+        "machines offer -l rack=r1 --pool ci",
+        0,
+        "skipping m11: it is retired",
+    );
 }
 
 #[test]

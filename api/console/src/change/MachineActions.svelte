@@ -49,11 +49,7 @@
     }
   }
 
-  const lock = () =>
-    propose({
-      ...sparing(unlocked, (others) => plans.lock(others, text), all.length),
-      after: () => (asked = undefined),
-    });
+  const lock = () => propose({ ...plans.lock(unlocked, text), after: () => (asked = undefined) });
   const ask = (what: typeof asked) => ([asked, text, mistake] = [what, '', '']);
   const install = () => goToInstall(all, review.choice?.().outside);
 </script>

@@ -18,7 +18,7 @@
     {
       field: 'retired',
       title: 'Retire',
-      about: 'A retired machine finishes its claim, and gets no new one.',
+      about: 'A retired machine finishes its claim, gets no new one, and is then left out of bulk actions.',
       start: retire,
       endTitle: 'Undo retirement',
       end: undoRetirement,

@@ -164,7 +164,7 @@ export const each = (keys: string[], request: (key: string) => Request | Promise
 /** A bulk request for machines. It names them, and so never means more than the page has shown. */
 export const bulk = (action: string, names: string[], change: object) => async (how: Run) => {
   const outcome = { ...nothing(), effects: [] as Effect[] };
-  // Nodes skip machines in maintenance only if the request has a condition.
+  // Nodes skip machines that are in maintenance or retired only if the request has a condition.
   const where = names.length > 1 ? 'name~*' : undefined;
   for (let left = names.filter((it) => how.only?.has(it) ?? true); left.length;) {
     const keys = left.slice(0, PIECE);

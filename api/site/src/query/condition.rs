@@ -69,29 +69,6 @@ impl Condition {
         }
     }
 
-    /// Whether an action on its matches skips the machines with a mark, `maintenance` or `retired`. It does unless this asks
-    /// for the mark, as a field or as a status. An action that only names its machines skips none.
-    pub fn skips(&self, mark: &str) -> bool {
-        !self.is_empty() && !self.asks_for(mark)
-    }
-
-    fn asks_for(&self, mark: &str) -> bool {
-        let is_of_mark = |field: &Field| field.path.split('.').next() == Some(mark);
-        match self {
-            Self::All(parts) | Self::Any(parts) => parts.iter().any(|part| part.asks_for(mark)),
-            Self::Test(field, Test::Is { text, .. })
-                if field.path == muster_types::fields::STATUS =>
-            {
-                text == mark
-            }
-            Self::Test(field, _) => is_of_mark(field),
-            // As in `maintenance!=null`.
-            Self::Not(inner) => {
-                matches!(&**inner, Self::Test(field, Test::Is { .. } | Test::Matches { .. }) if is_of_mark(field))
-            }
-        }
-    }
-
     /// A name and a value that every matching machine has as a label.
     pub(super) fn required_label(&self) -> Option<(&str, &str)> {
         match self {

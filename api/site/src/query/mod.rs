@@ -10,6 +10,7 @@ mod pattern;
 mod permissions;
 mod row;
 mod scan;
+mod skips;
 
 pub use condition::Condition;
 pub use field::Field;
@@ -17,3 +18,4 @@ pub use order::{Order, Rank};
 pub use permissions::require;
 pub use row::{Item, ItemReader};
 pub use scan::Scan;
+pub use skips::OutOfService;

@@ -3,7 +3,7 @@
 use muster_input::Draft;
 use muster_input::read::InputNode;
 use muster_site::prepare::{self, Proposed, Warning};
-use muster_site::query::Item;
+use muster_site::query::{Condition, Item};
 use muster_site::view;
 use muster_storage::access::Permissions;
 use muster_storage::command::{LifecycleCommand, PowerCommand, PutMode};
@@ -16,8 +16,7 @@ use muster_types::bulk::{
     BiosAll, DeleteAll, FirmwareAll, InstallAll, LabelAll, PatchAll, PowerAll, RaidAll,
     RotatePasswordAll,
 };
-use muster_types::fields::{MAINTENANCE, RETIRED};
-use muster_types::lifecycle::{IN_MAINTENANCE, MaintainAll, PlannedMachine, RetireAll};
+use muster_types::lifecycle::{MaintainAll, PlannedMachine, RetireAll};
 use muster_types::query::Force;
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
@@ -287,27 +286,23 @@ impl BulkChange for PatchAll {
 }
 
 impl BulkAction {
-    /// Says so if the item is a machine that one of these marks keeps from this action.
-    pub fn spares(&self, state: &State, item: &Item, marks: &[&str]) -> Option<PlannedMachine> {
+    /// Says so if the item is a machine that the condition of the request skips.
+    pub fn spares(
+        &self,
+        state: &State,
+        item: &Item,
+        condition: &Condition,
+    ) -> Option<PlannedMachine> {
         let Item::Object(record) = item else {
             return None;
         };
+        // These are meant for machines that are out of service.
+        if matches!(self, Self::Maintain(None) | Self::Retire(None)) {
+            return None;
+        }
         let machine = Machine::of(&record.object)?.uuid;
-        let why = match self {
-            Self::Maintain(_) | Self::Retire(_) => return None,
-            _ if marks.contains(&MAINTENANCE) && state.maintenance(machine).is_some() => {
-                IN_MAINTENANCE
-            }
-            Self::Install(..)
-                if marks.contains(&RETIRED)
-                    && state.retirement(machine).is_some()
-                    && state.claim_of(machine).is_none() =>
-            {
-                "it is retired"
-            }
-            _ => return None,
-        };
-        Some(view::spared(state, machine, why))
+        let out = condition.skips(state, machine)?;
+        Some(view::spared(state, machine, out.why()))
     }
 
     /// Permissions are checked also for an item that needs no change, or `unchanged` would tell that a guess is right.

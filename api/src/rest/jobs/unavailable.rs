@@ -8,12 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use muster_raft::Cluster;
 use muster_render::template::reads_job_machines;
 use muster_site::liveness::AgentLiveness;
+use muster_site::query::OutOfService;
 use muster_site::view;
 use muster_storage::State;
 use muster_storage::model::{Job, Run, SkippedTarget, StepWork, Workflow, WorkflowStep};
 use muster_storage::state::{JobPlan, Unavailable};
 use muster_types::jobs::{SKIP_UNAVAILABLE, SkipReason, SkippedMachine};
-use muster_types::lifecycle::IN_MAINTENANCE;
 use muster_types::liveness::AgentState;
 use muster_types::{Code, Problem};
 use uuid::Uuid;
@@ -52,7 +52,7 @@ pub async fn find(
         return Err(Problem::of_field(Code::Invalid, SKIP_UNAVAILABLE, detail));
     }
     let liveness = AgentLiveness::gather(cluster, None).await;
-    let mut found = cluster.read(|state| out_of_service(state, &plan));
+    let mut found = cluster.read(|state| out_of_service(state, &plan, skipping));
     for machine in cluster.read(|state| silent(state, &plan, &liveness)) {
         found
             .entry(machine)
@@ -94,10 +94,18 @@ pub async fn find(
 }
 
 /// The machines that could take the job, and should not.
-fn out_of_service(state: &State, plan: &JobPlan) -> BTreeMap<Uuid, (SkipReason, &'static str)> {
-    let reason = |machine| match state.maintenance(machine) {
-        Some(_) => Some((SkipReason::Maintenance, IN_MAINTENANCE)),
-        None => state
+fn out_of_service(
+    state: &State,
+    plan: &JobPlan,
+    skipping: &Skipping,
+) -> BTreeMap<Uuid, (SkipReason, &'static str)> {
+    let reason = |machine: Uuid| match OutOfService::of(state, machine).first().copied() {
+        Some(out @ OutOfService::Maintenance) => Some((SkipReason::Maintenance, out.why())),
+        // A retired machine is not unavailable: it may still have to be erased. Only a selector skips it.
+        Some(out @ OutOfService::Retired) if skipping.named.contains(&machine) => {
+            Some((SkipReason::Retired, out.why()))
+        }
+        Some(OutOfService::Retired) | None => state
             .is_being_serviced(machine)
             .then_some((SkipReason::Firmware, FIRMWARE)),
     };

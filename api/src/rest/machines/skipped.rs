@@ -7,8 +7,8 @@ use muster_site::{view, visible};
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::Machine;
 use muster_types::Problem;
-use muster_types::fields::{MAINTENANCE, STATUS};
-use muster_types::lifecycle::{self as api, IN_MAINTENANCE, PlannedMachine, SkippedQuery};
+use muster_types::fields::STATUS;
+use muster_types::lifecycle::{self as api, PlannedMachine, SkippedQuery};
 use muster_types::resource::Resource;
 use muster_types::values::Page;
 
@@ -27,17 +27,13 @@ async fn skipped(
     Params(asked): Params<SkippedQuery>,
 ) -> Result<Json<Page<PlannedMachine>>, Problem> {
     let condition = Condition::selector(Resource::MACHINES, asked.r#where.as_deref(), None)?;
-    let skips = condition.skips(MAINTENANCE);
     Ok(Json(app.cluster.read(|state| {
-        let in_maintenance = state
-            .all::<Machine>()
-            .filter(|machine| skips && state.maintenance(machine.uuid).is_some());
-        let told = in_maintenance.filter(|machine| may_know(&access.permissions, machine));
-        Page::whole(
-            told.map(|machine| view::spared(state, machine.uuid, IN_MAINTENANCE))
-                .collect(),
-            state.revision(),
-        )
+        let skipped = state.all::<Machine>().filter_map(|machine| {
+            let out = condition.skips(state, machine.uuid)?;
+            may_know(&access.permissions, machine)
+                .then(|| view::spared(state, machine.uuid, out.why()))
+        });
+        Page::whole(skipped.collect(), state.revision())
     })))
 }
 

@@ -53,16 +53,12 @@ pub struct AgentTargets {
 }
 
 impl AgentTargets {
-    /// Finds the machines, and asks if a selector has chosen them.
-    async fn confirmed(&self, context: &Context, verb: &str) -> Result<Vec<String>, CliError> {
+    fn many<'a>(&'a self, verb: &'a str) -> Many<'a> {
         let consent = Consent {
             yes: self.yes,
             ..Consent::default()
         };
-        let many = Many::machines(&self.machines, verb, consent);
-        let mut names = many.keys(context).await?;
-        many.ask(&mut names, Vec::new())?;
-        Ok(names)
+        Many::machines(&self.machines, verb, consent)
     }
 }
 
@@ -92,9 +88,13 @@ pub async fn run(context: &Context, verb: AgentVerb) -> Result<(), CliError> {
     }
 }
 
+/// Skips no machine, because its credential would stay valid.
 async fn dismiss(context: &Context, mut targets: AgentTargets) -> Result<(), CliError> {
     targets.machines.selection.narrow(AGENT);
-    for machine in &targets.confirmed(context, "dismiss the agent of").await? {
+    let many = targets.many("dismiss the agent of");
+    let mut names = many.keys(context).await?;
+    many.ask(&mut names, Vec::new())?;
+    for machine in &names {
         context
             .client
             .send(ApiCall::to(&DISMISS_AGENT, &[machine]))
@@ -135,7 +135,11 @@ async fn list(context: &Context, selector: &Selector) -> Result<(), CliError> {
 /// Prints the command for each machine.
 pub async fn enroll(context: &Context, targets: AgentTargets) -> Result<(), CliError> {
     let Some(machine) = targets.machines.only() else {
-        return enroll_many(context, &targets.confirmed(context, "enroll").await?).await;
+        let many = targets.many("enroll");
+        let mut names = many.keys(context).await?;
+        targets.machines.drop_skipped(context, &mut names).await?;
+        many.ask(&mut names, Vec::new())?;
+        return enroll_many(context, &names).await;
     };
     let invitation = invite(context, machine).await?;
     if context.printer.for_programs() {

@@ -225,7 +225,7 @@ impl BootOptions {
             is_disruptive: self.power,
             ..Many::machines(&self.machines, &verb, self.consent)
         };
-        let spared = self.machines.in_maintenance(context).await?;
+        let spared = self.machines.skipped(context).await?;
         let request = async |machine: &str| self.request(context, machine).await;
         let outcomes = each::ask_and_send(context, &many, &spared, request).await?;
         let names = outcomes.keys_with(&Outcome::Done);

@@ -1,6 +1,6 @@
 //! `muster machines cancel`, `lock`, `unlock` and `label`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use clap::Args;
 use muster_client::ApiCall;
@@ -11,6 +11,7 @@ use muster_types::machines::{
 
 use crate::resource::bulk::Many;
 use crate::resource::consent::Consent;
+use crate::resource::selection::SkippedMachines;
 use crate::resource::{Machines, Selection, Selector, each};
 use crate::{CliError, Context};
 
@@ -29,12 +30,13 @@ impl Targets {
         Many::machines(&self.machines, verb, self.consent)
     }
 
-    /// Makes a write for each machine, also for those in maintenance. A selector chooses only those that meet `condition`.
+    /// Makes a write for each machine that is not in `skipped`. A selector chooses only those that meet `condition`.
     /// `done` makes the answer for one machine.
     async fn write(
         mut self,
         context: &Context,
         (verb, condition): (&str, &str),
+        skipped: &SkippedMachines,
         call: impl Fn(&str) -> ApiCall,
         done: impl Fn(&str) -> String,
     ) -> Result<(), CliError> {
@@ -46,16 +48,14 @@ impl Targets {
                 .await;
         }
         self.machines = self.machines.narrowed(condition);
-        each::write(
-            context,
-            &self.many(verb),
-            &BTreeSet::new(),
-            async |machine| Ok(call(machine)),
-        )
+        each::write(context, &self.many(verb), skipped, async |machine| {
+            Ok(call(machine))
+        })
         .await
     }
 }
 
+/// Skips no machine, because its install would go on and erase it.
 pub async fn cancel(context: &Context, targets: Targets) -> Result<(), CliError> {
     let call = |machine: &str| ApiCall::to(&CANCEL_INSTALL, &[machine]).cast();
     let done = |machine: &str| format!("the install of {machine} is cancelled");
@@ -63,12 +63,14 @@ pub async fn cancel(context: &Context, targets: Targets) -> Result<(), CliError>
         .write(
             context,
             ("cancel the install of", "phase in (armed, open)"),
+            &SkippedMachines::new(),
             call,
             done,
         )
         .await
 }
 
+/// Skips no machine, because it would stay unprotected.
 pub async fn lock(context: &Context, targets: Targets, reason: String) -> Result<(), CliError> {
     let lock = NewLock { reason };
     let call = |machine: &str| ApiCall::to(&LOCK_MACHINE, &[machine]).body(&lock).cast();
@@ -76,14 +78,21 @@ pub async fn lock(context: &Context, targets: Targets, reason: String) -> Result
         format!("{machine} is locked; `muster machines unlock {machine}` allows changes again")
     };
     targets
-        .write(context, ("lock", "not locked"), call, done)
+        .write(
+            context,
+            ("lock", "not locked"),
+            &SkippedMachines::new(),
+            call,
+            done,
+        )
         .await
 }
 
 pub async fn unlock(context: &Context, targets: Targets) -> Result<(), CliError> {
     let call = |machine: &str| ApiCall::to(&UNLOCK_MACHINE, &[machine]).cast();
+    let skipped = targets.machines.skipped(context).await?;
     targets
-        .write(context, ("unlock", "locked"), call, |machine| {
+        .write(context, ("unlock", "locked"), &skipped, call, |machine| {
             format!("{machine} is unlocked")
         })
         .await

@@ -177,7 +177,8 @@ pub async fn locate(context: &Context, options: LocateOptions) -> Result<(), Cli
             .patience(WAIT)
     };
     let Some(machine) = machines.only() else {
-        let names = with_bmc(context, machines).await?;
+        let mut names = with_bmc(context, machines.clone()).await?;
+        machines.drop_skipped(context, &mut names).await?;
         return each::send(context, &names, mode, &async |machine: &str| {
             Ok(call(machine).cast())
         })

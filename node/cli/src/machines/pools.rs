@@ -58,6 +58,7 @@ pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), CliEr
     let is_selected = selection.keys.is_empty();
     let mut machines = selection.find(context, "machines").await?;
     if is_selected {
+        selection.drop_skipped(context, &mut machines).await?;
         machines = without_set_aside(context, &pool, machines).await?;
     }
     if machines.is_empty() {

@@ -99,10 +99,8 @@ pub async fn claimed(
             machines = machines.narrowed(&format!("claim.holder = {}", quoted(holder)));
         }
     }
-    let (mut names, in_maintenance) = machines.for_job(context).await?;
-    for name in names.extract_if(.., |name| in_maintenance.contains(name)) {
-        eprintln!("muster: skipping {name}: it is in maintenance");
-    }
+    let mut names = machines.find_some(context, "machines").await?;
+    machines.drop_skipped(context, &mut names).await?;
     if names.is_empty() && !machines.is_empty() {
         return Err(CliError::NotFound(
             "no machine is left; nothing was done".to_owned(),

@@ -1,26 +1,24 @@
 //! Commands that make one request for each of their machines.
 
-use std::collections::BTreeSet;
-
 use futures::{StreamExt as _, TryStreamExt as _};
 use muster_client::{ApiCall, ClientError};
 use muster_types::bulk::{BulkItem, Outcome};
-use muster_types::lifecycle::{IN_MAINTENANCE, PlannedEffect};
+use muster_types::lifecycle::PlannedEffect;
 use muster_types::values::to_json;
 use serde_json::{Value, json};
 
 use crate::requests::{Sent, read, told_in};
 use crate::resource::bulk::Many;
 use crate::resource::outcomes::Outcomes;
-use crate::resource::selection::REQUESTS_AT_ONCE;
+use crate::resource::selection::{REQUESTS_AT_ONCE, SkippedMachines};
 use crate::resource::{Machines, Mode};
 use crate::{CliError, Context};
 
-/// Asks, writes, and reports as a bulk request does. The machines in `spared` are in maintenance.
+/// Asks, writes, and reports as a bulk request does.
 pub async fn write(
     context: &Context,
     many: &Many<'_>,
-    spared: &BTreeSet<String>,
+    spared: &SkippedMachines,
     call: impl AsyncFn(&str) -> Result<ApiCall, CliError>,
 ) -> Result<(), CliError> {
     let outcomes = ask_and_send(context, many, spared, call).await?;
@@ -31,16 +29,15 @@ pub async fn write(
 pub async fn ask_and_send(
     context: &Context,
     many: &Many<'_>,
-    spared: &BTreeSet<String>,
+    spared: &SkippedMachines,
     call: impl AsyncFn(&str) -> Result<ApiCall, CliError>,
 ) -> Result<Outcomes, CliError> {
     let mut names = many.keys(context).await?;
     let mut foreseen: Vec<Value> = names
         .iter()
-        .filter(|name| spared.contains(*name))
-        .map(|name| in_maintenance(name))
+        .filter_map(|name| Some(skipped_item(name, spared.get(name)?)))
         .collect();
-    names.retain(|name| !spared.contains(name));
+    names.retain(|name| !spared.contains_key(name));
     if many.consent.asks() {
         foreseen.extend(Sent::json_of(
             send(context, &names, Mode { dry_run: true }, &call)
@@ -57,9 +54,9 @@ pub async fn ask_and_send(
     Ok(outcomes)
 }
 
-fn in_maintenance(name: &str) -> Value {
-    let plan = json!({"machine": name, "effect": PlannedEffect::Skipped, "detail": IN_MAINTENANCE});
-    json!({"key": name, "outcome": Outcome::Unchanged, "reason": IN_MAINTENANCE, "plan": plan})
+fn skipped_item(name: &str, why: &str) -> Value {
+    let plan = json!({"machine": name, "effect": PlannedEffect::Skipped, "detail": why});
+    json!({"key": name, "outcome": Outcome::Unchanged, "reason": why, "plan": plan})
 }
 
 /// Makes a write for each machine. Once the cluster does not answer, the rest are left.

@@ -1,6 +1,6 @@
 //! How every command is told its objects: by one or several keys, by `-l`, or by `--where`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
 use clap::Args;
@@ -21,6 +21,9 @@ pub const REQUESTS_AT_ONCE: usize = 32;
 
 const MACHINES_HELP: &str =
     "Names, UUIDs, MACs or IP addresses of the machines. Or choose them with -l or --where";
+
+/// The machines that a selector skips, each with the reason.
+pub type SkippedMachines = BTreeMap<String, String>;
 
 /// The objects of a command.
 #[derive(Clone, Debug, Default, Args)]
@@ -155,23 +158,42 @@ impl Machines {
     /// The machines of a job, and then those of them that it skips.
     pub async fn for_job(&self, context: &Context) -> Result<(Vec<String>, Vec<String>), CliError> {
         let found = self.find_some(context, "machines").await?;
-        let spared = self.in_maintenance(context).await?;
+        let spared = self.skipped(context).await?;
         let skipped = found
             .iter()
-            .filter(|name| spared.contains(*name))
+            .filter(|name| spared.contains_key(*name))
             .cloned()
             .collect();
         Ok((found, skipped))
     }
 
-    /// The machines that the selector skips, because they are in maintenance and it does not ask for that.
-    pub async fn in_maintenance(&self, context: &Context) -> Result<BTreeSet<String>, CliError> {
+    /// The machines that a write skips if the selector matches them. The node decides that.
+    pub async fn skipped(&self, context: &Context) -> Result<SkippedMachines, CliError> {
         let Some(condition) = self.selector.condition()? else {
-            return Ok(BTreeSet::new());
+            return Ok(SkippedMachines::new());
         };
         let call = ApiCall::to(&LIST_SKIPPED_MACHINES, &[]).query("where", &condition);
         let skipped = context.client.ask(call).await?.items;
-        Ok(skipped.into_iter().map(|planned| planned.machine).collect())
+        Ok(skipped
+            .into_iter()
+            .map(|planned| (planned.machine, planned.detail))
+            .collect())
+    }
+
+    /// Takes the skipped machines out of the matches, and lists them on standard error.
+    pub async fn drop_skipped(
+        &self,
+        context: &Context,
+        names: &mut Vec<String>,
+    ) -> Result<(), CliError> {
+        let skipped = self.skipped(context).await?;
+        for name in names.iter() {
+            if let Some(why) = skipped.get(name) {
+                eprintln!("muster: skipping {name}: {why}");
+            }
+        }
+        names.retain(|name| !skipped.contains_key(name));
+        Ok(())
     }
 }
 
