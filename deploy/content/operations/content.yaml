@@ -1,4 +1,4 @@
 name: operations
-version: 1.2.0
+version: 1.3.0
 description: Tasks and workflows to test, update, reinstall and erase machines
 requires: [common]

@@ -38,8 +38,16 @@ steps:
 ---
 # No step leads back to `local`, so the machine does not boot a disk whose erase has failed.
 kind: workflow
-name: retire
+name: erase-disks
 description: Erases the disks of a machine, and leaves it in the rescue system
+steps:
+  - boot: rescue
+  - task: erase
+---
+# It repeats the steps, because a role that may use `retire` need not be allowed to use `erase-disks`.
+kind: workflow
+name: retire
+description: Another name for erase-disks. It does not retire the machine
 steps:
   - boot: rescue
   - task: erase

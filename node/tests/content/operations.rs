@@ -315,13 +315,16 @@ fn burn_in_names_what_is_faulty() {
 
 #[test]
 #[ignore = "needs the lab"]
-fn retire_never_leads_back_to_the_disk() {
-    let mut workflows = operations().workflows.iter();
-    let retire = workflows.find(|it| it.name == "retire").unwrap();
-    assert_eq!(
-        json!(retire.steps),
-        json!([{"boot": "rescue"}, {"task": "erase"}])
-    );
+fn erase_disks_never_leads_back_to_the_disk_under_either_name() {
+    for name in ["erase-disks", "retire"] {
+        let mut workflows = operations().workflows.iter();
+        let workflow = workflows.find(|it| it.name == name).unwrap();
+        assert_eq!(
+            json!(workflow.steps),
+            json!([{"boot": "rescue"}, {"task": "erase"}]),
+            "{name}"
+        );
+    }
 }
 
 #[test]
@@ -330,7 +333,7 @@ fn operations_can_be_installed_without_the_rescue_system() {
     let site = ContentTestSite::empty();
     let operator = site.operator();
     operator.done(&["content", "install", "operations"]);
-    operator.done(&["workflows", "get", "retire"]);
+    operator.done(&["workflows", "get", "erase-disks"]);
     let output = operator.run(&["bootenvs", "get", "rescue"]);
     assert!(!output.status.success(), "{}", said(&output));
 }

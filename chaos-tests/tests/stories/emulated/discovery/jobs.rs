@@ -19,7 +19,7 @@ script: echo $(hostname) $(cat /proc/sys/kernel/random/boot_id) >$MUSTER_STEP/me
 kind: workflow
 name: deliver
 steps:
-  - {workflow: retire}
+  - {workflow: erase-disks}
   - {workflow: reinstall}
   - {task: wait-for-cloud-init}
   - {task: boot-id}
