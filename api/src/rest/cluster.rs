@@ -7,6 +7,7 @@ pub mod health;
 pub mod keyring;
 pub mod nodes;
 pub mod orders;
+pub mod pending;
 mod upgrade_steps;
 
 use std::time::Duration;

@@ -66,6 +66,7 @@ pub(crate) fn handlers() -> Handlers {
         cluster::health::bind,
         cluster::keyring::bind,
         cluster::nodes::bind,
+        cluster::pending::bind,
         events::bind,
         events::wait::bind,
         events::watch::bind,

@@ -35,6 +35,7 @@ pub mod liveness;
 pub mod machines;
 pub mod nearest;
 pub mod objects;
+pub mod pending;
 mod plan;
 pub mod power;
 pub mod problem;

@@ -51,6 +51,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         dhcp::ENDPOINTS,
         machines::ENDPOINTS,
         objects::ENDPOINTS,
+        crate::pending::ENDPOINTS,
         power::ENDPOINTS,
         health::ENDPOINTS,
         service::ENDPOINTS,

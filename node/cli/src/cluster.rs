@@ -16,6 +16,7 @@ use super::ca_rotation::{self, RotateCa};
 use super::drill::DrillCommand;
 use super::duration::duration;
 use super::output::{aligned, table};
+use super::pending::{self, PendingVerb};
 use super::upgrade::UpgradeCommand;
 use super::{CliError, Context, requests, upgrade};
 use crate::resource::node_removal;
@@ -135,6 +136,9 @@ pub enum ClusterCommand {
     /// First make sure that no node of the old cluster is running. Zones that publish then remove the names that the
     /// cluster lacks from your DNS server; those of DHCP clients stay until one lease time after the restore.
     Resume,
+    /// List, confirm or cancel the work that waits after a restore or a recovery.
+    #[command(subcommand)]
+    Pending(PendingVerb),
     /// Make a node fail on purpose, and measure how clients are affected.
     #[command(subcommand)]
     Drill(DrillCommand),
@@ -199,8 +203,9 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), CliEr
             client
                 .send(ApiCall::to(&muster_types::power::RESUME_CLUSTER, &[]).body(&Nothing {}))
                 .await?;
-            printer.done("the cluster acts on machines; `muster doctor` lists the installs, releases and jobs that still wait for you")
+            printer.done("the cluster acts on machines; `muster cluster pending list` shows the work that still waits for you")
         }
+        ClusterCommand::Pending(verb) => pending::run(context, verb).await,
         ClusterCommand::Drill(_) => Err(CliError::Usage("drills are run elsewhere".to_owned())),
         ClusterCommand::Drain {
             node, end: true, ..

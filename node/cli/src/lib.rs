@@ -52,6 +52,7 @@ mod nodes;
 mod output;
 mod overview;
 mod params;
+mod pending;
 mod profiles;
 mod progress;
 pub mod reference;

@@ -102,6 +102,95 @@ fn an_install_from_before_a_restore_waits_for_a_person() {
     user.check(explain, 0, "\"target\": \"install\"");
 }
 
+/// `m1` is claimed, `m2` is free, `m3` is being released, `m4` is in a job, and `m5` and `m6` wait for installs.
+fn with_work_of_each_kind() -> (Workstation, WorkstationSite) {
+    let (user, site) = logged_in();
+    let objects = "\
+{kind: workflow, name: ask, steps: [{approve: Clean}]}
+---
+{kind: pool, name: ci, release_workflow: ask}
+---
+{kind: rule, name: all, bootenv: deb, overwrite: true}
+";
+    fs::write(
+        user.path("site.yaml"),
+        format!("{objects}{}", machines(1..=6)),
+    )
+    .unwrap();
+    for line in [
+        "apply -f site.yaml",
+        "machines offer m1 m2 m3 --pool ci",
+        "machines claim --pool ci --holder db --where name=m1",
+        "machines claim --pool ci --holder web --where name=m3",
+        "machines release m3",
+        "run ask m4",
+        "machines install m5 --bootenv deb",
+        "machines install m6 --bootenv deb",
+    ] {
+        user.done(line);
+    }
+    (user, site)
+}
+
+#[test]
+fn one_list_has_all_work_from_before_a_restore_until_it_is_confirmed_or_cancelled() {
+    let (user, site) = with_work_of_each_kind();
+    user.done("backup backup.tar --passphrase-file password --artifacts");
+    drop(site);
+    let restore = "--data-dir new restore backup.tar --passphrase-file password";
+    user.check(restore, 0, "muster cluster pending list");
+    let dir = user.path("new");
+    let _node = started(&mut serve(&dir), &dir);
+    let pending = |words: &str, code: i32, part: &str| {
+        let line = format!("--data-dir new cluster pending {words} --override-in-use m1,m2,m3,m4");
+        user.check(&line, code, part)
+    };
+    let listed = || {
+        let names = user.done("--data-dir new cluster pending list -o name");
+        let mut ids = Vec::from_iter(names.lines());
+        ids.sort_unstable();
+        ids.join(" ")
+    };
+    let all = "claim/db install/m5 install/m6 job/2 offer/ci release/m3";
+    assert_eq!(listed(), format!("{all} rule/all"));
+    pending("confirm rule/all", 2, "muster cluster resume");
+    pending("confirm claim/db job/2", 4, "muster cluster resume");
+    pending("cancel rule/all", 0, "rule/all is cancelled");
+    assert_eq!(listed(), all);
+
+    user.done("--data-dir new cluster resume");
+    for erasing in [
+        "confirm install/m5",
+        "confirm release/m3",
+        "confirm offer/ci",
+        "cancel claim/db",
+    ] {
+        pending(erasing, 2, "--erase");
+    }
+    pending("confirm install/m5 --dry-run", 0, "erases m5");
+    pending(
+        "confirm claim/db install/m1",
+        3,
+        "`install/m1` does not wait",
+    );
+    assert_eq!(listed(), all);
+
+    pending("confirm claim/db job/2", 0, "job/2 is confirmed");
+    pending("confirm install/m5 offer/ci release/m3 --erase", 0, "");
+    pending("cancel install/m6", 0, "install/m6 is cancelled");
+    assert_eq!(listed(), "");
+    for (machine, target) in [("m5", "install"), ("m6", "local")] {
+        let explain = format!("--data-dir new boot explain {machine} -o json");
+        user.check(&explain, 0, &format!("\"target\": \"{target}\""));
+    }
+    user.done("--data-dir new jobs approve 2");
+    user.check(
+        "--data-dir new machines claim --pool ci --holder next",
+        0,
+        "m2",
+    );
+}
+
 #[test]
 fn claims_in_a_backup_of_schema_6_stay_in_doubt_after_resume_and_finalize() {
     let user = Workstation::new();

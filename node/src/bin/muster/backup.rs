@@ -74,7 +74,7 @@ pub fn report_pending(pending: &[PendingAction]) -> Vec<String> {
     if !pending.is_empty() {
         muster_cli::tell(
             format_args!(
-                "muster: what could erase machines waits for you, and is listed under `pending`; `muster doctor` says what to do about each"
+                "muster: what could erase machines waits for you, and is listed under `pending`; once the node runs, `muster cluster pending list` shows how to confirm or cancel it"
             ),
             "\n",
         );

@@ -197,13 +197,17 @@ fn of_pending(pending: &PendingAction) -> Finding {
         "restore",
         pending.to_string(),
         meaning,
-        pending.advice(),
+        format!(
+            "run `muster cluster pending list` to see what confirming or cancelling `{}` does",
+            pending.id()
+        ),
     );
     match pending {
         PendingAction::Install { machine, .. } | PendingAction::Release { machine, .. } => {
             finding.about("machine", machine)
         }
         PendingAction::Claim { holder, .. } => finding.about("claim", holder),
+        PendingAction::Offer { pool, .. } => finding.about("pool", pool),
         PendingAction::Job { id, .. } => finding.about("job", &id.to_string()),
         PendingAction::Rule(name) => finding.about("rule", name),
     }
@@ -241,7 +245,7 @@ fn of_expiring(claim: &ExpiringClaim) -> Finding {
             "its machines stay claimed while this lasts",
             format!(
                 "find out who uses them, then release them or run {extend}; \
-                 after a restore, only a release or `muster machines transfer` ends the wait"
+                 after a restore, the claim waits in `muster cluster pending list`"
             ),
         ),
     };

@@ -1,12 +1,13 @@
-//! Who uses a machine (invariant 19). `risks` says which uses a command would harm, and `restored` what a restore
-//! leaves in doubt.
+//! Who uses a machine (invariant 19). `risks` says which uses a command would harm, `restored` what a restore
+//! leaves in doubt, and `pending` lists that for a person.
 
 mod earlier_versions;
+mod pending;
 mod restored;
 mod risks;
 
 pub use earlier_versions::take_over;
-pub use restored::PendingAction;
+pub use pending::PendingAction;
 pub use risks::{Harm, Risk};
 
 use std::collections::BTreeSet;

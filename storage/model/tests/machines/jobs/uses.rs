@@ -233,9 +233,10 @@ fn after_a_restore_installs_and_releases_wait_for_a_person() {
             .iter()
             .map(ToString::to_string),
     );
-    assert_eq!(pending.len(), 2, "{pending:?}");
+    assert_eq!(pending.len(), 3, "{pending:?}");
     has(&pending[0], "the install of machine `m2`");
     has(&pending[1], "may have a new holder");
+    has(&pending[2], "the free machines of pool `lab`");
     world.run(release("web"));
     assert_eq!(world.pool_phases(), "release_failed withdrawn");
     let retry = world.state.risks(
@@ -246,7 +247,7 @@ fn after_a_restore_installs_and_releases_wait_for_a_person() {
 
     world.run(world.install_order("m2"));
     assert!(world.gets_installer(2));
-    assert_eq!(world.state.pending_after_restore().len(), 1);
+    assert_eq!(world.state.pending_after_restore().len(), 2);
 }
 
 #[test]
