@@ -31,6 +31,8 @@ pub enum Purpose {
     Applied,
     /// Proofs that a read of the audit record was recorded with its first page.
     AuditPages,
+    /// The passwords that BMCs get. A new cluster that is made of this one derives the same.
+    BmcPasswords,
 }
 
 /// Makes digests that show whether two texts are equal, and nothing else about them.
@@ -163,7 +165,25 @@ impl Keyring {
     /// A proof that a member of this cluster said `message`: HMAC-SHA-256 (RFC 2104) under the
     /// newest key.
     pub fn sign(&self, purpose: Purpose, message: &[u8]) -> Result<[u8; 32], ClusterError> {
-        let (_, key) = self.newest()?;
+        self.tag(purpose, self.newest()?.1, message)
+    }
+
+    /// As [`Keyring::sign`], under the oldest key. The result stays the same until a rotation has ended.
+    pub fn sign_with_oldest(
+        &self,
+        purpose: Purpose,
+        message: &[u8],
+    ) -> Result<[u8; 32], ClusterError> {
+        let (_, key) = self.keys.first().ok_or_else(no_keyring)?;
+        self.tag(purpose, key, message)
+    }
+
+    fn tag(
+        &self,
+        purpose: Purpose,
+        key: &[u8; 32],
+        message: &[u8],
+    ) -> Result<[u8; 32], ClusterError> {
         let tag = hmac::sign(&self.hmac(purpose, key)?, message);
         tag.as_ref()
             .try_into()
@@ -187,9 +207,7 @@ impl Keyring {
 
     fn newest(&self) -> Result<(u32, &[u8; 32]), ClusterError> {
         let newest = self.keys.last().map(|(id, key)| (*id, key));
-        newest.ok_or_else(|| {
-            ClusterError::Refused("this cluster was created without a keyring".into())
-        })
+        newest.ok_or_else(no_keyring)
     }
 
     fn hmac(&self, purpose: Purpose, key: &[u8; 32]) -> Result<hmac::Key, ClusterError> {
@@ -203,6 +221,7 @@ impl Keyring {
             Purpose::MachineTokens => [b"muster machine tokens of ", self.cluster.as_bytes()],
             Purpose::Applied => [b"muster applied", b""],
             Purpose::AuditPages => [b"muster audit pages of ", self.cluster.as_bytes()],
+            Purpose::BmcPasswords => [b"muster bmc passwords", b""],
         };
         let mut derived = [0; 32];
         hkdf::Salt::new(hkdf::HKDF_SHA256, b"muster")
@@ -212,6 +231,10 @@ impl Keyring {
             .map_err(|_| ClusterError::Corrupt("cannot derive a key".into()))?;
         Ok(derived)
     }
+}
+
+fn no_keyring() -> ClusterError {
+    ClusterError::Refused("this cluster was created without a keyring".into())
 }
 
 /// Where a key of the keyring stands.

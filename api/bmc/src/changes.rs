@@ -50,12 +50,12 @@ impl BmcSession {
         }
     }
 
-    /// As [`carry_out`], for an order that changes the password.
+    /// As [`carry_out`], for an order that changes the password. `new` says why there is none, if so.
     pub async fn change_password(
         &mut self,
         fence: &mut impl Notes,
         (power, order): (&Power, &PowerOrder),
-        new: &NewPassword,
+        new: Result<&NewPassword, &BmcProblem>,
     ) -> Option<OrderEnding> {
         match &mut self.0 {
             Driver::Redfish(redfish) => {

@@ -159,6 +159,19 @@ impl BmcTarget {
         self.logins.may_try() && !is_spent
     }
 
+    /// The problem of a refused login.
+    fn refusal(&self) -> BmcProblem {
+        if !self.logins.is_searching() {
+            return login_refused(&self.user);
+        }
+        let why = format!(
+            "the BMC refuses the user `{}` or the password; since the restore, each login tries more of the passwords that \
+             may have been generated after the backup, so wait, or run {SET_COMMAND} with the right one",
+            self.user
+        );
+        problem(BmcCause::Login, why)
+    }
+
     /// The logins so far.
     pub fn logins(&self) -> &Logins {
         &self.logins

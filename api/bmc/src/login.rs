@@ -3,9 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_model::{LoginOutcome, RefusedLogins, Sha256, Timestamp};
+use muster_model::{KeptPassword, LoginOutcome, RefusedLogins, Sha256, Timestamp};
 use parking_lot::Mutex;
-use rand::seq::IndexedRandom as _;
 use tokio::time::Instant;
 
 /// A generated password has each of these classes. Characters that look alike are left out.
@@ -33,13 +32,18 @@ impl Password {
     /// The length of a generated one. Every known vendor takes it, and so does IPMI.
     pub(crate) const LENGTH: usize = 16;
 
-    /// A random text of about 90 bits that fits the rules of all known vendors.
-    pub fn generate() -> String {
+    /// A text of about 90 bits that fits the rules of all known vendors. A seed must give the same one in every
+    /// version, because a restored cluster finds passwords by it.
+    pub fn from_seed(seed: &[u8; 32]) -> String {
         let alphabet = CLASSES.concat().into_bytes();
+        let mut block = Sha256(*seed);
         loop {
-            let drawn = (0..Self::LENGTH).filter_map(|_| alphabet.choose(&mut rand::rng()));
-            let text = String::from_iter(drawn.map(|byte| char::from(*byte)));
-            if is_acceptable(&text) {
+            block = Sha256::of(&block.0);
+            // Places beyond the alphabet are skipped, so that all characters are equally likely.
+            let places = block.0.map(|byte| usize::from(byte % 64));
+            let drawn = places.into_iter().filter_map(|place| alphabet.get(place));
+            let text = String::from_iter(drawn.take(Self::LENGTH).map(|byte| char::from(*byte)));
+            if text.len() == Self::LENGTH && is_acceptable(&text) {
                 return text;
             }
         }
@@ -92,6 +96,10 @@ pub struct Logins {
     /// How many recent refusals of other sessions count, if the cluster has reserved these logins.
     refused_before: Option<u8>,
     of_node: NodeRefusals,
+    /// The id of the password that the cluster has first.
+    first: Sha256,
+    /// Those of the passwords that a restored cluster has derived, as it would keep them.
+    derived: Vec<KeptPassword>,
 }
 
 /// The logins with one password that the cluster does not keep.
@@ -111,6 +119,8 @@ impl Logins {
     /// Tries `first`, and then `others`.
     pub fn new(first: Password, others: Vec<Password>) -> Self {
         Self {
+            first: first.id,
+            derived: Vec::new(),
             current: first,
             others,
             is_accepted: false,
@@ -124,6 +134,22 @@ impl Logins {
     #[must_use]
     pub fn sharing(self, of_node: NodeRefusals) -> Self {
         Self { of_node, ..self }
+    }
+
+    /// After all others, tries a password that may have been generated since the backup of a restored cluster.
+    pub fn add_derived(&mut self, password: Password, kept: KeptPassword) {
+        self.others.push(password);
+        self.derived.push(kept);
+    }
+
+    /// Whether it tries such passwords.
+    pub(crate) fn is_searching(&self) -> bool {
+        !self.derived.is_empty()
+    }
+
+    /// Whether a search has ended with another password than the one that the cluster has first.
+    pub(crate) fn has_found_other(&self) -> bool {
+        self.is_searching() && self.is_accepted && self.current.id != self.first
     }
 
     /// Counts the recent refusals of other sessions too.
@@ -217,9 +243,12 @@ impl Logins {
             .others
             .iter()
             .filter(|other| self.is_accepted && other.has_worked && !self.is_original(other));
+        let worked = self.accepted().map(|password| password.id);
+        let found = self.derived.iter().find(|kept| Some(kept.id()) == worked);
         LoginOutcome {
             at,
-            worked: self.accepted().map(|password| password.id),
+            worked,
+            found: found.cloned(),
             outdated: outdated.map(|other| other.id).collect(),
             refused: self.refused,
             refused_before: self.refused_before,
@@ -234,8 +263,13 @@ mod tests {
     use super::Password;
 
     #[test]
+    fn the_password_of_a_seed_never_changes() {
+        assert_eq!(Password::from_seed(&[7; 32]), "Vkpsi64CP-qeTgnc");
+    }
+
+    #[test]
     fn generated_passwords_differ_and_fit_the_vendors() {
-        let all = BTreeSet::from_iter((0..200).map(|_| Password::generate()));
+        let all = BTreeSet::from_iter((0..200).map(|seed| Password::from_seed(&[seed; 32])));
         assert_eq!(all.len(), 200);
         for text in all {
             assert!((13..=16).contains(&text.len()), "{text}");

@@ -8,7 +8,7 @@ use std::time::Duration;
 use muster_bmc::order::NewPassword;
 use muster_bmc::{BmcSession, BmcTarget, Logins, NodeRefusals, Password};
 use muster_raft::Cluster;
-use muster_site::prepare::{open_secret, seal_bmc_password};
+use muster_site::prepare::open_secret;
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{
     Bmc, BmcCause, BmcProblem, ClientKey, KeptPassword, LeaseState, LoginOutcome, Mac, Machine,
@@ -19,6 +19,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 use uuid::Uuid;
 
+use crate::derived_passwords;
 use crate::problem::failed;
 
 /// For how long a login waits while another one is tried, and the pause between two looks.
@@ -77,7 +78,10 @@ pub(crate) async fn for_action(cluster: &Cluster, machine: &Machine) -> Result<B
         .next()
         .ok_or_else(|| failed("the BMC has no password; run `muster machines bmc set`"))??;
     let of_node = node_refusals(cluster, machine);
-    let logins = Logins::new(first, passwords.flatten().collect()).sharing(of_node.clone());
+    let mut logins = Logins::new(first, passwords.flatten().collect()).sharing(of_node.clone());
+    for derived in derived_passwords::since_backup(cluster, machine)? {
+        logins.add_derived(derived.password, derived.kept);
+    }
     let mut target = target_with(cluster, bmc, logins)?;
     cluster.read(|state| {
         target.recall(&state.power_or_blank(machine.uuid));
@@ -209,18 +213,12 @@ pub(crate) fn new_password(
     cluster: &Cluster,
     machine: &Machine,
 ) -> Result<NewPassword, BmcProblem> {
+    if let Some(why) = cluster.read(|state| state.why_no_new_password(machine)) {
+        return Err(failed(why));
+    }
     let kept = cluster.read(|state| state.bmc_passwords(machine));
-    // An SSH host key counts only if it was accepted together with a password that has worked.
-    let working = kept.iter().find(|kept| kept.has_worked);
-    let bmc = working
-        .map(|kept| &kept.bmc)
-        .or(machine.bmc.as_deref())
-        .cloned()
-        .unwrap_or_default();
-    let kept = match kept.into_iter().find(KeptPassword::is_unconfirmed) {
-        Some(kept) => kept,
-        None => seal_bmc_password(cluster, &machine.name, bmc, &Password::generate())
-            .map_err(|problem| failed(problem.detail))?,
+    let Some(kept) = kept.into_iter().find(KeptPassword::is_unconfirmed) else {
+        return derived_passwords::next(cluster, machine);
     };
     Ok(NewPassword {
         password: opened(cluster, &kept)?,

@@ -38,6 +38,9 @@ pub(crate) trait Accounts: Flasher {
     /// The password with which the last login has succeeded.
     fn accepted_password(&self) -> Option<&Password>;
 
+    /// Whether a restored cluster has just found that it is another one than it had first.
+    fn has_found_other_password(&self) -> bool;
+
     fn find_account(&mut self) -> impl Future<Output = Result<Self::Account, BmcProblem>> + Send;
 
     /// Lets later logins try this password after the one in use, and keeps it out of messages.
@@ -54,12 +57,12 @@ pub(crate) trait Accounts: Flasher {
     fn log_out(&mut self, tries_new_first: bool) -> impl Future<Output = ()> + Send;
 }
 
-/// As [`super::carry_out`], for a new password.
+/// As [`super::carry_out`], for a new password. `new` says why there is none, if so.
 pub(crate) async fn change_password(
     bmc: &mut impl Accounts,
     fence: &mut impl Notes,
     (power, order): (&Power, &PowerOrder),
-    new: &NewPassword,
+    new: Result<&NewPassword, &BmcProblem>,
 ) -> Option<OrderEnding> {
     let mut work = OrderWork::new(bmc, fence, (power, order));
     let result = work.change_password(order, new).await;
@@ -70,9 +73,13 @@ impl<C: Accounts, F: Notes> OrderWork<'_, C, F> {
     async fn change_password(
         &mut self,
         order: &PowerOrder,
-        new: &NewPassword,
+        new: Result<&NewPassword, &BmcProblem>,
     ) -> Result<String, Stop> {
         self.log_in().await?;
+        if self.bmc.has_found_other_password() {
+            // The BMC may have had `new` already. The order begins again when the cluster has stored this login.
+            return Err(Stop::Lost);
+        }
         let has_own = self
             .bmc
             .accepted_password()
@@ -82,6 +89,7 @@ impl<C: Accounts, F: Notes> OrderWork<'_, C, F> {
         if has_own && is_enough && !self.bmc.demands_new_password() {
             return Ok("the BMC had a password of its own already".to_owned());
         }
+        let new = new.map_err(|problem| failed(problem.detail.as_str()))?;
         if !self.uses(&new.password) {
             let account = self.bmc.find_account().await;
             let account = account.map_err(|problem| failed(problem.detail))?;

@@ -108,6 +108,10 @@ impl Accounts for Redfish {
         self.client.target.logins.accepted()
     }
 
+    fn has_found_other_password(&self) -> bool {
+        self.client.target.logins.has_found_other()
+    }
+
     async fn find_account(&mut self) -> Result<Self::Account, BmcProblem> {
         match self.client.password_demand.clone() {
             Some(demand) => self.places_of_forced_change(&demand).await,

@@ -18,7 +18,7 @@ use super::payload::{Payload, Upload};
 use super::recording::Recording;
 use super::{ROOT, linked, links, nonsense, path_of, request, unaccepted};
 use crate::order::{Permit, Unsent};
-use crate::{BmcTarget, LOGIN_PAUSE, Login, login_refused, problem};
+use crate::{BmcTarget, LOGIN_PAUSE, Login, problem};
 
 /// The most members of a collection. Servers with many GPUs list more than 100 firmware components.
 pub const MEMBERS_MAX: usize = 1024;
@@ -259,7 +259,7 @@ impl RedfishClient {
     async fn log_in(&mut self) -> Result<(), BmcProblem> {
         while self.token.is_none() {
             if !self.target.may_log_in() {
-                return Err(login_refused(&self.target.user));
+                return Err(self.target.refusal());
             }
             if self.is_refused && !self.was_let_in && self.target.logins.take_next() {
                 self.is_refused = false;
@@ -292,7 +292,7 @@ impl RedfishClient {
             return Ok(());
         }
         if self.target.login != Login::Worked {
-            return Err(login_refused(&self.target.user));
+            return Err(self.target.refusal());
         }
         sleep(LOGIN_PAUSE).await;
         Ok(())
@@ -566,7 +566,7 @@ impl RedfishClient {
                 );
                 problem(BmcCause::Login, why)
             }
-            StatusCode::UNAUTHORIZED => login_refused(&self.target.user),
+            StatusCode::UNAUTHORIZED => self.target.refusal(),
             _ => problem(
                 BmcCause::Login,
                 format!(

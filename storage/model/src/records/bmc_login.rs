@@ -18,6 +18,13 @@ pub struct KeptPassword {
     pub has_worked: bool,
     /// Since when it is kept.
     pub since: Timestamp,
+    /// The number from which it was derived. 0 if it was given, or is a random one from before schema 10.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub number: u32,
+}
+
+pub(super) fn is_zero(number: &u32) -> bool {
+    *number == 0
 }
 
 impl KeptPassword {
@@ -31,6 +38,7 @@ impl KeptPassword {
             is_generated: false,
             has_worked,
             since,
+            number: 0,
         })
     }
 
@@ -84,6 +92,9 @@ pub struct LoginOutcome {
     pub refused: u8,
     /// If the node has reserved these logins: how many recent refusals there were before.
     pub refused_before: Option<u8>,
+    /// The password that has worked, if a restored cluster has derived it and does not keep it yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub found: Option<KeptPassword>,
 }
 
 /// The logins that a BMC has refused since the last one that it accepted.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::bmc_change::BmcChange;
+use super::bmc_login::is_zero;
 use super::hardware::{is_same_uuid, real_serial, real_uuid};
 use crate::command::Actor;
 use crate::{
@@ -47,6 +48,9 @@ pub struct Power {
     /// The logins that were refused lately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refused_logins: Option<RefusedLogins>,
+    /// The highest number of its generated passwords. It outlives them, so that none is generated twice.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub last_password_number: u32,
 }
 
 /// Whether a machine is on.

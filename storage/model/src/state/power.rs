@@ -6,6 +6,7 @@
 
 mod changes;
 mod cleanup;
+mod derived_passwords;
 mod drivers;
 mod health;
 mod identity;

@@ -63,6 +63,44 @@ impl BmcPasswordSite {
         self.last
     }
 
+    fn generate(&mut self, number: u32) -> KeptPassword {
+        KeptPassword {
+            machine: "m1".into(),
+            bmc: serde_json::from_value(bmc_with(self.make_up())).unwrap(),
+            is_generated: true,
+            has_worked: false,
+            since: self.world.now,
+            number,
+        }
+    }
+
+    fn last_number(&self) -> u32 {
+        let state = &self.world.state;
+        let machine = state.machine("m1").unwrap();
+        state.last_password_number(machine, machine.bmc.as_deref().unwrap())
+    }
+
+    fn refusal(&self) -> Option<&'static str> {
+        let state = &self.world.state;
+        state.why_no_new_password(state.machine("m1").unwrap())
+    }
+
+    /// A login with a password that the cluster does not keep has worked.
+    fn find(&mut self, number: u32) {
+        let found = self.generate(number);
+        self.real = text_of(&found);
+        let kept = self.kept();
+        let outdated = kept.iter().filter(|kept| kept.has_worked);
+        self.report_logins(LoginOutcome {
+            at: self.world.now,
+            worked: Some(found.id()),
+            outdated: outdated.map(KeptPassword::id).collect(),
+            refused: 0,
+            refused_before: None,
+            found: Some(found),
+        });
+    }
+
     fn give(&mut self, password: u8) {
         self.world.put(
             "machine",
@@ -90,6 +128,7 @@ impl BmcPasswordSite {
                 RefusedLogins::MAX
             },
             refused_before: None,
+            found: None,
         });
     }
 
@@ -112,13 +151,7 @@ impl BmcPasswordSite {
             .world
             .take(self.world.node(1, machine), PowerStep::Configure);
         let unconfirmed = self.kept().into_iter().find(KeptPassword::is_unconfirmed);
-        let new = unconfirmed.unwrap_or_else(|| KeptPassword {
-            machine: "m1".into(),
-            bmc: serde_json::from_value(bmc_with(self.make_up())).unwrap(),
-            is_generated: true,
-            has_worked: false,
-            since: self.world.now,
-        });
+        let new = unconfirmed.unwrap_or_else(|| self.generate(self.last_number() + 1));
         for step in 0..steps {
             match step {
                 0 => self.world.run(PowerCommand::Note {
@@ -225,6 +258,7 @@ fn after_a_refusal_one_node_tries_again_and_after_two_none_for_a_minute() {
         outdated: Vec::new(),
         refused: 1,
         refused_before,
+        found: None,
     };
     let reserve = |site: &BmcPasswordSite| PowerCommand::ReserveLogins {
         machine,
@@ -244,4 +278,52 @@ fn after_a_refusal_one_node_tries_again_and_after_two_none_for_a_minute() {
     site.world.refuses(reserve(&site), "another login");
     site.world.pass(6);
     site.world.run(reserve(&site));
+}
+
+#[test]
+fn the_count_of_passwords_outlasts_a_given_one_and_a_deletion() {
+    let mut site = BmcPasswordSite::new();
+    site.rotate(4);
+    site.rotate(4);
+    site.world.delete_machine("m1");
+    let machine =
+        json!({"name": "m1", "uuid": site.machine, "macs": [mac(1)], "bmc": bmc_with(LABEL)});
+    site.world.put("machine", machine);
+    site.real = LABEL;
+    site.log_in();
+    assert_eq!((site.stored(), site.last_number()), (vec![LABEL], 2));
+}
+
+#[test]
+fn a_found_password_replaces_those_of_the_backup() {
+    let mut site = BmcPasswordSite::new();
+    site.rotate(4);
+    // The backup has the second one as in doubt. It must not be sent again.
+    site.rotate(1);
+    site.world.restore();
+    site.find(3);
+    assert_eq!((site.stored(), site.last_number()), (vec![site.real], 3));
+    assert!(site.kept()[0].has_worked);
+}
+
+#[test]
+fn a_restored_cluster_generates_only_after_a_generated_password_that_works() {
+    let mut site = BmcPasswordSite::new();
+    assert_eq!(site.refusal(), None);
+    site.world.restore();
+    assert!(site.refusal().unwrap().contains("rotate-keys"));
+    site.find(1);
+    assert_eq!(site.refusal(), None);
+}
+
+#[test]
+fn no_password_is_generated_while_a_node_of_the_last_release_may_lead() {
+    let mut world = World::with_schema(9);
+    world.put(
+        "machine",
+        json!({"name": "m1", "macs": [mac(1)], "bmc": bmc(ADDRESS)}),
+    );
+    let machine = world.state.machine("m1").unwrap();
+    let why = world.state.why_no_new_password(machine).unwrap();
+    assert!(why.contains("muster cluster finalize"), "{why}");
 }

@@ -19,9 +19,9 @@ use uuid::Uuid;
 use super::cleanups;
 use super::fence::{Quorum, RETRY_PAUSE, SUPERSEDED};
 use super::worker_limit::WorkerLimit;
-use crate::drivers;
 use crate::login::{self, NoLogin};
 use crate::readings::{self, Findings};
+use crate::{derived_passwords, drivers};
 
 const TICK: Duration = Duration::from_millis(200);
 
@@ -248,10 +248,7 @@ async fn use_bmc(
         firmware,
     } = job;
     if order.action == PowerAction::Password {
-        return match login::new_password(cluster, machine) {
-            Ok(new) => session.change_password(fence, (power, order), &new).await,
-            Err(problem) => Some(OrderEnding::unstarted(power, problem.detail)),
-        };
+        return change_password(cluster, job, session, fence).await;
     }
     let ending = session
         .carry_out(fence, (power, order), *firmware, source)
@@ -261,4 +258,23 @@ async fn use_bmc(
         readings::learn_macs(cluster, machine, session).await;
     }
     Some(ending)
+}
+
+/// A password that was in doubt is sent again. If it is from before the present key, the order goes on with a new one.
+async fn change_password(
+    cluster: &Cluster,
+    job: &PowerJob,
+    session: &mut BmcSession,
+    fence: &mut Quorum<'_>,
+) -> Option<OrderEnding> {
+    let new = login::new_password(cluster, &job.machine);
+    let ending = session
+        .change_password(fence, (&job.power, &job.order), new.as_ref())
+        .await?;
+    let accepted = session.target().logins().accepted();
+    let needs_another = new.is_ok_and(|new| {
+        accepted.is_some_and(|password| password.id == new.password.id)
+            && derived_passwords::is_of_former_key(cluster, &new)
+    });
+    (ending.phase != PowerPhase::Done || !needs_another).then_some(ending)
 }

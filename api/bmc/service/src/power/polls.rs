@@ -11,13 +11,14 @@ use std::time::Duration;
 use metrics::counter;
 use muster_bmc::Shortcuts;
 use muster_raft::Cluster;
-use muster_storage::State;
 use muster_storage::model::{BmcCause, Machine, Reading};
+use muster_storage::{State, Timestamp};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
 use super::worker_limit::WorkerLimit;
+use crate::derived_passwords::is_search_due;
 use crate::readings::hardware::store_health;
 use crate::readings::{self, BmcReader};
 use firmware::FirmwarePolls;
@@ -79,7 +80,8 @@ pub async fn run(cluster: &Cluster, reader: &Arc<BmcReader>, limit: &WorkerLimit
         store_health(cluster, health_readings).await;
         firmware.store(cluster).await;
         let room = POLLS_MAX.saturating_sub(polls.len()).min(pace.allowance());
-        for (machine, mut shortcuts) in cluster.read(|state| due(state, &mut all, room)) {
+        let time = cluster.now();
+        for (machine, mut shortcuts) in cluster.read(|state| due(state, time, &mut all, room)) {
             let (cluster, reader) = (cluster.clone(), Arc::clone(reader));
             polls.spawn(limit.clone().run(async move {
                 (
@@ -97,6 +99,7 @@ pub async fn run(cluster: &Cluster, reader: &Arc<BmcReader>, limit: &WorkerLimit
 /// and then those that have waited longest.
 fn due(
     state: &State,
+    time: Timestamp,
     all: &mut HashMap<Uuid, Polled>,
     room: usize,
 ) -> Vec<(Machine, Option<Shortcuts>)> {
@@ -110,12 +113,11 @@ fn due(
             .entry(power.machine)
             .or_insert_with(|| Polled::first(power.machine, now));
         let is_new = power.state.is_none() && power.problem.is_none();
-        // More wrong passwords would lock the user out.
-        let is_refused = power.has_login_problem();
         if let Some(due_at) = polled.due.filter(|at| *at <= now || is_new)
-            && !is_refused
             && power.open_order().is_none()
             && let Some(machine) = state.machine_with_uuid(power.machine)
+            // More wrong passwords would lock the user out. A search waits until the BMC has forgotten them.
+            && (!power.has_login_problem() || is_search_due(state, machine, time))
             && machine.bmc.as_ref().is_some_and(|bmc| !bmc.no_polling)
             && !state.can_only_wake(machine)
         {

@@ -43,6 +43,7 @@ async fn rotate(bench: &Bench, turns: &mut Turns) -> (OrderEnding, LoginOutcome)
         is_generated: true,
         has_worked: false,
         since: Timestamp(0),
+        number: 1,
     };
     let new = NewPassword {
         password: password(NEW, true),
@@ -52,7 +53,7 @@ async fn rotate(bench: &Bench, turns: &mut Turns) -> (OrderEnding, LoginOutcome)
         turns.order.clone(),
         bench.session_with(logins(bench, turns)),
     );
-    let ending = Box::pin(session.change_password(turns, (&bench.power, &order), &new)).await;
+    let ending = Box::pin(session.change_password(turns, (&bench.power, &order), Ok(&new))).await;
     let outcome = session.target().logins().outcome(Timestamp(0));
     session.close().await;
     bench.bmc().assert_unharmed();

@@ -29,13 +29,17 @@ impl State {
 
     /// Whether a present or a deleted machine has a generated password for this BMC.
     pub fn has_generated_password_for(&self, bmc: &Bmc) -> bool {
+        self.all_bmc_passwords()
+            .any(|kept| kept.is_generated && kept.is_for(bmc))
+    }
+
+    /// The kept passwords of all present and deleted machines.
+    pub(super) fn all_bmc_passwords(&self) -> impl Iterator<Item = &KeptPassword> {
         let present = self.powers().flat_map(|power| &power.passwords);
         let deleted = self
             .deleted_machines()
             .flat_map(|deleted| &deleted.bmc_passwords);
-        present
-            .chain(deleted)
-            .any(|kept| kept.is_generated && kept.is_for(bmc))
+        present.chain(deleted)
     }
 
     /// When Muster has last generated a password. None while more are being changed, so that one backup gets them all.
@@ -116,6 +120,8 @@ impl State {
         }
         let mut power = self.power_or_blank(machine.uuid);
         power.passwords.clone_from(&deleted.bmc_passwords);
+        let numbers = deleted.bmc_passwords.iter().map(|kept| kept.number);
+        power.last_password_number = numbers.fold(power.last_password_number, u32::max);
         if let Some(given) = KeptPassword::given(machine, false, context.at) {
             power.try_first(given);
         }
@@ -170,12 +176,7 @@ impl State {
                 "the BMC or its passwords have changed meanwhile".to_owned(),
             ));
         }
-        let oldest_key = self.cluster().and_then(|cluster| cluster.keyring.first());
-        if new
-            .sealed()
-            .zip(oldest_key)
-            .is_some_and(|(sealed, oldest)| sealed.key < oldest.id)
-        {
+        if self.has_dropped_key(new) {
             return Err(Rejection::Conflict(
                 "the keys were rotated meanwhile, so nothing was sent; try again".to_owned(),
             ));
@@ -193,9 +194,21 @@ impl State {
         Ok(())
     }
 
+    /// Whether a rotation has ended since a node encrypted this password.
+    pub(super) fn has_dropped_key(&self, password: &KeptPassword) -> bool {
+        let oldest_key = self.cluster().and_then(|cluster| cluster.keyring.first());
+        password
+            .sealed()
+            .zip(oldest_key)
+            .is_some_and(|(sealed, oldest)| sealed.key < oldest.id)
+    }
+
     /// Follows the logins of a reading.
     pub(super) fn note_logins(&self, power: &mut Power, outcome: &LoginOutcome) {
         power.refused_logins = RefusedLogins::after(power.refused_logins, outcome);
+        if let Some(found) = &outcome.found {
+            self.keep_found(power, found);
+        }
         let mut all = power.passwords.iter();
         let Some(working) = all.find(|kept| Some(kept.id()) == outcome.worked).cloned() else {
             return;
@@ -286,7 +299,8 @@ impl Power {
     }
 
     /// Beyond the limit, it drops the oldest password for another address or certificate, a given one if there is one.
-    fn put_first(&mut self, first: KeptPassword) {
+    pub(super) fn put_first(&mut self, first: KeptPassword) {
+        self.last_password_number = self.last_password_number.max(first.number);
         self.passwords.retain(|kept| kept.id() != first.id());
         let others = self.passwords.iter().enumerate();
         let others = others.filter(|(_, kept)| !kept.is_for(&first.bmc));
