@@ -38,6 +38,8 @@ pub enum Cause {
     OpenInstall,
     /// A machine is installed, and its agent has not enrolled yet.
     UnbootedInstall,
+    /// A restored cluster has not found the password of a BMC yet, for which it needs the present key.
+    UnknownBmcPassword,
     /// A machine boots an OS in memory, whose agent has not called yet.
     Booting,
     /// The command of `machines enroll` has not been run yet.
@@ -53,7 +55,10 @@ pub enum Cause {
 impl Cause {
     /// Whether a new key for secrets and tokens is refused for it, unless the user insists.
     pub fn stops_new_key(&self) -> bool {
-        matches!(self, Self::OpenInstall | Self::UnbootedInstall)
+        matches!(
+            self,
+            Self::OpenInstall | Self::UnbootedInstall | Self::UnknownBmcPassword
+        )
     }
 
     /// Whether it concerns the agent of a machine.
@@ -84,6 +89,10 @@ impl Cause {
             }
             Self::UnbootedInstall => {
                 "the agent of its new OS has not enrolled; boot that OS, or unset param `install-agent` if it has no agent"
+            }
+            Self::UnknownBmcPassword => {
+                "its BMC may have a password from after the backup, which only the present key can find; resume the cluster, and \
+                 wait until `muster machines power status` works, or run `muster machines bmc set`"
             }
             Self::Booting => {
                 "it is booting a system in memory with the old token and CA; wait, or restart it later"
@@ -152,7 +161,7 @@ impl Obstacles {
         for machine in state.all::<Machine>() {
             let cause = cause_of_boot(state, machine, now)
                 .or_else(|| cause_of_agents(state, machine, agents, now));
-            if let Some(cause) = cause {
+            for cause in [cause, cause_of_bmc(state, machine)].into_iter().flatten() {
                 self.add(
                     cause,
                     shown(
@@ -226,6 +235,13 @@ fn shown(is_visible: bool, name: impl ToString) -> String {
         true => name.to_string(),
         false => HIDDEN.to_owned(),
     }
+}
+
+/// A paused cluster has asked no BMC yet.
+fn cause_of_bmc(state: &State, machine: &Machine) -> Option<Cause> {
+    let has_problem = state.power(machine.uuid)?.problem.is_some();
+    (state.may_lack_bmc_password(machine) && (has_problem || state.is_paused()))
+        .then_some(Cause::UnknownBmcPassword)
 }
 
 /// A boot script gives a machine a token and the digest of the CA, and nothing renews them.

@@ -50,6 +50,42 @@ async fn with_waiting_job(api: Api) -> Api {
 }
 
 #[tokio::test]
+async fn no_bmc_password_is_generated_from_a_key_that_no_backup_has() {
+    let api = Api::new().await;
+    let bmc = json!({"address": "https://127.0.0.1:9", "user": "root", "password": "seven-green-herons", "certificate": "ab".repeat(32)});
+    let objects = json!([
+        {"kind": "machine", "name": "m1", "macs": ["52:54:00:00:00:01"], "bmc": bmc},
+        {"kind": "workflow", "name": "own", "through_bmc": true, "independent": true, "steps": [{"bmc_password": true}]},
+    ]);
+    api.apply(&objects).await.expect(200);
+    let rotate = async || {
+        api.post("/api/v1/machines/m1/bmc/password", &json!({}))
+            .await
+    };
+
+    api.post(ROTATION, &json!({})).await.expect(200);
+    let (_, why) = rotate().await.problem(409);
+    assert!(why.contains("is being replaced"), "{why}");
+
+    assert!(rotate_ca(&api, true).await.status.is_success());
+    let all = json!({"select": {"keys": ["m1"]}});
+    let job = json!({"run": "own", "machines": ["m1"]});
+    for refused in [
+        rotate().await,
+        api.post("/api/v1/bulk/machines/rotate-password", &all)
+            .await,
+        api.post("/api/v1/jobs", &job).await,
+    ] {
+        assert!(refused.text.contains("no backup has"), "{}", refused.text);
+    }
+
+    let revision = api.cluster.read(|state| state.revision());
+    api.cluster.note_backup(revision).await;
+    let ordered = rotate().await.expect(201);
+    assert!(!ordered.text.contains("backup"), "{}", ordered.text);
+}
+
+#[tokio::test]
 async fn the_machines_that_would_be_locked_out_are_named_before_anything_changes() {
     let api = Api::with_machines(3).await;
     api.change("m1", json!({"params": {"install-agent": true}}))

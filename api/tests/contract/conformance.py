@@ -147,6 +147,10 @@ class Tester:
         if name in ["apply_bios", "apply_raid", "rotate_bmc_password", "update_firmware"]:
             node.name_redfish_bmc()
             node.call("PUT", f"{API}/artifacts/firmware/bios.bin", data=FILE)
+        if "rotate_bmc_password" in name:
+            # Earlier requests may have left two keys, or one that no backup has.
+            node.call("POST", f"{API}/cluster/rotate-keys?force=true", json={})
+            node.call("GET", f"{API}/cluster/backup", headers={"Muster-Passphrase": "Y29ycmVjdCBob3JzZQ=="})
         if name.endswith(("_console", "_deleted_secrets")):
             node.name_controller()
         if name.endswith(("order_job", "exec_job", "_agent")):

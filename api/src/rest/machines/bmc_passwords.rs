@@ -1,7 +1,6 @@
 //! Changes and shows the passwords of BMCs. Each read is in the audit log before it is answered.
 
 use axum::extract::State;
-use muster_site::backups::warning_before_rotation;
 use muster_site::prepare::open_secret;
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::PowerCommand;
@@ -40,9 +39,6 @@ async fn rotate(
         change: BmcChange::NewPassword,
         batch: None,
     };
-    caller
-        .use_warnings
-        .add(Vec::from_iter(warning_before_rotation(&app.cluster).await));
     place(&app, caller, conditions, machine, command).await
 }
 

@@ -1,6 +1,7 @@
 //! A factory-new rack goes from its delivery note into service, with the commands of the guide.
 
 mod rack;
+mod restore;
 mod server;
 
 use std::time::Duration;
@@ -82,10 +83,6 @@ fn the_commands_of_the_guide_bring_a_rack_into_service() -> Result<()> {
             first.code != 0 && told.contains("it needs 2 equal drives"),
             "{first:?}"
         );
-        ensure!(
-            told.contains("no node makes scheduled backups"),
-            "{first:?}"
-        );
         rack.check_unharmed()?;
         let seen: Vec<Value> = rack
             .cluster
@@ -124,6 +121,7 @@ fn a_password_outlasts_a_rotation_of_keys_and_a_wrong_one_locks_nothing() -> Res
         for _ in 0..2 {
             super::machines(cluster, "bmc rotate-password -l rack=r7 --yes")?.ok()?;
             cluster.cli(&["cluster", "rotate-keys"])?.ok()?;
+            rack.back_up()?;
             rack.check_unharmed()?;
         }
         ensure!(dell.count("Password") == 2);
