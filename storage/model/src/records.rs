@@ -27,6 +27,7 @@ mod job;
 mod lease;
 mod lifecycle;
 mod member;
+mod passphrase;
 mod power;
 mod raid;
 mod sealed;
@@ -69,6 +70,7 @@ pub use job::{
 pub use lease::{ClientKey, Lease, LeaseRule, LeaseState};
 pub use lifecycle::{DeletedMachine, Lifecycle, ServiceNote};
 pub use member::{Identifier, JoinToken, Member};
+pub use passphrase::{FormerMachine, KeptPassphrase};
 pub use power::{
     Batch, BmcCause, BmcIdentity, BmcProblem, Power, PowerAction, PowerOrder, PowerPhase,
     PowerState, PowerStep, Reading, Turn,

@@ -3,11 +3,12 @@
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
+use muster_raft::{Keyring, Purpose};
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare;
 use muster_site::rotation_obstacles::{Cause, Obstacles};
 use muster_storage::command::{ClaimCommand, JobCommand, LifecycleCommand, PowerCommand, PutMode};
-use muster_storage::model::{DeletedMachine, MachineClaim, Object};
+use muster_storage::model::{DeletedMachine, KeptPassphrase, MachineClaim, Object};
 use muster_storage::{Command, State as Remembered};
 use muster_types::cluster::{self as api, Rotation};
 use muster_types::{Code, Problem};
@@ -141,7 +142,7 @@ async fn reseal_claims(app: &App, caller: Caller, key: u32) -> Result<usize, Pro
     });
     let count = claims.len();
     if count == 0 {
-        return reseal_deleted(app, caller, key).await;
+        return reseal_passphrases(app, caller, key).await;
     }
     let keyring = app.cluster.keyring().or_problem()?;
     let mut commands = Vec::with_capacity(count);
@@ -165,6 +166,48 @@ async fn reseal_claims(app: &App, caller: Caller, key: u32) -> Result<usize, Pro
     }
     write(app, caller, None, Command::Many(commands)).await?;
     Ok(count)
+}
+
+/// As [`reseal_some`], for the passphrases that are kept for disks.
+async fn reseal_passphrases(app: &App, caller: Caller, key: u32) -> Result<usize, Problem> {
+    let part = app.cluster.read(|state| {
+        let old = state.passphrases_below(key).take(PART);
+        Vec::from_iter(
+            old.map(|(machine, kept)| (machine, kept.clone(), state.present_passphrase(machine))),
+        )
+    });
+    if part.is_empty() {
+        return reseal_deleted(app, caller, key).await;
+    }
+    let (count, keyring) = (part.len(), app.cluster.keyring().or_problem()?);
+    let mut commands = Vec::with_capacity(count);
+    for (machine, kept, present) in part {
+        // The state compares encrypted values. With a form of its own, the next install would keep this one twice.
+        let same = present
+            .filter(|present| present.sealed.key >= key && is_same(&keyring, present, &kept));
+        let sealed = match same {
+            Some(present) => present.sealed,
+            None => prepare::resealed(&keyring, &kept.sealed, &kept.place())?,
+        };
+        commands.push(Command::from(LifecycleCommand::ResealPassphrase {
+            machine,
+            former: kept.sealed,
+            sealed,
+        }));
+    }
+    write(app, caller, None, Command::Many(commands)).await?;
+    Ok(count)
+}
+
+/// Whether two passphrases have the same value, and are encrypted for the same place.
+fn is_same(keyring: &Keyring, left: &KeptPassphrase, right: &KeptPassphrase) -> bool {
+    let place = left.place();
+    let open = |kept: &KeptPassphrase| {
+        keyring
+            .open_sealed(Purpose::Params, &kept.sealed, &place)
+            .ok()
+    };
+    open(left).is_some_and(|value| Some(value) == open(right))
 }
 
 /// As [`reseal_some`], for the secrets of deleted machines.

@@ -86,11 +86,13 @@ fn readable(permissions: &Permissions, state: &muster_storage::State) -> Vec<Del
 fn page(state: &muster_storage::State, machines: &[DeletedMachine]) -> Page<DeletedSecrets> {
     let shown = machines.iter().map(|deleted| {
         let password = deleted.bmc.iter().map(|_| "bmc.password".to_owned());
+        let passphrases = deleted.lifecycle.passphrases.first();
         DeletedSecrets {
             machine: deleted.name.clone(),
             uuid: deleted.lifecycle.machine.to_string(),
             secrets: password
                 .chain(deleted.sealed.keys().map(|name| format!("params.{name}")))
+                .chain(passphrases.map(|_| "passphrases".to_owned()))
                 .collect(),
             deleted_at: deleted.at.into(),
             kept_until: state.end_of_grace(deleted.at).into(),

@@ -275,11 +275,15 @@ fn of_row(state: &State, row: StateRow) -> Option<(Revision, String, Value)> {
         StateRow::Unerased(unerased) => (whole, "unerased".into(), json!(unerased)),
         StateRow::Health(health) => (whole, "health".into(), json!(health)),
         StateRow::BlockedAddress(blocked) => (whole, "blocked_address".into(), json!(blocked)),
-        StateRow::Lifecycle(lifecycle) => (whole, "lifecycle".into(), json!(lifecycle)),
+        StateRow::Lifecycle(lifecycle) => (
+            whole,
+            "lifecycle".into(),
+            json!(lifecycle.without_passphrases()),
+        ),
         StateRow::DeletedMachine(deleted) => (
             whole,
             "deleted_machine".into(),
-            json!({"name": deleted.name, "at": deleted.at, "lifecycle": deleted.lifecycle}),
+            json!({"name": deleted.name, "at": deleted.at, "lifecycle": deleted.lifecycle.without_passphrases()}),
         ),
         StateRow::TenantNetwork(source) => (whole, "tenant_network".into(), json!(source)),
         StateRow::PoolExit(exit) => (whole, "pool_exit".into(), json!(exit)),

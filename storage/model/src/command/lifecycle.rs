@@ -45,6 +45,15 @@ pub enum LifecycleCommand {
     },
     /// Encrypts the secrets of a deleted machine with a newer key. Nothing changes if they are gone.
     ResealSecrets(Box<DeletedMachine>),
+    /// Encrypts a kept disk passphrase with a newer key. Nothing changes if it is gone.
+    ResealPassphrase {
+        /// The machine, which may be deleted.
+        machine: Uuid,
+        /// The passphrase as it was read.
+        former: Sealed,
+        /// The same with the newer key.
+        sealed: Sealed,
+    },
     /// Stores the public SSH host keys of the OS that an install has written.
     ReportHostKeys {
         /// The machine.

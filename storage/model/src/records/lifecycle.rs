@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::{
-    Actor, Bmc, DiskState, DisklessBoot, KeptPassword, Mac, Machine, Revision, Sealed, Timestamp,
+    Actor, Bmc, DiskState, DisklessBoot, KeptPassphrase, KeptPassword, Mac, Machine, Revision,
+    Sealed, Timestamp,
 };
 
 /// What is on the disks of a machine, and whether it is in service.
@@ -29,6 +30,9 @@ pub struct Lifecycle {
     /// The public SSH host keys that its OS has reported, each as its type and its data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub host_keys: Vec<String>,
+    /// The passphrases that may open its disks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub passphrases: Vec<KeptPassphrase>,
     /// Its last diskless boot, until it boots something else.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diskless: Option<Box<DisklessBoot>>,
@@ -93,7 +97,12 @@ impl DeletedMachine {
     pub fn secrets(&self) -> impl Iterator<Item = &Sealed> {
         let password = self.bmc.iter().flat_map(|bmc| &bmc.password_sealed);
         let kept = self.bmc_passwords.iter().filter_map(KeptPassword::sealed);
-        self.sealed.values().chain(password).chain(kept)
+        let passphrases = self.lifecycle.passphrases.iter().map(|kept| &kept.sealed);
+        self.sealed
+            .values()
+            .chain(password)
+            .chain(kept)
+            .chain(passphrases)
     }
 
     /// Whether a machine has its UUID or one of its MACs.

@@ -6,6 +6,7 @@ mod diskless;
 mod disks;
 pub(super) mod encryption;
 mod host_keys;
+mod passphrases;
 mod status;
 mod table;
 
@@ -75,6 +76,11 @@ impl State {
                 self.purge_secrets(context, *machine, *revision)
             }
             LifecycleCommand::ResealSecrets(deleted) => self.reseal_deleted(deleted)?,
+            LifecycleCommand::ResealPassphrase {
+                machine,
+                former,
+                sealed,
+            } => self.reseal_passphrase(*machine, former, sealed)?,
             LifecycleCommand::ReportHostKeys {
                 machine,
                 attempt,
@@ -121,7 +127,7 @@ impl State {
         action: &str,
         reason: Option<&str>,
     ) {
-        let subject = Subject::Lifecycle(Box::new(lifecycle.clone()));
+        let subject = Subject::Lifecycle(Box::new(lifecycle.without_passphrases()));
         self.changed(context, ChangeAction::Updated, subject.clone());
         if let Some(act) = self.act_on_machine(context, action, lifecycle.machine, subject) {
             let detail = reason.unwrap_or_default().to_owned();

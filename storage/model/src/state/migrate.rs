@@ -159,6 +159,7 @@ impl State {
     pub(super) fn migrate_to_10(&mut self, context: Context<'_>) -> Result<(), Rejection> {
         self.rewrite_former_selectors()?;
         self.name_added_steps(context);
+        self.keep_present_passphrases();
         Ok(())
     }
 

@@ -35,6 +35,7 @@ impl Check<'_> {
                 }
             }
             LifecycleCommand::ResealSecrets(_)
+            | LifecycleCommand::ResealPassphrase { .. }
             | LifecycleCommand::ReportHostKeys { .. }
             | LifecycleCommand::ReportDisklessBoot { .. }
             | LifecycleCommand::KeepHostKey { .. } => self

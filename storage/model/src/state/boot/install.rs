@@ -190,6 +190,7 @@ impl State {
             )));
         }
         self.check_installs(bootenv, &machine.name)?;
+        self.check_passphrase_fits(uuid)?;
         // A request that has just written the machine may have replaced its user data. The API checks that one.
         if self
             .machine_record(&machine.name)
@@ -286,6 +287,12 @@ impl State {
                 self.end_install(context, install, InstallPhase::Failed, &why, Some(node));
             return Ok(Effect::Install(Box::new(install)));
         }
+        if let Err(why) = self.check_passphrase_fits(uuid) {
+            let why = why.to_string();
+            let install =
+                self.end_install(context, install, InstallPhase::Failed, &why, Some(node));
+            return Ok(Effect::Install(Box::new(install)));
+        }
         let action = if goes_on {
             None
         } else {
@@ -304,6 +311,7 @@ impl State {
             at: context.at,
             node,
         });
+        self.keep_passphrase(&install);
         let step = TimelineStep::Script {
             boots: install.bootenv.clone(),
             revision: context.revision,
@@ -517,6 +525,7 @@ impl State {
             ..install
         };
         self.write_install(context, ChangeAction::Updated, install.clone());
+        self.keep_passphrase(&install);
         self.cancel_netboot(context, install.machine);
         let why = why.to_owned();
         let step = TimelineStep::Install { phase, why };

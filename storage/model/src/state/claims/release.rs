@@ -292,6 +292,7 @@ impl State {
             self.write_object(context, Object::Machine(machine));
         }
         self.delete_host_key(context, pooled.machine);
+        self.drop_passphrases_of_holder(pooled.machine);
         let Some(holder) = pooled.holder.as_ref().filter(|_| pooled.is_held()) else {
             return Ok(());
         };

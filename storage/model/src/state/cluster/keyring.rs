@@ -60,6 +60,12 @@ impl State {
                 kept.machine
             )));
         }
+        if let Some((machine, _)) = self.passphrases_below(below).next() {
+            return Err(Rejection::Conflict(format!(
+                "a disk passphrase of `{}` is still encrypted with an older key",
+                self.named_machine(machine)?.name
+            )));
+        }
         if let Some(JobSecret { job, .. }) = self.job_secrets_below(below).next() {
             return Err(Rejection::Conflict(format!(
                 "job {job} has secrets with an older key; try again when it has ended"

@@ -113,10 +113,12 @@ impl State {
             self.take_back_passwords(context, machine, &deleted);
             self.put_lifecycle(Lifecycle {
                 machine: machine.uuid,
+                passphrases: deleted.passphrases_to_take_back(),
                 ..deleted.lifecycle.clone()
             });
             self.put_deleted(DeletedMachine {
                 is_pruned: false,
+                lifecycle: deleted.lifecycle.without_passphrases(),
                 ..deleted
             });
         }
@@ -124,10 +126,11 @@ impl State {
 
     pub(super) fn restore_disk(&mut self, uuid: Uuid) -> Result<(), Rejection> {
         let (machine, known) = (self.named_machine(uuid)?, self.lifecycle(uuid).into_owned());
-        let newest = self
+        let deletions = self
             .deleted_machines()
-            .filter(|deleted| deleted.is_hardware_of(machine))
-            .max_by_key(|deleted| deleted.revision);
+            .filter(|deleted| deleted.is_hardware_of(machine));
+        let deletions = Vec::from_iter(deletions.cloned());
+        let newest = deletions.iter().max_by_key(|deleted| deleted.revision);
         if let Some(deleted) = newest.filter(|_| {
             known
                 .all_disks()
@@ -140,7 +143,9 @@ impl State {
                 ..known
             });
         }
-        Ok(())
+        deletions
+            .iter()
+            .try_for_each(|deleted| self.take_back_passphrases(uuid, deleted))
     }
 
     pub(super) fn purge_secrets(
@@ -161,6 +166,7 @@ impl State {
         deleted.sealed.clear();
         deleted.bmc = None;
         deleted.bmc_passwords.clear();
+        deleted.lifecycle.passphrases.clear();
         self.put_deleted(deleted);
     }
 
@@ -178,12 +184,17 @@ impl State {
         }
         self.put_deleted(DeletedMachine {
             is_pruned: known.is_pruned,
+            // They have a command of their own, and may have moved since `new` was read.
+            lifecycle: Lifecycle {
+                passphrases: known.lifecycle.passphrases.clone(),
+                ..new.lifecycle.clone()
+            },
             ..new.clone()
         });
         Ok(())
     }
 
-    fn put_deleted(&mut self, deleted: DeletedMachine) {
+    pub(super) fn put_deleted(&mut self, deleted: DeletedMachine) {
         let key = RowKey::DeletedMachine(deleted.lifecycle.machine, deleted.revision);
         self.put(key, Some(StateRow::DeletedMachine(Arc::new(deleted))));
     }

@@ -243,7 +243,7 @@ impl State {
     ) {
         let mut lifecycle = self.lifecycle(machine).into_owned();
         lifecycle.diskless = boot.map(Box::new);
-        let subject = Subject::Lifecycle(Box::new(lifecycle.clone()));
+        let subject = Subject::Lifecycle(Box::new(lifecycle.without_passphrases()));
         self.changed(context, ChangeAction::Updated, subject);
         self.put_lifecycle(lifecycle);
     }

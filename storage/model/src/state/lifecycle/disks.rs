@@ -170,7 +170,7 @@ impl State {
         }
     }
 
-    fn disks_of_install(&self, install: &Install) -> Option<InstallDisks<'_>> {
+    pub(super) fn disks_of_install(&self, install: &Install) -> Option<InstallDisks<'_>> {
         self.present_install_disks(self.machine_with_uuid(install.machine)?, &install.bootenv)
     }
 
@@ -259,6 +259,7 @@ impl State {
             ..DiskState::new(DiskContents::Os, Some(&install.bootenv), self.time())
         };
         let param = |name: &str| self.plain_param(machine, name);
+        self.end_overwritten_passphrases(&mut lifecycle, install, status, targets.as_ref());
         self.finish_install_on(&mut lifecycle, targets.as_ref(), &os, param);
         lifecycle.host_keys.clear();
         self.put_disks(lifecycle);
@@ -277,6 +278,7 @@ impl State {
     /// A machine has fetched one of its files. An installer writes only after it has confirmed its install, or at least
     /// after it has got its answers.
     pub(in crate::state) fn note_fetched_file(&mut self, machine: Uuid, path: &str, at: Timestamp) {
+        self.keep_fetched_passphrase(machine);
         let may_write = |install: &Install| {
             path == CONFIRM_INSTALL
                 || install.phase == InstallPhase::Open && self.is_last_question(install, path)
@@ -313,7 +315,8 @@ impl State {
         if job.erases_disks(run, run.step) {
             let now = self.time();
             self.change_disks(run.machine, |lifecycle, hardware| {
-                lifecycle.finish_erase(&run.disks, hardware, now)
+                lifecycle.finish_erase(&run.disks, hardware, now);
+                lifecycle.end_erased_passphrases(&run.disks, hardware);
             });
         }
     }

@@ -6,6 +6,7 @@ mod disk;
 pub(super) mod diskless;
 mod former_holders;
 mod handover;
+mod passphrases;
 mod rebuild;
 mod service;
 mod single_disks;

@@ -2,6 +2,7 @@
 
 mod added_steps;
 mod common;
+mod passphrases;
 mod selectors;
 
 use muster_model::{Command, schema};

@@ -62,4 +62,5 @@ classify! { DiscoveryCommand touches: Found Inventory Judge Ignore Forget Expire
 classify! {
     LifecycleCommand
     touches: Maintenance Retirement KeepPruned RestoreDisk PurgeSecrets ResealSecrets ReportHostKeys ReportDisklessBoot KeepHostKey;
+    spares: ResealPassphrase;
 }

@@ -1,0 +1,218 @@
+//! A passphrase stays until no disk is left that it may open.
+
+use muster_model::command::{DiscoveryCommand, LifecycleCommand};
+use muster_model::event::Subject;
+use muster_model::{Command, InstallPhase, InstallStatus, Octets, Sealed, SealedKey};
+use serde_json::{Value, json};
+
+use crate::machines::jobs::claims::{claim_with, lab, release};
+use crate::machines::jobs::{enroll, site};
+use crate::machines::{World, disk, mac, server_with};
+
+const PARAM: &str = "install-passphrase";
+
+fn passphrase(number: u8) -> Sealed {
+    let octets = Octets(vec![number]);
+    Sealed { key: 1, octets }
+}
+
+fn undiscovered() -> World {
+    let mut world = site(1);
+    world.put("param", json!({"name": PARAM, "secure": true}));
+    world
+}
+
+/// `m1` has the disks `DISK1` and `DATA`. Its installs erase the first, and keep the second if this says so.
+fn discovered(keeps_data: bool) -> World {
+    let mut world = undiscovered();
+    world.put(
+        "param",
+        json!({"name": "install-storage", "schema": {"format": "storage-layout"}}),
+    );
+    world.put(
+        "bootenv",
+        json!({"name": "deb", "kernel": "k", "installs": true, "takes_layout": true, "takes_install_disk": true}),
+    );
+    discover(&mut world);
+    let layout = json!([
+        {"disks": {"serial": "DISK1"}, "volumes": [{"mount": "/"}]},
+        {"disks": {"serial": "DATA"}, "keep": keeps_data, "volumes": [{"mount": "/data"}]},
+    ]);
+    world.run(world.changed("m1", json!({"params": {"install-storage": layout}})));
+    world
+}
+
+fn discover(world: &mut World) {
+    let sighting = server_with(1, |hardware| hardware.disks.push(disk("sdb", 480, "DATA")));
+    let machine = world.uuid("m1");
+    world.run(DiscoveryCommand::Inventory { machine, sighting });
+}
+
+fn set(world: &mut World, number: u8) {
+    world.run(world.changed("m1", json!({"sealed": {PARAM: passphrase(number)}})));
+}
+
+fn install(world: &mut World, number: u8, status: InstallStatus) {
+    set(world, number);
+    world.run_installer("m1", status);
+}
+
+fn erase(world: &mut World, serials: &Value, agent: u8) {
+    let machine = world.uuid("m1");
+    world.put(
+        "task",
+        json!({"name": "wipe", "script": "wipe {{ job.disks }}", "destroys": true, "erases_disks": true}),
+    );
+    world.run(world.changed("m1", json!({"params": {"erase-disks": serials}})));
+    let invitation = world.invite(machine, agent);
+    world.run(enroll(machine, invitation, agent));
+    world.order("wipe");
+    world.succeed("m1");
+}
+
+/// Each kept passphrase of `m1`, with its disks.
+fn kept(world: &World) -> String {
+    let lifecycle = world.state.lifecycle(world.uuid("m1"));
+    let words = lifecycle.passphrases.iter().map(|kept| {
+        let disks = kept.disks.clone().map(|it| Vec::from_iter(it).join(","));
+        let disks = disks.unwrap_or_else(|| "any".to_owned());
+        format!("{}={disks}", kept.sealed.octets.0[0])
+    });
+    Vec::from_iter(words).join(" ")
+}
+
+#[test]
+fn a_passphrase_outlasts_its_param_until_each_of_its_disks_is_erased() {
+    let mut world = discovered(false);
+    install(&mut world, 1, InstallStatus::Done);
+    world.run(world.changed("m1", json!({"sealed": {}})));
+    world.reload();
+    assert_eq!(kept(&world), "1=DATA,DISK1");
+    erase(&mut world, &json!(["DISK1"]), 2);
+    assert_eq!(kept(&world), "1=DATA");
+    erase(&mut world, &json!(["DATA"]), 3);
+    assert_eq!(kept(&world), "");
+}
+
+#[test]
+fn only_a_successful_install_ends_a_passphrase_and_only_on_the_disks_that_it_erases() {
+    for (keeps_data, status, expected) in [
+        (false, InstallStatus::Done, "2=DATA,DISK1"),
+        (true, InstallStatus::Done, "1=DATA 2=DATA,DISK1"),
+        (false, InstallStatus::Failed, "1=DATA,DISK1 2=DATA,DISK1"),
+    ] {
+        let mut world = discovered(keeps_data);
+        install(&mut world, 1, InstallStatus::Done);
+        install(&mut world, 2, status);
+        assert_eq!(kept(&world), expected, "{keeps_data} {status:?}");
+    }
+}
+
+#[test]
+fn an_installer_may_have_read_the_param_before_or_after_a_change() {
+    let mut world = discovered(false);
+    let machine = world.uuid("m1");
+    set(&mut world, 1);
+    world.run(world.install_order("m1"));
+    assert_eq!(kept(&world), "");
+    let attempt = world.begin_install(machine);
+    set(&mut world, 2);
+    world.end_install(machine, attempt, InstallStatus::Done);
+    assert_eq!(kept(&world), "1=DATA,DISK1 2=DATA,DISK1");
+}
+
+#[test]
+fn an_empty_text_is_no_passphrase() {
+    let mut world = undiscovered();
+    let octets = Octets(vec![0; Sealed::OVERHEAD + 2]);
+    let empty = Sealed { key: 1, octets };
+    world.run(world.changed("m1", json!({"sealed": {PARAM: empty}})));
+    world.run_installer("m1", InstallStatus::Done);
+    assert_eq!(kept(&world), "");
+}
+
+#[test]
+fn a_passphrase_of_unknown_disks_stays_until_all_disks_of_an_inventory_are_erased() {
+    let mut world = undiscovered();
+    install(&mut world, 1, InstallStatus::Done);
+    install(&mut world, 2, InstallStatus::Done);
+    assert_eq!(kept(&world), "1=any 2=any");
+    discover(&mut world);
+    erase(&mut world, &json!(["DISK1"]), 2);
+    assert_eq!(kept(&world), "1=DATA 2=DATA");
+}
+
+#[test]
+fn a_machine_with_too_many_passphrases_gets_no_installer_with_another() {
+    let mut world = undiscovered();
+    let machine = world.uuid("m1");
+    for number in 1..=32 {
+        install(&mut world, number, InstallStatus::Done);
+    }
+    set(&mut world, 33);
+    world.refuses(world.install_order("m1"), "too many passphrases");
+
+    set(&mut world, 32);
+    world.run(world.install_order("m1"));
+    set(&mut world, 33);
+    world.begin_install(machine);
+    let phase = world.state.install(machine).unwrap().phase;
+    assert_eq!(phase, InstallPhase::Failed);
+    assert_eq!(world.state.lifecycle(machine).passphrases.len(), 32);
+}
+
+#[test]
+fn the_passphrase_of_a_holder_goes_with_the_release() {
+    let mut world = lab(1);
+    world.put("param", json!({"name": PARAM, "secure": true}));
+    world.run(claim_with("a", 1, |order| {
+        order.sealed = [(PARAM.into(), passphrase(1))].into();
+    }));
+    world.run_installer("m1", InstallStatus::Done);
+    assert_eq!(kept(&world), "1=any");
+    world.run(release("a"));
+    assert_eq!(kept(&world), "");
+}
+
+#[test]
+fn an_old_key_stays_until_the_kept_passphrases_have_a_new_one() {
+    let mut world = World::new();
+    world.put("param", json!({"name": PARAM, "secure": true}));
+    world.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
+    install(&mut world, 1, InstallStatus::Done);
+    world.run(world.changed("m1", json!({"sealed": {}})));
+    for id in [1, 2] {
+        let key = Octets::default();
+        world.run(Command::AddKey(SealedKey { id, key }));
+    }
+    let machine = world.uuid("m1");
+    world.refuses(Command::DropKeys { below: 2 }, "a disk passphrase of `m1`");
+    let reseal = |key| LifecycleCommand::ResealPassphrase {
+        machine,
+        former: passphrase(1),
+        sealed: Sealed {
+            key,
+            ..passphrase(2)
+        },
+    };
+    world.refuses(reseal(1), "newer key");
+    world.run(reseal(2));
+    world.run(Command::DropKeys { below: 2 });
+    assert_eq!(kept(&world), "2=any");
+}
+
+#[test]
+fn no_event_has_a_passphrase() {
+    let mut world = undiscovered();
+    install(&mut world, 1, InstallStatus::Done);
+    world.run(LifecycleCommand::Maintenance {
+        machine: world.uuid("m1"),
+        reason: Some(String::new()),
+    });
+    let counts = world.events.iter().filter_map(|event| match event {
+        Subject::Lifecycle(lifecycle) => Some(lifecycle.passphrases.len()),
+        _ => None,
+    });
+    assert_eq!(Vec::from_iter(counts), [0]);
+    assert_eq!(kept(&world), "1=any");
+}
