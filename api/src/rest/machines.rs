@@ -16,6 +16,7 @@ pub mod installs;
 pub mod interfaces;
 pub mod marks;
 mod new_machine;
+pub mod passphrases;
 pub mod power;
 pub mod raid;
 pub mod redfish;

@@ -102,6 +102,7 @@ pub(crate) fn handlers() -> Handlers {
         machines::interfaces::bind,
         machines::bmc_check::bind,
         machines::rename::bind,
+        machines::passphrases::bind,
         machines::secrets::bind,
         objects::bind,
         objects::search::bind,

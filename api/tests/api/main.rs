@@ -57,6 +57,7 @@ mod named;
 mod objects;
 mod openapi;
 mod parts;
+mod passphrases;
 mod permissions;
 mod power;
 mod preview;

@@ -25,6 +25,9 @@ endpoints! {
     /// The machines that are in maintenance or retired, unless this condition asks for them. A client that acts on the matches one by one skips these.
     pub const LIST_SKIPPED_MACHINES: Endpoint<Page<PlannedMachine>, (), SkippedQuery> =
         get("/skipped-machines", Permission(Verb::Read, Scope::MACHINES));
+    /// The passphrases that may open the disks of a machine, the last used first, also while the secrets of a deleted machine are
+    /// kept. This is in the audit log.
+    pub const LIST_DISK_PASSPHRASES: Endpoint<Page<DiskPassphrase>> = get("/machines/{key}/passphrases", OfKind(Verb::Secrets));
     /// The deleted machines whose secrets are still kept. The answer has only the names of the secrets.
     pub const LIST_DELETED_SECRETS: Endpoint<Page<DeletedSecrets>> = get("/deleted-secrets", Permission(Verb::Read, Scope::MACHINES));
     /// Delete the kept secrets of deleted machines for good. The answer lists them.
@@ -158,6 +161,18 @@ answers! {
         pub os: bool = true,
         /// Whether a storage layout keeps its data.
         pub kept: bool = false,
+    }
+
+    /// A passphrase that an install of a machine has got.
+    pub struct DiskPassphrase {
+        /// Its value, or `<secure>` without the permission `secrets` on the object that it has come from.
+        pub passphrase: String = "seven-green-herons",
+        /// Where it was set.
+        pub from: String = "profile db",
+        /// The serials of the disks that it may open. Null if that can be any disk.
+        pub disks: Option<Vec<String>> = ["S4EVNX0N"],
+        /// When an install has last got it.
+        pub since: Time,
     }
 
     /// Who has taken a machine out of service.

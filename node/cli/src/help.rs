@@ -31,7 +31,7 @@ const FIRST: &[(HelpGroup, &[&str])] = &[
 /// The commands of `muster machines` under their headings.
 #[rustfmt::skip]
 const OF_MACHINES: &[(&str, &[&str])] = &[
-    ("Look", &["list", "describe", "get", "hardware", "interfaces", "storage", "params", "secrets", "known-hosts", "labelled", "watch", "wait"]),
+    ("Look", &["list", "describe", "get", "hardware", "interfaces", "storage", "params", "secrets", "passphrases", "known-hosts", "labelled", "watch", "wait"]),
     ("Add and change", &["add", "import", "create", "apply", "edit", "patch", "label", "rename", "enroll"]),
     ("Install and boot", &["install", "cancel", "boot", "timeline", "report", "boots"]),
     ("Use the BMC", &["power", "console", "health", "locate", "bios", "raid", "firmware", "bmc"]),

@@ -196,6 +196,13 @@ pub enum MachineVerb {
         #[command(flatten)]
         selector: Selector,
     },
+    /// Print the passphrases that may open the disks of a machine. The audit log notes who read them.
+    ///
+    /// Muster keeps the passphrase of each install until its disks are erased or overwritten, also if the param changes.
+    Passphrases {
+        /// Name, UUID, MAC or IP address of the machine, or the name of a deleted one.
+        machine: String,
+    },
     /// Print the last report of a machine, for example why its install failed.
     Report(Machines),
     /// Print the last boot steps of a machine, as the nodes saw them.
@@ -293,6 +300,7 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), CliError> {
             selector,
             ..
         } => print_secrets(context, selector, param).await,
+        MachineVerb::Passphrases { machine } => lifecycle::passphrases(context, &machine).await,
         MachineVerb::Report(machines) => {
             let report = async |machine: &str| console::report(context, machine).await;
             each::show(context, &machines, report, |report| {

@@ -1,10 +1,10 @@
-//! `muster machines maintenance`, `retire`, `deleted` and `purge-secrets`.
+//! `muster machines maintenance`, `retire`, `passphrases`, `deleted` and `purge-secrets`.
 
 use clap::{Args, Subcommand};
 use muster_client::ApiCall;
 use muster_types::lifecycle::{
-    BULK_MAINTAIN_MACHINES, BULK_RETIRE_MACHINES, LIST_DELETED_SECRETS, MaintainAll,
-    PURGE_DELETED_SECRETS, RetireAll, SecretPurge,
+    BULK_MAINTAIN_MACHINES, BULK_RETIRE_MACHINES, LIST_DELETED_SECRETS, LIST_DISK_PASSPHRASES,
+    MaintainAll, PURGE_DELETED_SECRETS, RetireAll, SecretPurge,
 };
 
 use super::changes::Targets;
@@ -85,6 +85,14 @@ pub async fn retire(
         .many(verb)
         .run(context, ApiCall::to(&BULK_RETIRE_MACHINES, &[]), change)
         .await
+}
+
+pub async fn passphrases(context: &Context, machine: &str) -> Result<(), CliError> {
+    let call = ApiCall::to(&LIST_DISK_PASSPHRASES, &[machine]);
+    let page = context.client.json(call).await?;
+    context
+        .printer
+        .list(items(page), &["passphrase", "disks", "from", "since"])
 }
 
 pub async fn deleted(context: &Context) -> Result<(), CliError> {
