@@ -244,6 +244,27 @@ async fn an_apply_says_what_it_removes_of_another_file() {
 }
 
 #[tokio::test]
+async fn only_its_own_file_deletes_a_secret_by_leaving_it_out() {
+    let api = Api::new().await;
+    let secure = json!([{"kind": "param", "name": "pw", "secure": true}]);
+    api.apply(&secure).await.expect(200);
+    apply(&api, "a.yaml", "default", json!({"params": {"pw": "hush"}})).await;
+    let secret = async || api.get("/api/v1/profiles/p").await.json()["params"]["pw"].clone();
+
+    let other = json!([{"kind": "profile", "name": "p", "params": {"a": 1}}]);
+    let answer = api.by("muster-files: b.yaml=1", "POST /sets/default/apply", other);
+    let (_, detail) = answer.await.problem(409);
+    assert!(
+        detail.contains("the secret that file `a.yaml` has set"),
+        "{detail}"
+    );
+    assert_eq!(secret().await, "<secure>");
+
+    apply(&api, "a.yaml", "default", json!({"params": {"a": 1}})).await;
+    assert_eq!(secret().await, Value::Null);
+}
+
+#[tokio::test]
 async fn the_same_objects_from_a_file_of_another_name_write_nothing() {
     let api = Api::new().await;
     apply(&api, "a.yaml", "default", json!({"description": "a"})).await;

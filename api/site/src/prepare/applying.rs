@@ -9,8 +9,8 @@ use muster_input::{options, options6};
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{
-    Applied, AppliedBootenv, AppliedFields, LOCAL, Object, ObjectKind, SetName, Settings,
-    StoredRecord,
+    Applied, AppliedBootenv, AppliedFields, BIOS_PARAM, Bmc, LOCAL, Object, ObjectKind, SetName,
+    Settings, StoredRecord, bios_passwords,
 };
 use muster_storage::{Command, Revision, State};
 use muster_types::apply::{AppliedObject, Became};
@@ -37,6 +37,9 @@ const OWNERS: [&str; 6] = [
 ];
 
 const BOOTENV: &str = "bootenv";
+
+/// The advice when two files of one set have the same object.
+const KEEP_BOTH: &str = "to keep both, put them into one file, or give each file its own set with `muster apply --set NAME`";
 
 /// An object of a file, with the stored object.
 pub struct Applying {
@@ -194,9 +197,9 @@ impl Applying {
         name.filter(|name| name != Files::NAMELESS)
     }
 
-    /// Says which of the fields that are taken back another file of this set has set. If the name of the last file is
-    /// not known, it counts as another one if the two have no field in common.
-    fn undoes(&self, taken_back: &[String]) -> Option<String> {
+    /// The last apply of this set and words for its file, if that was another file. If its name is not known, it counts as
+    /// another one if the two have no field in common.
+    fn other_file(&self) -> Option<(&Applied, String)> {
         let last = self.last.as_deref().filter(|_| !self.was_read)?;
         let name = self.file_name.as_ref()?;
         let other = match &last.file {
@@ -206,6 +209,40 @@ impl Applying {
             }
             _ => return None,
         };
+        Some((last, other))
+    }
+
+    /// A problem for each secret of another file that would be removed only because this file lacks it. The history has no
+    /// secrets, so no revert could bring it back.
+    pub fn lost_secrets(&self, object: &Object, digests: &Digests) -> Vec<Problem> {
+        let Some((known, (_, other))) = self.known.as_deref().zip(self.other_file()) else {
+            return Vec::new();
+        };
+        let names = known.object.sealed().map(|(name, _)| name);
+        let gone = names.filter(|name| object.sealed().all(|(own, _)| own != *name));
+        let mut lost = Vec::from_iter(gone.map(field_of_secret));
+        if lost.is_empty() {
+            return Vec::new();
+        }
+        let became = self.became(object, &digests.look_into(object), digests);
+        lost.retain(|path| {
+            let field = path.split('.').next().unwrap_or_default();
+            let is_asked_for = self.file.get(field).is_some_and(Value::is_null);
+            let has_it = |taken: &String| path == taken || path.starts_with(&format!("{taken}."));
+            !is_asked_for && became.taken_back.iter().any(has_it)
+        });
+        let problem = |path: &String| {
+            let detail = format!(
+                "{path}: this would delete the secret that {other} has set; {KEEP_BOTH}. If it should go, remove it first with a patch"
+            );
+            Problem::of_field(Code::Conflict, path, detail)
+        };
+        lost.iter().map(problem).collect()
+    }
+
+    /// Says which of the fields that are taken back another file of this set has set.
+    fn undoes(&self, taken_back: &[String]) -> Option<String> {
+        let (last, other) = self.other_file()?;
         let was_set = |path: &&str| {
             let field = path.split('.').next().unwrap_or_default();
             last.fields.contains_key(field)
@@ -213,8 +250,7 @@ impl Applying {
         let removed = Vec::from_iter(taken_back.iter().map(String::as_str).filter(was_set));
         (!removed.is_empty()).then(|| {
             format!(
-                "this removes {}, which {other} has set; to keep both, put them into one file, or give each file \
-                 its own set with `muster apply --set NAME`",
+                "this removes {}, which {other} has set; {KEEP_BOTH}",
                 removed.join(", ")
             )
         })
@@ -505,6 +541,15 @@ fn name_options_alike(kind: ObjectKind, file: &mut MergedFields, known: &MergedF
         {
             file.insert(name.clone(), value);
         }
+    }
+}
+
+/// Where a file has the secret of a machine or a profile that is stored under this name.
+fn field_of_secret(sealed_name: &str) -> String {
+    match bios_passwords::setting_of(sealed_name) {
+        Some(setting) => format!("params.{BIOS_PARAM}.{setting}"),
+        None if sealed_name == Bmc::SEALED_NAME => "bmc.password".to_owned(),
+        None => format!("params.{sealed_name}"),
     }
 }
 

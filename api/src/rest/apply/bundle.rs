@@ -411,6 +411,7 @@ impl Bundle<'_> {
                 applying
                     .conflicts(object, &digests)
                     .into_iter()
+                    .chain(applying.lost_secrets(object, &digests))
                     .map(|problem| sent.finding(problem))
             });
         problems::refuse(conflicts.collect())?;
