@@ -260,14 +260,10 @@ async fn an_apply_does_not_undo_the_boot_step_of_a_job() {
 async fn a_misspelt_param_gets_a_warning_unless_something_uses_it() {
     let api = site().await;
     let template = json!({"kind": "template", "name": "own", "contents": "{{ params.time_zone }}"});
-    let params =
-        json!({"install_passphrase": "x", "keybaord": "us", "time_zone": "UTC", "os-version": 9});
+    let params = json!({"keybaord": "us", "time_zone": "UTC", "os-version": 9});
     let profile = json!({"kind": "profile", "name": "web", "params": params});
     let told = warnings(api.apply(&json!([template, profile])).await);
-    assert!(
-        told.contains("did you mean `install-passphrase`?") && told.contains("`keyboard`"),
-        "{told}"
-    );
+    assert!(told.contains("did you mean `keyboard`?"), "{told}");
     assert!(
         !told.contains("time_zone") && !told.contains("os-version"),
         "{told}"

@@ -1,6 +1,9 @@
 //! What is written and most likely not meant: it is written, and told.
 
 use crate::common::Api;
+use muster_storage::Command;
+use muster_storage::command::PutMode;
+use muster_storage::model::Object;
 use serde_json::{Value, json};
 
 fn warnings(answer: &Value) -> Vec<&str> {
@@ -109,6 +112,50 @@ async fn a_misspelled_output_and_a_placeholder_in_the_params_of_a_step_are_told(
     let misspelled =
         "a `when` asks for output `versio`, which no script of the job names; check its spelling";
     assert_eq!(warnings(&answer.expect(200).json()), [misspelled, unfilled]);
+}
+
+#[tokio::test]
+async fn a_misspelt_secret_is_refused_unless_something_declares_or_uses_the_name() {
+    let api = Api::new().await;
+    let own = json!([{"kind": "param", "name": "db-password", "secure": true}]);
+    api.apply(&own).await.expect(200);
+    let template =
+        json!({"kind": "template", "name": "t", "contents": "{{ params.root_password_hash }}"});
+    let declaration = json!({"kind": "param", "name": "db_password"});
+    for (name, advice, remedy) in [
+        (
+            "root_password_hash",
+            "did you mean `root-password-hash`?",
+            template,
+        ),
+        ("db_password", "did you mean a secure param", declaration),
+    ] {
+        let profile = json!({"kind": "profile", "name": "p", "params": {name: "hush"}});
+        let refusal = api.apply(&json!([profile])).await.expect(422).text;
+        assert!(
+            refusal.contains(advice) && !refusal.contains("hush"),
+            "{refusal}"
+        );
+        api.apply(&json!([profile, remedy])).await.expect(200);
+    }
+}
+
+#[tokio::test]
+async fn a_misspelt_secret_that_is_stored_may_stay_but_gets_no_new_value() {
+    let api = Api::new().await;
+    let profile = |value: &str| json!({"name": "p", "params": {"install_passphrase": value}});
+    api.propose(Command::Put {
+        object: Object::Profile(serde_json::from_value(profile("old")).unwrap()),
+        mode: PutMode::Create,
+    })
+    .await;
+    let path = "/api/v1/profiles/p";
+    let kept = api.put(path, &profile("old")).await.expect(200).text;
+    assert!(
+        kept.contains("did you mean `install-passphrase`?"),
+        "{kept}"
+    );
+    api.put(path, &profile("new")).await.problem(422);
 }
 
 #[tokio::test]

@@ -11,6 +11,7 @@ use muster_storage::model::{Content, Listed as _, Object, Param};
 use muster_types::Problem;
 
 use super::check::FoundProblem;
+use super::param_typos::check_near_secret;
 
 /// Each such param, with the name and the version of the built-in pack that declares it.
 static GUARDED: LazyLock<BTreeMap<String, Content>> = LazyLock::new(|| {
@@ -48,17 +49,22 @@ fn advice(pack: &Content) -> String {
     )
 }
 
-/// Refuses the first value of such a param. A site that has values already may mean something else by the name.
+/// Refuses a new value of such a param, or of a misspelt secret.
 pub fn check_param_is_current(state: &State, name: &str) -> Result<(), Problem> {
+    check_name(state, &[], name)
+}
+
+fn check_name(state: &State, written: &[Object], name: &str) -> Result<(), Problem> {
     match outdated_pack(state, name) {
-        Some(pack) if state.holders(name).next().is_none() => {
+        // A site that has layouts already may mean something else by the name.
+        Some(pack) if name != INSTALL_STORAGE || state.holders(name).next().is_none() => {
             Err(Problem::invalid(&format!("params.{name}"), advice(pack)))
         }
-        _ => Ok(()),
+        _ => check_near_secret(state, written, name),
     }
 }
 
-/// Checks the params of objects that are written together.
+/// Checks the params of objects that are written together. A value that is stored already may stay.
 pub(super) fn check(state: &State, objects: &[Object]) -> Vec<FoundProblem> {
     let mut problems = BTreeMap::from_iter(
         objects
@@ -68,15 +74,16 @@ pub(super) fn check(state: &State, objects: &[Object]) -> Vec<FoundProblem> {
     );
     let mut found = Vec::new();
     for (index, object) in objects.iter().enumerate() {
-        for name in object
-            .params()
-            .into_iter()
-            .flat_map(|params| params.plain.keys())
-        {
+        let stored = |name: &str| {
+            let record = state.object(object.kind(), &object.key())?;
+            record.object.params()?.plain.get(name)
+        };
+        for (name, value) in object.params().into_iter().flat_map(|params| params.plain) {
             let problem = problems
                 .entry(name)
-                .or_insert_with(|| check_param_is_current(state, name).err());
-            found.extend(problem.clone().map(|problem| (index, problem)));
+                .or_insert_with(|| check_name(state, objects, name).err());
+            let new = problem.as_ref().filter(|_| stored(name) != Some(value));
+            found.extend(new.map(|problem| (index, problem.clone())));
         }
     }
     found

@@ -1,5 +1,5 @@
-//! Warns of a param that nothing declares or uses, and whose name is almost that of a known one. Its value would be
-//! ignored without a word: `install_passphrase` gives an install that is not encrypted.
+//! Finds a param that nothing declares or uses, and whose name is almost that of a known one. Its value would be ignored.
+//! The near miss of a secret is refused: `install_passphrase` would be stored in plain text, and encrypt no disk.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -8,23 +8,60 @@ use muster_content::Catalog;
 use muster_storage::State;
 use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::model::{
-    BIOS_PARAM, Bootenv, MachinePool, Object, ObjectKind, RAID_PARAM, Task, Template, Workflow,
+    BIOS_PARAM, Bootenv, Listed, MachinePool, Object, ObjectKind, Param, RAID_PARAM, Task,
+    Template, Workflow,
 };
+use muster_types::Problem;
 use muster_types::nearest::is_misspelling;
 
-/// The params of BMCs, and of the built-in content. People set them before that is installed.
-static BUILT_IN: LazyLock<Vec<String>> = LazyLock::new(|| {
+/// The params of BMCs, and of the built-in content, each with whether it is secure. People set them before that is installed.
+static BUILT_IN: LazyLock<Vec<(String, bool)>> = LazyLock::new(|| {
     let catalog = Catalog::built_in().ok();
     let declared = catalog
         .iter()
         .flat_map(Catalog::iter)
         .flat_map(|content| &content.declares);
-    let of_bmcs = [BIOS_PARAM, RAID_PARAM].map(str::to_owned);
+    let of_bmcs = [BIOS_PARAM, RAID_PARAM].map(|name| (name.to_owned(), false));
     declared
-        .map(|param| param.name.clone())
+        .map(|param| (param.name.clone(), param.secure))
         .chain(of_bmcs)
         .collect()
 });
+
+fn is_built_in(name: &str) -> bool {
+    BUILT_IN.iter().any(|(known, _)| known == name)
+}
+
+/// Refuses a value for the near miss of a secure param. The objects that are `written` with it may declare or use the name.
+pub(super) fn check_near_secret(
+    state: &State,
+    written: &[Object],
+    name: &str,
+) -> Result<(), Problem> {
+    if state.param(name).is_some() || is_built_in(name) {
+        return Ok(());
+    }
+    let is_near = |known: &str| is_misspelling(name, known);
+    let params = || all::<Param>(state, written);
+    let advice = match BUILT_IN
+        .iter()
+        .find(|(known, secure)| *secure && is_near(known))
+    {
+        Some((meant, _)) => format!("did you mean `{meant}`?"),
+        // The user may have no permission to read its name.
+        None if params().any(|param| param.secure && is_near(&param.name)) => {
+            "did you mean a secure param with almost this name?".to_owned()
+        }
+        None => return Ok(()),
+    };
+    if params().any(|param| param.name == name) || is_used(state, written, name) {
+        return Ok(());
+    }
+    let why = format!(
+        "nothing declares or uses this param, so its value would be stored unencrypted; {advice} If not, declare the param"
+    );
+    Err(Problem::invalid(&format!("params.{name}"), why))
+}
 
 /// Finds misspelt names. It remembers them, because many machines have the same params.
 pub struct ParamTypos<'a> {
@@ -99,7 +136,7 @@ impl<'a> ParamTypos<'a> {
     }
 
     fn look_up(&self, name: &str) -> Option<&'a str> {
-        if BUILT_IN.iter().any(|known| known == name) {
+        if is_built_in(name) {
             return None;
         }
         let declared = self.state.declared().map(|param| &param.name);
@@ -108,48 +145,50 @@ impl<'a> ParamTypos<'a> {
             self.permissions
                 .sees(&AccessTarget::named(ObjectKind::Param, known.as_str()))
         });
-        let meant = visible.or_else(|| BUILT_IN.iter().find(is_similar))?;
-        (!self.is_used(name)).then_some(meant)
+        let meant = visible.or_else(|| BUILT_IN.iter().map(|(known, _)| known).find(is_similar))?;
+        (!is_used(self.state, &[], name)).then_some(meant)
     }
+}
 
-    /// Whether a template, a bootenv, a task or a workflow reads a param with this name.
-    fn is_used(&self, name: &str) -> bool {
-        let state = self.state;
-        let forms = [
-            format!(".{name}"),
-            format!("\"{name}\""),
-            format!("'{name}'"),
-            format!("${name}"),
-        ];
-        let reads = |text: &str| {
-            let mut found = forms
-                .iter()
-                .flat_map(|form| text.split(form.as_str()).skip(1));
-            found.any(|after| {
-                !after.starts_with(|next: char| next.is_ascii_alphanumeric() || "_-".contains(next))
+/// The stored objects of a kind, and the written ones.
+fn all<'a, K: Listed + 'static>(
+    state: &'a State,
+    written: &'a [Object],
+) -> impl Iterator<Item = &'a K> {
+    state.all::<K>().chain(written.iter().filter_map(K::of))
+}
+
+/// Whether a template, a bootenv, a task or a workflow reads a param with this name.
+fn is_used(state: &State, written: &[Object], name: &str) -> bool {
+    let forms = [
+        format!(".{name}"),
+        format!("\"{name}\""),
+        format!("'{name}'"),
+        format!("${name}"),
+    ];
+    let reads = |text: &str| {
+        let mut found = forms
+            .iter()
+            .flat_map(|form| text.split(form.as_str()).skip(1));
+        found.any(|after| {
+            !after.starts_with(|next: char| next.is_ascii_alphanumeric() || "_-".contains(next))
+        })
+    };
+    all::<Template>(state, written).any(|template| reads(&template.contents))
+        || all::<Bootenv>(state, written).any(|bootenv| reads(&bootenv.kernel_args))
+        || all::<Task>(state, written).any(|task| {
+            reads(&task.script) || task.kept().chain(&task.needs).any(|own| own == name)
+        })
+        || all::<Workflow>(state, written)
+            .flat_map(Workflow::all_steps)
+            .any(|step| {
+                let texts = [
+                    &step.when,
+                    &step.task,
+                    &step.workflow,
+                    &step.install,
+                    &step.boot,
+                ];
+                texts.into_iter().flatten().any(|text| reads(text))
             })
-        };
-        state
-            .all::<Template>()
-            .any(|template| reads(&template.contents))
-            || state
-                .all::<Bootenv>()
-                .any(|bootenv| reads(&bootenv.kernel_args))
-            || state.all::<Task>().any(|task| {
-                reads(&task.script) || task.kept().chain(&task.needs).any(|own| own == name)
-            })
-            || state
-                .all::<Workflow>()
-                .flat_map(Workflow::all_steps)
-                .any(|step| {
-                    let texts = [
-                        &step.when,
-                        &step.task,
-                        &step.workflow,
-                        &step.install,
-                        &step.boot,
-                    ];
-                    texts.into_iter().flatten().any(|text| reads(text))
-                })
-    }
 }
