@@ -132,8 +132,7 @@ impl Caller {
         deleted: &[(ObjectKind, String)],
     ) -> Vec<Warning> {
         let proposed = Proposed::new(written, deleted);
-        let mut hurts = prepare::hurts(self.permissions(), &app.cluster, &proposed).await;
-        hurts.extend(second_server::warnings(app, written).await);
+        let hurts = prepare::hurts(self.permissions(), &app.cluster, &proposed).await;
         if let Some(dry_run) = &self.dry_run {
             dry_run.would_hurt(&hurts);
         }

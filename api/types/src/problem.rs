@@ -97,6 +97,7 @@ words! {
         InstallRunning = "install_running",
         MissingField = "missing_field",
         MissingSecret = "missing_secret",
+        OtherDhcpServer = "other_dhcp_server",
         UnknownTask = "unknown_task",
     }
 }

@@ -1,21 +1,21 @@
-//! Warns before Muster becomes a second DHCP server in one of this node's networks.
+//! Keeps Muster from becoming a second DHCP server in one of this node's networks by mistake.
 
 use futures::future::join_all;
 use muster_site::node::{HostNetwork, QUICK_PROBE};
-use muster_site::prepare::Warning;
 use muster_storage::State;
-use muster_storage::model::{Listed as _, Object, ObjectKind, Subnet, SubnetMode};
+use muster_storage::model::{Listed as _, Object, Subnet, SubnetMode};
+use muster_types::{Code, Problem, ProblemReason};
 
 use crate::App;
 
 /// Probes the networks in which these objects make Muster hand out addresses for the first time.
-pub async fn warnings(app: &App, written: &[Object]) -> Vec<Warning> {
+pub async fn check(app: &App, written: &[Object]) -> Result<(), Problem> {
     let subnets = written.iter().filter_map(Subnet::of);
     let serving: Vec<&Subnet> = subnets
         .filter(|subnet| subnet.mode == SubnetMode::Full)
         .collect();
     if serving.is_empty() {
-        return Vec::new();
+        return Ok(());
     }
     let networks = app.node.networks();
     let probes = networks.iter().filter_map(|network| {
@@ -25,7 +25,8 @@ pub async fn warnings(app: &App, written: &[Object]) -> Vec<Warning> {
         let is_served = app.cluster.read(|state| is_served(state, network));
         (!is_served).then(|| probe(app, network, subnet))
     });
-    join_all(probes).await.into_iter().flatten().collect()
+    let refusal = join_all(probes).await.into_iter().flatten().next();
+    refusal.map_or(Ok(()), Err)
 }
 
 fn is_served(state: &State, network: &HostNetwork) -> bool {
@@ -35,7 +36,7 @@ fn is_served(state: &State, network: &HostNetwork) -> bool {
         .any(|subnet| subnet.mode == SubnetMode::Full)
 }
 
-async fn probe(app: &App, network: &HostNetwork, subnet: &Subnet) -> Option<Warning> {
+async fn probe(app: &App, network: &HostNetwork, subnet: &Subnet) -> Option<Problem> {
     // `muster doctor --probe` reports a node that cannot probe.
     let servers = app
         .node
@@ -45,13 +46,10 @@ async fn probe(app: &App, network: &HostNetwork, subnet: &Subnet) -> Option<Warn
     let server = servers
         .iter()
         .find(|server| !subnet.foreign_servers.contains(server))?;
-    Some(Warning {
-        kind: ObjectKind::Subnet,
-        key: subnet.name.clone(),
-        text: format!(
-            "the DHCP server {server} already answers on {}, and this makes Muster a second one; to work beside that \
-             server, set `mode: proxy` and remove `pools`",
-            network.interface
-        ),
-    })
+    let detail = format!(
+        "subnet `{}`: the DHCP server {server} already answers on {}, and two servers can give out the same address; turn that \
+         server off, or set `mode: proxy` and remove `pools`; if both should serve, list it in `foreign_servers`",
+        subnet.name, network.interface
+    );
+    Some(Problem::new(Code::Conflict, detail).because(ProblemReason::OtherDhcpServer))
 }

@@ -19,7 +19,7 @@ use muster_types::{Code, Problem};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::rejected;
+use super::{rejected, second_server};
 use crate::App;
 
 /// How many failures an answer lists.
@@ -72,7 +72,8 @@ fn told<'a>(failures: impl IntoIterator<Item = &'a TrialFailure>) -> Vec<RenderF
 /// Tries out what will be written and deleted. `None` when that affects no machine.
 ///
 /// # Errors
-/// When templates render for a machine now and would no longer do so, unless the write is forced.
+/// When templates render for a machine now and would no longer do so, unless the write is forced. Also when another
+/// DHCP server answers where Muster would begin to hand out addresses.
 pub async fn before_write(
     app: &App,
     permissions: &Permissions,
@@ -80,6 +81,7 @@ pub async fn before_write(
     deleted: &[(ObjectKind, String)],
     Force { force }: Force,
 ) -> Result<Option<WriteTrialReport>, Problem> {
+    second_server::check(app, written).await?;
     let rendered = |kind: ObjectKind| {
         matches!(
             kind,

@@ -22,19 +22,24 @@ fn advice(cluster: &LabCluster) -> Result<Option<String>> {
 
 #[test]
 #[ignore = "needs the lab"]
-fn a_second_dhcp_server_gets_a_warning_and_proxy_mode_satisfies_the_doctor() -> Result<()> {
+fn a_second_dhcp_server_is_refused_and_proxy_mode_satisfies_the_doctor() -> Result<()> {
     let cluster = LabCluster::found(1)?;
     let _router = Daemon::router(cluster.lab(), &[])?;
     with_logs(&cluster, || {
-        let applied = cluster
+        let refusal = cluster
             .node(0)
             .cli_with(&["apply", "-f", "-"], content::SUBNET)?
-            .ok()?;
-        let warning = applied.stderr;
+            .stderr;
         ensure!(
-            warning.contains("DHCP server 10.77.0.1 ") && warning.contains("mode: proxy"),
-            "{warning}"
+            refusal.contains("DHCP server 10.77.0.1 ") && refusal.contains("mode: proxy"),
+            "{refusal}"
         );
+        ensure!(cluster.cli(&["subnets", "get", "lab"])?.ok().is_err());
+        cluster.apply(&format!(
+            "{}foreign_servers: [10.77.0.1]\n",
+            content::SUBNET
+        ))?;
+        cluster.apply(content::SUBNET)?;
 
         // dnsmasq answers nobody while it pings an address for the last probe.
         let next = wait_until("the doctor to find the router", TIMEOUT, || {

@@ -78,14 +78,16 @@ fn a_dnsmasq_on_the_same_host_is_found_and_is_an_error_only_beside_a_pool() -> R
     ensure!(errors.is_empty(), "{errors:?}");
 
     let pool = "mode: full, pools: [192.168.122.100-192.168.122.110]";
-    let told = on_terminal(
-        &libvirt.host,
-        &format!("muster subnets patch net-192-168-122-0 -p '{{{pool}}}' --yes"),
-    )?;
+    let patch =
+        |fields: &str| format!("muster subnets patch net-192-168-122-0 -p '{{{fields}}}' --yes");
+    let refusal = on_terminal(&libvirt.host, &format!("! {}", patch(pool)))?;
     ensure!(
-        told.contains("the DHCP server 192.168.122.1 already answers"),
-        "{told}"
+        refusal.contains("the DHCP server 192.168.122.1 already answers"),
+        "{refusal}"
     );
+    let on_purpose = format!("{pool}, foreign_servers: [192.168.122.1]");
+    on_terminal(&libvirt.host, &patch(&on_purpose))?;
+    on_terminal(&libvirt.host, &patch("foreign_servers: []"))?;
     // dnsmasq answers nobody while it pings an address for the last probe.
     let error = wait_until("the doctor to find dnsmasq", TIMEOUT, || {
         Ok(libvirt.errors_of_doctor()?.pop())

@@ -2,6 +2,7 @@
 
 use muster_client::{ApiCall, ClientError};
 use muster_model::ObjectKind;
+use muster_types::ProblemReason;
 use muster_types::writes::{CAN_HURT, Told};
 use serde::de::DeserializeOwned;
 
@@ -22,6 +23,8 @@ pub async fn preview<A: DeserializeOwned, B, Q>(
 ) -> Result<Option<A>, CliError> {
     match context.client.ask(dry_run).await {
         Ok(answer) => Ok(Some(answer)),
+        // The probe of the write could miss that server: dnsmasq answers nobody for some seconds after this one.
+        Err(error) if error.reason() == Some(ProblemReason::OtherDhcpServer) => Err(error.into()),
         Err(ClientError::Problem { status, .. }) if status < 500 => Ok(None),
         Err(error) => Err(error.into()),
     }
