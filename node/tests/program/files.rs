@@ -71,7 +71,7 @@ Name: 007
 MACs: 525400123456
 bootenv:
 labels: {release: 1.10, day: 2026-12-19, answer: no, time: 12:34:56, power: 1e3}
-params: {release: 1.10, answer: no}
+params: {release: 1.1, answer: no}
 ---
 kind: subnets
 name: lab
@@ -177,7 +177,7 @@ fn what_is_not_written_or_may_be_meant_otherwise_is_told() {
     with_node(|operator, dir| {
         let site = dir.join("site");
         fs::create_dir_all(site.join("old")).unwrap();
-        let profile = "kind: profile\nname: p\nparams: {release: 1.10, raid: no, mtu: 9000}\n";
+        let profile = "kind: profile\nname: p\nparams: {release: 1e3, raid: no, mtu: 9000}\n";
         fs::write(site.join("a.yaml"), profile).unwrap();
         fs::write(site.join("._a.yaml"), b"\0\x05\x16\x07").unwrap();
         fs::write(site.join("old/b.yaml"), profile).unwrap();

@@ -84,7 +84,13 @@ fn a_text_is_stored_as_it_was_typed() {
         0,
         "",
     );
-    let values = "{release: 1.10, install-disk: {serial: 210412E00123}, other: 1.10}";
+    let values = "{release: 1.10, install-disk: {serial: 210412E00123}, other: 1.1}";
+    apply(
+        &user,
+        "{kind: profile, name: p, params: {other: [1.10]}}",
+        1,
+        "params.other: a number in it would lose digits",
+    );
     apply(
         &user,
         &format!("{{kind: profile, name: p, params: {values}}}"),

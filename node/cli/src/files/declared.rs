@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use muster_client::ApiCall;
 use muster_content::Catalog;
 use muster_input::params::{self, Fitted};
+use muster_input::read::{Content, InputNode};
 use muster_model::ObjectKind;
 use muster_types::objects::LIST_OBJECTS;
 use serde_json::Value;
 
-use super::ObjectsInFiles;
+use super::{ObjectsInFiles, lines};
 use crate::requests::pages;
 use crate::{CliError, Context};
 
@@ -39,14 +40,49 @@ impl ObjectsInFiles {
             let name = param["name"].as_str().unwrap_or_default().to_owned();
             schemas.insert(name, (param["schema"].clone(), Fitted::All));
         }
+        let mut faults = Vec::new();
         for (object, place) in self.objects.iter_mut().zip(&mut self.places) {
+            let mut altered = Vec::new();
             for (name, value) in params::values_in(&mut place.node) {
-                if let Some((schema, which)) = schemas.get(&name) {
+                let declared = schemas.get(&name);
+                if let Some((schema, which)) = declared {
                     params::fit(value, schema, *which);
                 }
+                if declared.is_none_or(|(schema, _)| schema.is_null()) && loses_digits(value) {
+                    altered.push(format!("params.{name}"));
+                }
             }
+            // The error does not quote the value, because it may be a secret.
+            faults.extend(altered.iter().map(|field| {
+                let why = format!(
+                    "{field}: a number in it would lose digits, as 1.10 becomes 1.1; put it in quotes if it is text, or leave out \
+                     the extra zeros"
+                );
+                place.tell(Some(field), &why)
+            }));
             *object = place.node.clone().into();
         }
-        Ok(())
+        match faults.is_empty() {
+            true => Ok(()),
+            false => Err(CliError::Failed(lines(&faults))),
+        }
+    }
+}
+
+/// Whether a value has a number that would lose its last zeros, such as the version 1.10.
+fn loses_digits(node: &InputNode) -> bool {
+    match &node.content {
+        Content::Plain {
+            typed: Some(typed),
+            value: Value::Number(number),
+        } => {
+            let stored = number.to_string();
+            typed
+                .strip_prefix(stored.as_str())
+                .is_some_and(|rest| !rest.is_empty() && rest.chars().all(|digit| digit == '0'))
+        }
+        Content::Plain { .. } | Content::Text(_) => false,
+        Content::List(items) => items.iter().any(loses_digits),
+        Content::Map(fields) => fields.iter().any(|field| loses_digits(&field.value)),
     }
 }
