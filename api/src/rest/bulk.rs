@@ -29,7 +29,7 @@ use super::write::{AuthenticatedCaller, Caller, kept_disks, write};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Forced, ResourcePath};
 use crate::{App, SharedApp, audit};
-use action::{BulkAction, BulkChange, BulkPlan, Decision, PowerRequest};
+use action::{BulkAction, BulkChange, BulkPlan, Decision};
 
 /// After this time a call begins no further write, so that its answer comes before the client gives up.
 const WORK_TIME: Duration = Duration::from_secs(8);
@@ -87,15 +87,11 @@ async fn change<C: BulkChange>(
         until: Instant::now() + WORK_TIME,
         pending: Vec::new(),
         planned: 0,
-        warning: None,
         answer: BulkTally {
             finished: selector.after.clone(),
             ..BulkTally::default()
         },
     };
-    if matches!(work.action, BulkAction::Power(PowerRequest::Password, _)) {
-        work.warning = muster_site::backups::warning_before_rotation(&app.cluster).await;
-    }
     match selector.keys {
         Some(keys) => {
             Problem::if_too_many("select.keys", keys.len(), PIECE_MAX)?;
@@ -153,8 +149,6 @@ struct BulkWork<'a> {
     pending: Vec<(String, Result<Decision, Problem>)>,
     /// How many of them have a plan.
     planned: usize,
-    /// What is told with the first of them.
-    warning: Option<String>,
     answer: BulkTally,
 }
 
@@ -171,14 +165,11 @@ impl BulkWork<'_> {
         if is_late || self.answer.count(&Outcome::Done) >= PIECE_MAX {
             return self.answer.add(key, Outcome::Left, BulkItem::default());
         }
-        let mut plan = match item {
+        let plan = match item {
             _ if self.caller.for_object(&key).repeats(self.app) => Ok(self.repeat(&key).await),
             Ok(Some(item)) => self.decide(&item).await,
             other => other.map(|_| Decision::Unchanged),
         };
-        if let Ok(Decision::Write(plan)) = &mut plan {
-            plan.notes.extend(self.warning.take());
-        }
         self.planned += usize::from(matches!(plan, Ok(Decision::Write(_))));
         self.pending.push((key, plan));
         tokio::task::coop::consume_budget().await;

@@ -33,6 +33,8 @@ features! {
     NamedSteps = 10,
     /// An installer that builds on the pack `common` needs a minimum version of it.
     MinimumCommon = 10,
+    /// BMC passwords are derived and counted, and a restored cluster searches for them.
+    DerivedBmcPasswords = 10,
 }
 
 impl State {

@@ -370,6 +370,7 @@ pub fn seal_bmc_password(
         is_generated: true,
         has_worked: false,
         since: cluster.now(),
+        number: 0,
     })
 }
 

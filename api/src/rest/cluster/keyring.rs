@@ -47,7 +47,7 @@ async fn rotate(
     let refusals = obstacles.sentences(Cause::stops_new_key);
     if !force.force && !refusals.is_empty() {
         let detail = format!(
-            "nothing was changed: {}. A new key makes their tokens invalid; to lock them out, add --force",
+            "nothing was changed: {}. A new key locks them out; to do that, add --force",
             refusals.join(". ")
         );
         return Err(Problem::new(Code::Conflict, detail));

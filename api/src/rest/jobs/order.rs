@@ -147,6 +147,20 @@ fn permitted_plan(app: &App, caller: &Caller, order: &JobOrder) -> Result<JobPla
     })
 }
 
+/// Refuses a job that would fail when it gives a BMC a password of its own.
+fn check_bmc_passwords(state: &muster_storage::State, plan: &JobPlan) -> Result<(), Problem> {
+    let mut steps = plan.job.steps.iter();
+    if !steps.any(|step| step.work == model::StepWork::BmcPassword) {
+        return Ok(());
+    }
+    let runs = plan.runs.iter();
+    let refusal = runs
+        .filter_map(|run| state.machine_with_uuid(run.machine))
+        .filter(|machine| machine.has_real_bmc() && !state.uses_generated_password(machine))
+        .find_map(|machine| state.why_no_new_password(machine));
+    refusal.map_or(Ok(()), |why| Err(Problem::new(Code::Conflict, why)))
+}
+
 /// Orders the job for all machines of the order, or for none.
 async fn submit(
     app: &SharedApp,
@@ -173,14 +187,8 @@ async fn submit(
         if caller.dry_run.is_some() {
             overwritten = app.cluster.read(|state| overwritten_by(state, &plan));
         }
-        if plan
-            .job
-            .steps
-            .iter()
-            .any(|step| step.work == model::StepWork::BmcPassword)
-        {
-            warnings.extend(muster_site::backups::warning_before_rotation(&app.cluster).await);
-        }
+        app.cluster
+            .read(|state| check_bmc_passwords(state, &plan))?;
         // With `power`, machines may begin without their agents.
         if !plan.job.power {
             warnings.extend(muster_site::liveness::warning(&app.cluster, &plan.runs).await);

@@ -298,6 +298,10 @@ fn everything_that_the_last_release_answered_is_answered() {
         for ((call, before), (_, now)) in recorded.iter().zip(&answers) {
             // Each version has an oldest schema of its own.
             let lacking = lacks(before, now).filter(|what| !what.contains(".min_schema was "));
+            // A new BMC password needs no warning about backups any more.
+            let is_rotation = call.contains("bmc/password {}") || call.contains("rotate-password");
+            let is_warning = |what: &String| what.contains(".hurts") || what.contains(".warnings");
+            let lacking = lacking.filter(|what| !(is_rotation && is_warning(what)));
             gone.extend(lacking.map(|what| format!("{version}: {call}\n    {what}")));
         }
     }
