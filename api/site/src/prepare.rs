@@ -27,7 +27,7 @@ pub use check::check_all;
 pub use content::{all_deleted, unpacked};
 pub use digests::Digests;
 pub use impact::{Proposed, hurts, subnet6_asks_nodes, told_of_hurts};
-pub use newer_params::check_param_is_current;
+pub use newer_params::check_param_name;
 pub use param_typos::misspelt_params;
 pub use seal::{
     Sealing, open_headers, open_secret, open_value, reseal, reseal_bmc_password, resealed,

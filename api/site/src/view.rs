@@ -5,6 +5,7 @@
 
 mod certificate;
 mod claims;
+mod disk_plan;
 mod disk_words;
 mod hardware;
 mod health;
@@ -17,17 +18,16 @@ mod status_flag;
 mod storage;
 
 pub use claims::{pool_usage, pooled};
+pub use disk_plan::{lost, overwritten, planned, spared};
 pub use hardware::{discovered, inventory, inventory_with_notes, power};
 pub use health::{firmware, health};
 pub use ipv6::{addresses6, dhcp6_answers};
 pub use jobs::{check_fetch, job, job_machine, shown_phase, skipped_machine};
-pub use lifecycle::{
-    boot_failure, lifecycle, lifecycle_field, overwritten, reported_reason, spared,
-};
+pub use lifecycle::{boot_failure, lifecycle, lifecycle_field, reported_reason};
 pub use nodes::{node_status, nodes, rooms};
 pub use placed::{placed, placement};
 pub use status_flag::{FLAG_SOURCES, status_flag};
-pub use storage::{planned_install, storage};
+pub use storage::storage;
 
 use std::sync::Arc;
 

@@ -25,7 +25,7 @@ use muster_types::{Code, Problem};
 
 use super::lookup;
 use super::request::body::Document;
-use super::write::{AuthenticatedCaller, Caller, kept_disks, write};
+use super::write::{AuthenticatedCaller, Caller, write};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Forced, ResourcePath};
 use crate::{App, SharedApp, audit};
@@ -62,13 +62,19 @@ pub fn bind(handlers: &mut Handlers) {
 
 async fn change<C: BulkChange>(
     State(app): State<SharedApp>,
-    AuthenticatedCaller(caller): AuthenticatedCaller,
+    AuthenticatedCaller(mut caller): AuthenticatedCaller,
     ResourcePath(resource): ResourcePath,
     Forced(force): Forced,
     Document { node: mut body, .. }: Document<Bulk<C>>,
 ) -> Result<Json<BulkResult>, Problem> {
     let unselected = || Problem::invalid("select", "must have `where`, `label` or `keys`");
     let selector: Selector = muster_input::read_as(body.take("select").ok_or_else(unselected)?)?;
+    let mut action = C::action(resource, body)?;
+    if let BulkAction::Install(order, _) = &mut action {
+        // The field and the parameter mean the same.
+        order.reinstall |= caller.consent.reinstall;
+        caller.consent.reinstall = order.reinstall;
+    }
     let permissions = caller.permissions();
     let condition = Condition::selector(
         resource,
@@ -81,7 +87,7 @@ async fn change<C: BulkChange>(
         caller: &caller,
         resource,
         path: format!("{ROOT}/bulk/{}/{}", resource.plural(), C::VERB),
-        action: C::action(resource, body)?,
+        action,
         force,
         condition: condition.clone(),
         until: Instant::now() + WORK_TIME,
@@ -166,24 +172,13 @@ impl BulkWork<'_> {
             return self.answer.add(key, Outcome::Left, BulkItem::default());
         }
         let plan = match item {
-            _ if self.caller.for_object(&key).repeats(self.app) => Ok(self.repeat(&key).await),
+            _ if self.caller.for_object(&key).repeats(self.app) => Ok(Decision::Unchanged),
             Ok(Some(item)) => self.decide(&item).await,
             other => other.map(|_| Decision::Unchanged),
         };
         self.planned += usize::from(matches!(plan, Ok(Decision::Write(_))));
         self.pending.push((key, plan));
         tokio::task::coop::consume_budget().await;
-    }
-
-    async fn repeat(&self, key: &str) -> Decision {
-        let Resource::Objects(kind) = self.resource else {
-            return Decision::Unchanged;
-        };
-        // A request can name a machine by its MAC, and the first try may have deleted the object.
-        let item = lookup::item(self.caller.permissions(), self.app, self.resource, key);
-        let key = item.map_or_else(|| key.to_owned(), |item| item.key());
-        let warnings = kept_disks::present_warnings(self.app, self.caller, vec![(kind, key)]);
-        Decision::Repeated(warnings.await)
     }
 
     async fn decide(&self, item: &Item) -> Result<Decision, Problem> {
@@ -209,9 +204,6 @@ impl BulkWork<'_> {
                     .map(|item| (Outcome::Done, item)),
                 Ok(Decision::Skip(spared)) => Ok((Outcome::Unchanged, skipped(spared))),
                 Ok(Decision::Unchanged) => Ok((Outcome::Unchanged, BulkItem::default())),
-                Ok(Decision::Repeated(warnings)) => {
-                    Ok((Outcome::Unchanged, with_warnings(warnings)))
-                }
                 Err(problem) => Err(problem),
             };
             (key, written)
@@ -259,6 +251,9 @@ fn skipped(spared: PlannedMachine) -> BulkItem {
 
 /// Writes, and returns what the answer says about it.
 async fn carry_out(app: &App, caller: &Caller, plan: BulkPlan) -> Result<BulkItem, Problem> {
+    let erased = app
+        .cluster
+        .read(|state| caller.disk_plan(state, &plan.command));
     let outcome = write(app, caller.clone(), plan.if_match, plan.command).await?;
     let warnings = [
         caller.use_warnings.take(),
@@ -266,24 +261,16 @@ async fn carry_out(app: &App, caller: &Caller, plan: BulkPlan) -> Result<BulkIte
         plan.notes,
     ]
     .concat();
-    let mut item = with_warnings(warnings);
-    item.told.trial = plan.report.map(|it| it.trial());
     let dry_run = caller.dry_run.as_ref();
     Ok(BulkItem {
         changes: dry_run.map(|it| it.differences(app, caller.permissions(), &outcome)),
-        plan: plan.overwritten,
-        ..item
-    })
-}
-
-fn with_warnings(warnings: Vec<String>) -> BulkItem {
-    BulkItem {
+        plan: erased.into_iter().next().or(plan.overwritten),
         told: Told {
             warnings: Some(warnings).filter(|texts| !texts.is_empty()),
-            trial: None,
+            trial: plan.report.map(|it| it.trial()),
         },
         ..BulkItem::default()
-    }
+    })
 }
 
 #[derive(Default)]

@@ -8,6 +8,7 @@ pub mod keyring;
 pub mod nodes;
 pub mod orders;
 pub mod pending;
+mod upgrade_grants;
 mod upgrade_steps;
 
 use std::time::Duration;
@@ -213,6 +214,11 @@ async fn upgrade(
     upgrade
         .warnings
         .extend(upgrade_steps::outdated_common(&app, &access.permissions));
+    let now = app.cluster.now();
+    upgrade.warnings.extend(
+        app.cluster
+            .read(|state| upgrade_grants::warnings(&access.permissions, state, now)),
+    );
     let impact = match upgrade.left.first().map(|name| app.cluster.find(name)) {
         Some(Ok(next)) => nodes::impact(&app, &access, next).await.warnings,
         _ => Vec::new(),

@@ -5,6 +5,7 @@ mod claim_params;
 pub mod files;
 pub mod logs;
 pub mod order;
+mod param_use;
 pub mod tokens;
 pub mod trial;
 mod unavailable;

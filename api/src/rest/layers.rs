@@ -201,6 +201,8 @@ fn rests_on_state(response: &Response) -> bool {
                 | Code::InUse
                 | Code::NoMachines
                 | Code::Protected
+                | Code::DataLoss
+                | Code::PlanChanged
                 | Code::Locked
                 | Code::Stale
                 | Code::Unrenderable

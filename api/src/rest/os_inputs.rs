@@ -113,7 +113,7 @@ fn typed_values(app: &App, values: Values) -> Result<Values, Problem> {
             check_new_secret(&format!("params.{name}"), &value)?;
         }
         app.cluster
-            .read(|state| muster_site::prepare::check_param_is_current(state, &name))?;
+            .read(|state| muster_site::prepare::check_param_name(state, &name))?;
         match schemas.typed(&name, value) {
             Ok(value) => Ok((name, value)),
             Err((field, why)) => Err(Problem::invalid(&field, why)),

@@ -84,7 +84,7 @@ async fn examine(app: &App, network: &HostNetwork) -> NodeNetwork {
             router: network.gateway,
             dns_servers: network.dns_servers.clone(),
             ssh_keys: Vec::new(),
-            protect_in_use: is_new_site(state),
+            protect_in_use: true,
             unknown_bootenv: None,
         },
     })

@@ -1,9 +1,9 @@
 //! Proposes a write, and waits until this node has applied it.
 
 pub mod conditions;
+mod disk_consent;
 pub mod dry_run;
 pub mod in_use;
-pub mod kept_disks;
 pub mod passwords;
 pub mod permit;
 pub mod rejected;
@@ -19,15 +19,16 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use dry_run::DryRun;
 use in_use::{Assessment, UseWarnings};
-use kept_disks::KeptDiskCheck;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare::{self, Proposed, Warning};
+use muster_site::view;
 use muster_storage::access::Permissions;
-use muster_storage::model::{Object, ObjectKind, Sha256};
+use muster_storage::model::{DiskConsent, Feature, Object, ObjectKind, Sha256};
 use muster_storage::{
     Command, Proposal, ProposalOutcome, Rejection, Remember, RequestId, Revision,
 };
 use muster_types::headers::SINGLE_COPY_HEADER;
+use muster_types::lifecycle::PlannedMachine;
 use muster_types::query::Protection;
 use muster_types::{Code, Problem};
 use sha2::Digest as _;
@@ -52,6 +53,8 @@ pub struct Caller {
     pub dry_run: Option<DryRun>,
     /// The parameter with this name.
     override_in_use: Option<String>,
+    /// Which data it may erase.
+    pub consent: DiskConsent,
     /// Whether its uploads may be on only one node or in only one room at first.
     pub accepts_single_copy: bool,
     /// Whether it brings back a version of an object whose static addresses a tenant has set.
@@ -139,6 +142,25 @@ impl Caller {
         hurts
     }
 
+    /// What a command of this caller would do to disks now.
+    pub fn disk_plan(
+        &self,
+        state: &muster_storage::State,
+        command: &Command,
+    ) -> Vec<PlannedMachine> {
+        let mut lines = view::planned(state, &state.disk_plan(command, &self.access.actor));
+        for line in &mut lines {
+            line.detail = rejected::without_hidden(self.permissions(), state, &line.detail);
+        }
+        lines
+    }
+
+    /// The answer if a command would erase what this caller has not agreed to.
+    fn disk_refusal(&self, state: &muster_storage::State, command: &Command) -> Option<Problem> {
+        let plan = state.disk_plan(command, &self.access.actor);
+        disk_consent::refusal(self.permissions(), state, &plan, &self.consent)
+    }
+
     /// The id of a proposal, and how the cluster remembers it.
     fn identity(&self, app: &App) -> (RequestId, Remember) {
         match &self.key {
@@ -162,7 +184,7 @@ pub async fn write(
 ) -> Result<ProposalOutcome, Problem> {
     let (access, now) = (&caller.access, app.cluster.now());
     let (request, remember) = caller.identity(app);
-    let (permissions, command, assessment) = app.cluster.read(|state| {
+    let (permissions, command, assessment, has_grants) = app.cluster.read(|state| {
         let permissions = access.permissions_now(state, now)?;
         let command = match permit::check(&permissions, state, &command) {
             // The first try has deleted the object. The cluster answers with that outcome, whatever is proposed.
@@ -172,9 +194,19 @@ pub async fn write(
             checked => checked.map(|()| command)?,
         };
         let assessment = Assessment::of(&caller, &permissions, state, &command);
-        Ok::<_, Problem>((permissions, command, assessment))
+        let has_grants = state.supports(Feature::DiskGrants);
+        // Until the cluster is finalized, its rules would let these through.
+        if !has_grants && !state.remembers(request) {
+            let refusal = assessment.refusal.clone();
+            let refusal = refusal.or_else(|| caller.disk_refusal(state, &command));
+            refusal.map_or(Ok(()), Err)?;
+        }
+        if let Some(dry_run) = &caller.dry_run {
+            dry_run.would_erase(caller.disk_plan(state, &command));
+        }
+        Ok::<_, Problem>((permissions, command, assessment, has_grants))
     })?;
-    let disk_check = KeptDiskCheck::before(app, &caller, &command).await;
+    let erasing = command.may_take_disks().then(|| command.clone());
     let proposal = Proposal {
         request,
         actor: access.actor.clone(),
@@ -182,6 +214,10 @@ pub async fn write(
         if_match,
         overridden: assessment.overridden,
         tenant_network: caller.restores_tenant_network,
+        consent: match has_grants && erasing.is_some() {
+            true => caller.consent.clone(),
+            false => DiskConsent::default(),
+        },
         remember: Some(remember),
         command,
     };
@@ -201,16 +237,15 @@ pub async fn write(
     })??;
     match (outcome.result.as_ref().err().cloned(), assessment.refusal) {
         (None, _) => {
-            let lost_disks = disk_check.warnings(app, &caller, &permissions).await;
-            caller
-                .use_warnings
-                .add([lost_disks, assessment.warnings].concat());
+            caller.use_warnings.add(assessment.warnings);
             Ok(outcome)
         }
         (Some(Rejection::Protected { .. }), Some(refusal)) => Err(refusal),
-        (Some(rejection), _) => Err(app
-            .cluster
-            .read(|state| rejected::problem(&permissions, state, rejection))),
+        (Some(rejection), _) => Err(app.cluster.read(|state| {
+            let lossy = erasing.filter(|_| matches!(rejection, Rejection::DataLoss { .. }));
+            let refusal = lossy.and_then(|command| caller.disk_refusal(state, &command));
+            refusal.unwrap_or_else(|| rejected::problem(&permissions, state, rejection))
+        })),
     }
 }
 
@@ -237,8 +272,7 @@ impl<S: Send + Sync> FromRequestParts<S> for AuthenticatedCaller {
         let dry_run = parts.extensions.get::<DryRun>().cloned();
         // A dry run neither uses up a key nor gets the answer of an earlier write.
         let key = key.filter(|_| dry_run.is_none());
-        let Params(Protection { override_in_use }) =
-            Params::from_request_parts(parts, state).await?;
+        let Params::<Protection>(protection) = Params::from_request_parts(parts, state).await?;
         let single_copy = parts.headers.get(SINGLE_COPY_HEADER);
         Ok(Self(Caller {
             accepts_single_copy: single_copy
@@ -246,7 +280,8 @@ impl<S: Send + Sync> FromRequestParts<S> for AuthenticatedCaller {
             access,
             key,
             dry_run,
-            override_in_use,
+            consent: disk_consent::of_parameters(&protection),
+            override_in_use: protection.override_in_use,
             restores_tenant_network: false,
             use_warnings: parts.extensions.get().cloned().unwrap_or_default(),
         }))

@@ -47,13 +47,13 @@ queries! {
         pub prune?: bool,
         /// Refuse the request if it would delete more objects than this. Default: 10.
         pub max_deletions: Option<usize>,
-        /// `true`: leave out the machines whose change `protect_in_use` refuses, and what depends on their change.
+        /// `true`: leave out the machines whose change is refused because they are in use, and what depends on their change.
         pub skip_protected?: bool,
     }
 
     /// What an apply may leave out.
     pub struct Skipping {
-        /// `true`: leave out the machines whose change `protect_in_use` refuses, and what depends on their change.
+        /// `true`: leave out the machines whose change is refused because they are in use, and what depends on their change.
         pub skip_protected?: bool,
     }
 }

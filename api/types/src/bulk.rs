@@ -108,7 +108,7 @@ pub struct InstallAll {
     pub bootenv: String,
     /// How many times each one may boot the installer. Default: the setting `install_attempts`.
     pub attempts: Option<u32>,
-    /// Also install machines that this bootenv has installed already. Then go on with `after`, not with the same call.
+    /// Also install machines that have an OS or other known data. Then go on with `after`, not with the same call.
     #[serde(default)]
     pub reinstall: bool,
     /// Also boot them from the network now, through their BMCs. This needs the permission `power`.

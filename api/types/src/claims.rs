@@ -240,7 +240,7 @@ answers! {
         pub page: Page<PooledMachine>,
         /// After a change, which of them were in use, and what else to know.
         pub warnings?: Vec<String> = [IN_USE],
-        /// In the dry run of a release: what it does to each machine.
+        /// In the dry run of a release or an offer: what it does to each machine.
         pub plan?: Vec<PlannedMachine>,
         /// After an offer, why their release could not run now.
         pub release_problems?: Vec<String> = ["`release` cannot run: bootenv `rescue` does not exist"],

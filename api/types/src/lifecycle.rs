@@ -73,7 +73,7 @@ pub struct SecretPurge {
 words! {
     /// What the disks of an OS have.
     pub enum DiskContents {
-        Unknown = "unknown", Erased = "erased", PartlyWritten = "partly_written", Os = "os",
+        Unknown = "unknown", Erased = "erased", PartlyWritten = "partly_written", Os = "os", Cleared = "cleared",
     }
 }
 
@@ -81,6 +81,7 @@ words! {
     /// What a single disk has.
     pub enum SingleDiskContents from muster_model::DiskContents {
         Unknown = "unknown", Erased = "erased", PartlyWritten = "partly_written", Os = "os", Data = "data",
+        Cleared = "cleared",
     }
 }
 

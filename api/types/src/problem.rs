@@ -62,7 +62,9 @@ codes! {
     Conflict = "conflict", CONFLICT, "The request conflicts with the current state";
     InUse = "in_use", CONFLICT, "The object is used by another object";
     TooManyDeletions = "too_many_deletions", CONFLICT, "The apply would delete more objects than the request allows";
-    Protected = "protected", CONFLICT, "A machine is in use, and the site protects such machines";
+    Protected = "protected", CONFLICT, "A machine is in use, and the request does not override that";
+    DataLoss = "data_loss", CONFLICT, "The request would erase data that it has not accepted to lose";
+    PlanChanged = "plan_changed", CONFLICT, "The request would erase something else than its dry run has shown";
     NoMachines = "no_machines", CONFLICT, "The pool has too few free machines that fit";
     NotMet = "not_met", CONFLICT, "The condition was not met in time";
     UnsupportedMediaType = "unsupported_media_type", UNSUPPORTED_MEDIA_TYPE, "The body has a type or an encoding that the API does not read";
@@ -110,6 +112,8 @@ impl From<&Rejection> for Code {
             Rejection::Conflict(_) => Self::Conflict,
             Rejection::NoMachines(_) => Self::NoMachines,
             Rejection::Protected { .. } => Self::Protected,
+            Rejection::DataLoss { .. } => Self::DataLoss,
+            Rejection::PlanChanged => Self::PlanChanged,
             Rejection::Stale { .. } => Self::Stale,
             Rejection::Invalid { .. } => Self::Invalid,
             Rejection::InUse { .. } => Self::InUse,
@@ -305,6 +309,8 @@ impl From<Rejection> for Problem {
             | Rejection::Conflict(_)
             | Rejection::NoMachines(_)
             | Rejection::Protected { .. }
+            | Rejection::DataLoss { .. }
+            | Rejection::PlanChanged
             | Rejection::InUse { .. }
             | Rejection::Locked { .. }
             | Rejection::AddressTaken { .. }

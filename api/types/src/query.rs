@@ -154,9 +154,17 @@ queries! {
 
     /// What every write takes, too.
     pub struct Protection {
-        /// The machines that this request may harm although they are in use and the setting `protect_in_use` is on:
-        /// their names with commas between them, or `*` for all.
+        /// The machines that this request may harm although they are in use: their names with commas between them, or
+        /// `*` for all.
         pub override_in_use: Option<String> = "m1,m2",
+        /// `true`: it may erase an OS or other data that Muster knows of.
+        pub reinstall?: bool,
+        /// The kept disks and those of other owners that it may erase: their serials with commas between them. For a
+        /// machine without an inventory, its name.
+        pub give_up: Option<String> = "S6CKNE0T512345",
+        /// The `digest` of each plan that you have seen in a dry run, with commas between them. If the request would do
+        /// anything else to disks, it is refused.
+        pub reviewed: Option<String> = "3f9a1c0b7d2e",
     }
 
     /// Which page of a list.

@@ -64,7 +64,7 @@ pub struct SiteAnswers {
     /// The public SSH keys that can log in to installed machines.
     #[serde(default)]
     pub ssh_keys: Vec<String>,
-    /// Whether to turn on the setting `protect_in_use`.
+    /// Has no effect: machines in use are always protected.
     #[serde(default)]
     pub protect_in_use: bool,
     /// What unknown machines boot: `local` or `hold`. Without it, the setting `unknown_bootenv` stays as it is.

@@ -55,8 +55,8 @@ pub struct Machines {
     pub stalled: Vec<String>,
     /// The claimed machines whose release would leave out a disk, each with the reason.
     pub failing_releases: Vec<(String, String)>,
-    /// The claimed machines whose release is safe only if a site's installer has followed `install-disk`, each with what to do.
-    pub doubtful_releases: Vec<(String, String)>,
+    /// The machines whose pending install will be cancelled at their next boot, each with the reason.
+    pub lapsed_installs: Vec<(String, String)>,
     /// The machines whose diskless OS could not start, each with the reason.
     pub failed_diskless_boots: Vec<(String, String)>,
     /// The machines whose last power action has failed within a day, each with the reason.
@@ -73,8 +73,6 @@ pub struct Machines {
     pub expiring: Vec<ExpiringClaim>,
     /// What waits for a person since a restore.
     pub pending_after_restore: Vec<PendingAction>,
-    /// How many machines are in use while the setting `protect_in_use` is off, and could be turned on.
-    pub unprotected: usize,
 }
 
 /// A claim whose expiry was announced.
@@ -156,7 +154,7 @@ fn failing_releases(state: &State) -> Vec<(String, String)> {
     let failure = |pooled: &Pooled| {
         let machine = state.machine_with_uuid(pooled.machine)?;
         let disks = state.lifecycle(machine.uuid);
-        let why = state.spared_by_pool(state.get(&pooled.pool)?, machine, &disks)?;
+        let why = state.spared_by_pool(state.get(&pooled.pool)?, machine, &disks, true)?;
         Some((machine.name.clone(), why))
     };
     let held = state.all_pooled().filter(|pooled| pooled.is_held());
@@ -165,16 +163,12 @@ fn failing_releases(state: &State) -> Vec<(String, String)> {
         .collect()
 }
 
-fn doubtful_releases(state: &State) -> Vec<(String, String)> {
-    let doubt = |pooled: &Pooled| {
-        let machine = state.machine_with_uuid(pooled.machine)?;
-        Some((
-            machine.name.clone(),
-            state.why_release_is_doubtful(machine)?,
-        ))
+fn lapsed_installs(state: &State) -> Vec<(String, String)> {
+    let lapse = |machine: &Machine| {
+        let lapse = state.lapse_of_install(state.active_install(machine.uuid)?, state.time())?;
+        Some((machine.name.clone(), lapse.to_string()))
     };
-    let doubts = state.all_pooled().filter_map(doubt);
-    doubts.take(FAILING_RELEASES_MAX).collect()
+    state.all::<Machine>().filter_map(lapse).collect()
 }
 
 fn failed_diskless_boots(state: &State) -> Vec<(String, String)> {
@@ -302,7 +296,7 @@ impl Machines {
                 .collect(),
             failed_installs: failed_installs(state),
             failing_releases: failing_releases(state),
-            doubtful_releases: doubtful_releases(state),
+            lapsed_installs: lapsed_installs(state),
             failed_diskless_boots: failed_diskless_boots(state),
             stalled: stalled(state),
             failed_power_actions: failed_power_actions(state),
@@ -324,13 +318,6 @@ impl Machines {
                 })
                 .collect(),
             pending_after_restore: state.pending_after_restore(),
-            unprotected: match state.settings().protect_in_use {
-                true => 0,
-                false => state
-                    .all::<Machine>()
-                    .filter(|machine| !state.uses_of(machine).is_empty())
-                    .count(),
-            },
             discovered: state.all_discovered().len(),
             short_budgets: (Budget::ALL.into_iter())
                 // The oldest events make room by themselves.

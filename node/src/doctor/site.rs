@@ -463,7 +463,6 @@ fn faulty(cluster: &Cluster) -> (Vec<Unavailable>, Vec<Unavailable>) {
             let others = warnings.map(|it| it.text).filter(|text| !told(text));
             let mut others: Vec<String> = others.collect();
             if let Object::Machine(machine) = object {
-                others.extend(state.pending_loss_of_kept_disks(machine));
                 others.extend(muster_site::machine_references::dangling(state, machine));
             }
             if !others.is_empty() && doubtful.len() < TOLD_MAX {

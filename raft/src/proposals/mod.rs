@@ -75,6 +75,7 @@ impl Proposals {
             if_match: None,
             overridden: Vec::new(),
             tenant_network: false,
+            consent: Default::default(),
             remember: None,
             command,
         })

@@ -24,9 +24,9 @@ use uuid::Uuid;
 
 use crate::journal::{Act, Delivery, JournalFile, Origin};
 use crate::{
-    Alert, AppliedBootenv, AppliedFields, Arch, Attempt, ExternalLease, Identity, InstallVerdict,
-    JoinToken, Lock, Mac, Member, NodeId, Object, ObjectKind, Octets, ProviderKeys, Revision,
-    SealedKey, Seen, SetName, Sha256, Timestamp, Token,
+    Alert, AppliedBootenv, AppliedFields, Arch, Attempt, DiskConsent, ExternalLease, Identity,
+    InstallVerdict, JoinToken, Lock, Mac, Member, NodeId, Object, ObjectKind, Octets, ProviderKeys,
+    Revision, SealedKey, Seen, SetName, Sha256, Timestamp, Token,
 };
 
 /// The id of a proposal, by which a retry is recognised. The proposer chooses it at random.
@@ -55,12 +55,15 @@ pub struct Proposal {
     /// If set, a second copy of this proposal gets the outcome of the first one and changes nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remember: Option<Remember>,
-    /// The machines for which the request overrides the setting `protect_in_use`.
+    /// The machines in use that the request may harm.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overridden: Vec<Uuid>,
     /// Whether it brings back static addresses that a tenant has set. They then stay a tenant's.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tenant_network: bool,
+    /// Which data the request may destroy.
+    #[serde(default, skip_serializing_if = "DiskConsent::is_empty")]
+    pub consent: DiskConsent,
     /// What to write.
     pub command: Command,
 }
@@ -76,6 +79,7 @@ impl Proposal {
             remember: None,
             overridden: Vec::new(),
             tenant_network: false,
+            consent: DiskConsent::default(),
             command,
         }
     }

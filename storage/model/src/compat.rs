@@ -35,6 +35,9 @@ features! {
     MinimumCommon = 10,
     /// BMC passwords are derived and counted, and a restored cluster searches for them.
     DerivedBmcPasswords = 10,
+    /// Installs and erases have grants, machines in use are always protected, an offer of a used machine is a release, a
+    /// release erases all built-in disks, and a transfer takes the former user's keys and secrets away.
+    DiskGrants = 10,
 }
 
 impl State {

@@ -20,6 +20,7 @@ mod claim;
 mod discovery;
 mod disk_states;
 mod diskless;
+mod grant;
 mod hardware;
 mod health;
 mod install;
@@ -50,6 +51,7 @@ pub use discovery::{
 };
 pub use disk_states::{DiskContents, DiskState, DiskUnlock, InstallDisks, InstalledMedium};
 pub use diskless::{DISKLESS_HOST_KEY, DisklessBoot, DisklessReport};
+pub use grant::{DiskConsent, DiskGrant, GrantedDisks};
 pub use hardware::{
     ChooseDisks, Disk, DiskChoice, Hardware, HardwarePart, INSTALL_DISK, Mark, MemoryModule, Nic,
     printable, real_serial, real_uuid,

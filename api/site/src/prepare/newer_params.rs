@@ -50,7 +50,7 @@ fn advice(pack: &Content) -> String {
 }
 
 /// Refuses a new value of such a param, or of a misspelt secret.
-pub fn check_param_is_current(state: &State, name: &str) -> Result<(), Problem> {
+pub fn check_param_name(state: &State, name: &str) -> Result<(), Problem> {
     check_name(state, &[], name)
 }
 

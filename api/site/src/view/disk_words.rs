@@ -55,12 +55,14 @@ pub fn data_on(state: &State, inventory: &Inventory, disk: &Disk, now: Timestamp
         .get(&disk.serial)
         .filter(|known| is_newer(known.since));
     // Muster could not tell which disks the install has taken.
-    let may_be_written =
-        is_newer(lifecycle.disk.since) && lifecycle.disk.contents != DiskContents::Erased;
+    let may_be_written = is_newer(lifecycle.disk.since) && !lifecycle.disk.is_wiped();
     match known.map(|known| (known.contents, known)) {
         Some((DiskContents::Os, known)) => format!("has {}", known.os_title().unwrap_or("an OS")),
         Some((DiskContents::Erased, known)) => {
             format!("erased {}", age(known.since.unwrap_or(now), now))
+        }
+        Some((DiskContents::Cleared, known)) => {
+            format!("cleared {}", age(known.since.unwrap_or(now), now))
         }
         Some((DiskContents::Data, _)) => "has volumes of its storage layout".to_owned(),
         None if disk.blank && !may_be_written => {

@@ -1,14 +1,14 @@
-//! The JSON form of the lifecycle of a machine, and its line in the plan of a destructive request.
+//! The JSON form of the lifecycle of a machine.
 
 use muster_input::secrets::hidden_text;
 use muster_storage::model::{
-    DiskContents, DiskState, DisklessBoot, InstalledMedium, LOCAL, Lifecycle, Machine, ServiceNote,
+    DiskState, DisklessBoot, InstalledMedium, LOCAL, Lifecycle, Machine, ServiceNote,
 };
 use muster_storage::{State, Timestamp};
 use muster_types::fields::{
     DISK, DISKLESS, DISKS, HOST_KEYS, MAINTENANCE, RETIRED, STATUS, STATUS_REASON,
 };
-use muster_types::lifecycle::{self as api, PlannedEffect, PlannedMachine};
+use muster_types::lifecycle as api;
 use muster_types::values::to_json;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -103,55 +103,5 @@ fn note(note: &ServiceNote) -> api::ServiceNote {
         reason: note.reason.clone(),
         at: note.at.into(),
         by: note.by.0.clone(),
-    }
-}
-
-/// A machine whose OS disk a request overwrites.
-pub fn overwritten(state: &State, machine: Uuid) -> PlannedMachine {
-    let disk = state.disk_summary(machine);
-    let day = disk.since.unwrap_or_default().date();
-    let running = state.last_diskless_os(machine).map(DisklessBoot::os_title);
-    let (effect, detail) = match disk.contents {
-        _ if let Some(running) = running => {
-            let on_disk = disk.os_title().map(|os| format!(", and {os} on its disk"));
-            let detail = format!(
-                "{running}, which it has booted from memory{}",
-                on_disk.unwrap_or_default()
-            );
-            (PlannedEffect::LosesOs, detail)
-        }
-        DiskContents::Os => (
-            PlannedEffect::LosesOs,
-            format!(
-                "{}, installed on {day}",
-                disk.os_title().unwrap_or_default()
-            ),
-        ),
-        DiskContents::PartlyWritten => match &disk.former_os {
-            Some(os) => (
-                PlannedEffect::LosesOs,
-                format!("its disk is partly written, and may still have {os}"),
-            ),
-            None => (PlannedEffect::New, "its disk is partly written".to_owned()),
-        },
-        DiskContents::Erased => (PlannedEffect::New, "its disk is erased".to_owned()),
-        DiskContents::Unknown | DiskContents::Data => (
-            PlannedEffect::New,
-            "Muster does not know what is on its disk".to_owned(),
-        ),
-    };
-    PlannedMachine {
-        machine: super::machine_name(state, machine),
-        effect,
-        detail,
-    }
-}
-
-/// A machine that a request leaves as it is.
-pub fn spared(state: &State, machine: Uuid, why: &str) -> PlannedMachine {
-    PlannedMachine {
-        machine: super::machine_name(state, machine),
-        effect: PlannedEffect::Skipped,
-        detail: why.to_owned(),
     }
 }

@@ -4,7 +4,6 @@ use muster_storage::model::layout::{
     GroupDisks, GroupPlan, PartitionPlan, PlannedSize, StoragePlan,
 };
 use muster_storage::model::{Disk, DiskChoice, Hardware, Inventory, Machine};
-use muster_storage::state::PendingInstall;
 use muster_storage::{State, Timestamp};
 use muster_types::storage::{DiskAction, MachineStorage, StorageDevice};
 
@@ -18,16 +17,7 @@ const ONLY_INSTALLER_KNOWS: &str = "Only the installer can tell which disks it t
 /// A selector is shown for each of its disks.
 const SELECTOR_CHARS_MAX: usize = 200;
 
-/// The pending install whose plan is shown. A job can have several, and the warning about a kept disk sends people here.
-pub fn planned_install<'a>(state: &'a State, machine: &'a Machine) -> Option<PendingInstall<'a>> {
-    let pending = state.pending_installs(machine);
-    let losing = pending
-        .iter()
-        .position(|install| install.loss_of_kept_disks().is_some());
-    pending.into_iter().nth(losing.unwrap_or(0))
-}
-
-/// What the next install does with the disks of a machine. `pending_bootenv` is that of its [`planned_install`].
+/// What the next install does with the disks of a machine. `pending_bootenv` is that of its first pending install.
 pub fn storage(
     state: &State,
     machine: &Machine,

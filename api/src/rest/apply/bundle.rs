@@ -45,7 +45,7 @@ use crate::rest::write::conditions::unchanged_since;
 use crate::rest::write::dry_run::readable;
 use crate::rest::write::settle::{admitted, check_file, settle_together};
 use crate::rest::write::trial::{self, WriteTrialReport};
-use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, kept_disks, permit};
+use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, permit};
 use crate::{App, SharedApp};
 
 use exports::Sources;
@@ -347,9 +347,6 @@ impl Bundle<'_> {
         prepared.hurts = [hurts, secrets, prepared.hurts].concat();
         let commands = prepared.first.drain(..).chain(prepared.writes.drain(..));
         let (effects, revision) = steps::write_all(app, caller, commands.collect()).await?;
-        if repeats {
-            self.repeat_disk_warnings(&prepared).await;
-        }
         // The cluster says so again for a request that was sent twice.
         let created: BTreeSet<_> = effects.into_iter().filter_map(new).collect();
         for item in &mut prepared.items {
@@ -362,17 +359,6 @@ impl Bundle<'_> {
             kept_secrets::of_created(caller.permissions(), state, &prepared.items)
         }));
         Ok(self.answer(prepared, renames, revision.0, report))
-    }
-
-    /// What the first try has written is unchanged now, so no write warns of it.
-    async fn repeat_disk_warnings(&self, prepared: &Prepared) {
-        let unchanged = prepared
-            .items
-            .iter()
-            .filter(|item| item.result == Became::Unchanged)
-            .filter_map(|item| Some((item.kind.parse().ok()?, item.key.clone())));
-        let warnings = kept_disks::present_warnings(self.app, &self.caller, unchanged.collect());
-        self.caller.use_warnings.add(warnings.await);
     }
 
     fn prepare(&self, repeats: bool) -> Result<Prepared, Problem> {

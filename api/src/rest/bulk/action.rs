@@ -90,6 +90,7 @@ pub struct BulkPlan {
     pub warnings: Vec<Warning>,
     /// Warnings about the whole request.
     pub notes: Vec<String>,
+    /// The machine, if a RAID change erases it.
     pub overwritten: Option<PlannedMachine>,
 }
 
@@ -98,8 +99,6 @@ pub enum Decision {
     Write(Box<BulkPlan>),
     /// It is already as it should be.
     Unchanged,
-    /// The first try of this request has written it. With the warnings that can be given again.
-    Repeated(Vec<String>),
     Skip(PlannedMachine),
 }
 

@@ -79,7 +79,6 @@ pub async fn plan(
         text,
     }));
     plan.report = trial::before_install(app, permissions, &given, bootenv, force).await?;
-    plan.overwritten = Some(cluster.read(|state| view::overwritten(state, machine)));
     Ok(plan.into())
 }
 

@@ -3,10 +3,12 @@
 use axum::Json;
 use axum::extract::State;
 use muster_input::params::ssh_keys;
+use muster_site::visible;
 use muster_storage::Revision;
 use muster_storage::command::ClaimCommand;
-use muster_types::Problem;
+use muster_storage::model::{Feature, MachineClaim};
 use muster_types::claims::{Claim, ClaimExtension, ClaimTransfer, NewClaim, PooledMachinePage};
+use muster_types::{Code, Problem};
 use serde_json::json;
 
 use super::changed;
@@ -61,6 +63,8 @@ pub(super) async fn transfer(
     let keys = ssh_keys::of_value(&json!(asked.ssh_keys))
         .map_err(|wrong| Problem::invalid("ssh_keys", wrong.to_string()))?;
     Problem::if_too_many("ssh_keys", keys.len(), KEYS_MAX)?;
+    app.cluster
+        .read(|state| check_nothing_is_handed_on(state, &caller, &asked))?;
     let former = app.cluster.read(|state| {
         state
             .held_by(&asked.holder)
@@ -75,11 +79,39 @@ pub(super) async fn transfer(
     let mut answer = held(&app, &caller, &asked.holder, None);
     if let Some(former) = former.filter(|former| former.0 != asked.user) {
         answer.warnings.push(format!(
-            "the transfer cancels the pending installs and power actions of user `{}`, whose logins on the machines stay; user `{}` gets the claim's user data and secrets",
-            former.0, asked.user
+            "the transfer cancels the pending installs and power actions of user `{}`, and takes that user's keys and secrets out of the claim; logins on the installed machines stay until a rebuild",
+            former.0
         ));
     }
     Ok(Json(answer))
+}
+
+/// Until a cluster is finalized, a transfer would leave the keys and secrets of the former user in the claim.
+fn check_nothing_is_handed_on(
+    state: &muster_storage::State,
+    caller: &Caller,
+    asked: &ClaimTransfer,
+) -> Result<(), Problem> {
+    let held = state.held_by(&asked.holder);
+    let held = held.filter(|pooled| visible::pooled(caller.permissions(), state, pooled));
+    let claims = held.filter_map(|pooled| state.claim_of(pooled.machine));
+    let mut inputs = claims
+        .filter(|claim| claim.user.0 != asked.user)
+        .flat_map(|claim| state.personal_inputs(claim));
+    let stays = |name: &&String| *name != MachineClaim::SSH_KEYS || asked.ssh_keys.is_empty();
+    match inputs
+        .find(stays)
+        .filter(|_| !state.supports(Feature::DiskGrants))
+    {
+        Some(name) => Err(Problem::new(
+            Code::Conflict,
+            format!(
+                "a transfer must take `{name}` out of the claim, and only a finalized cluster does that; finish the upgrade \
+                 with `muster cluster finalize`"
+            ),
+        )),
+        None => Ok(()),
+    }
 }
 
 /// The machines of a holder after a write, from one pool or from all.

@@ -69,34 +69,33 @@ async fn claim(
     }
     if !caller.repeats(&app) {
         warnings.extend(try_out(&app, &caller, &order, &values, force).await?);
+        check_same_secrets(&app, &order, &values)?;
     }
     let written = write(&app, caller.clone(), None, command(&order)).await;
     written.map_err(|problem| explained(&order, problem))?;
     let shown = held(&app, &caller, &order.holder, &order.pool)?;
-    warnings.extend(ignored_secrets(&app, &order, &values));
     warnings.extend(super::changes::expiry_warning(&new, &shown));
     warnings.extend(shown.warnings.iter().cloned());
     Ok(Json(Claim { warnings, ..shown }))
 }
 
-/// Warns if a repeated claim brings other secrets. The state cannot compare them, because they are encrypted.
-fn ignored_secrets(app: &App, order: &ClaimOrder, values: &Values) -> Option<String> {
+/// Refuses a repeated claim that brings other secrets. The state cannot compare them, because they are encrypted.
+fn check_same_secrets(app: &App, order: &ClaimOrder, values: &Values) -> Result<(), Problem> {
     let holder = &order.holder;
     let claim = app
         .cluster
-        .read(|state| state.claim(holder, &order.pool).cloned())?;
-    let stored = os_inputs::opened(app, &claim).ok()?;
-    let names = Vec::from_iter(
-        stored
-            .into_iter()
-            .filter_map(|(name, known)| (*values.get(&name)? != known).then_some(name)),
-    );
-    (!names.is_empty()).then(|| {
-        format!(
-            "the claim exists already, and keeps its first `{}`; choose another holder, or run `muster machines rebuild --holder {holder}`",
-            names.join("`, `")
-        )
-    })
+        .read(|state| state.claim(holder, &order.pool).cloned());
+    let stored = claim.and_then(|claim| os_inputs::opened(app, &claim).ok());
+    let is_other = |(name, known): &(String, _)| values.get(name).is_some_and(|new| new != known);
+    match stored.into_iter().flatten().find(is_other) {
+        Some((name, _)) => Err(Problem::new(
+            Code::Conflict,
+            format!(
+                "the claim exists already, with another `{name}`; choose another holder, or run `muster machines rebuild --holder {holder}`"
+            ),
+        )),
+        None => Ok(()),
+    }
 }
 
 fn command(order: &ClaimOrder) -> Command {

@@ -6,13 +6,13 @@ use muster_site::{view, visible};
 use muster_storage::Command;
 use muster_storage::access::AccessTarget;
 use muster_storage::command::{ClaimCommand, JobOrder, PutMode};
-use muster_storage::model::{MachineClaim, MachinePool, Object, ObjectKind};
+use muster_storage::model::{Feature, Machine, MachinePool, Object, ObjectKind};
 use muster_storage::state::JobPlan;
-use muster_types::Problem;
 use muster_types::claims::{
     self as api, ClaimsQuery, Offer, PoolState, PoolUsage, PooledMachinePage, Withdrawal,
 };
 use muster_types::values::Page;
+use muster_types::{Code, Problem};
 use uuid::Uuid;
 
 use super::{changed, is_meant, named, page};
@@ -22,6 +22,7 @@ use crate::rest::handlers::Handlers;
 use crate::rest::jobs::trial::{Doubts, try_bootenvs};
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Params;
+use crate::rest::write::dry_run::DryRun;
 use crate::rest::write::{AuthenticatedCaller, Caller, write};
 
 /// For how many machines of an offer the release is planned. Writes wait meanwhile.
@@ -34,23 +35,31 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_POOL_USAGE, usage);
 }
 
-/// The user data of an earlier install may have secrets, and would reach each holder who brings none.
-fn check_no_user_data(
+/// Until a cluster is finalized, an offer would hand on the data and the keys of a machine as they are.
+fn check_nothing_is_handed_on(
     state: &muster_storage::State,
-    machines: &[uuid::Uuid],
+    pool: &str,
+    machines: &[Uuid],
 ) -> Result<(), Problem> {
-    let with_data = machines
+    if state.supports(Feature::DiskGrants) {
+        return Ok(());
+    }
+    let is_used = |machine: &&Machine| {
+        let is_new = !state.is_offered_in(pool, machine.uuid);
+        state.offer_needs_release(pool, machine)
+            || is_new && state.own_inputs(machine).next().is_some()
+    };
+    let mut machines = machines
         .iter()
-        .find(|machine| state.has_secret_user_data(**machine));
-    let Some(machine) = with_data.and_then(|uuid| state.machine_with_uuid(*uuid)) else {
+        .filter_map(|uuid| state.machine_with_uuid(*uuid));
+    let Some(Machine { name, .. }) = machines.find(is_used) else {
         return Ok(());
     };
     let detail = format!(
-        "machine `{0}` has the user data of an earlier install, which its holders would get; first run \
-         `muster params unset user-data --machine {0}`",
-        machine.name
+        "machine `{name}` may have data or keys that its offer must erase, and only a finalized cluster does that; finish the \
+         upgrade with `muster cluster finalize`"
     );
-    Err(Problem::new(muster_types::Code::Conflict, detail))
+    Err(Problem::new(Code::Conflict, detail))
 }
 
 async fn offer(
@@ -61,7 +70,7 @@ async fn offer(
     let Offer { pool, machines } = body.read()?;
     let machines = named(&app, caller.permissions(), &machines)?;
     app.cluster
-        .read(|state| check_no_user_data(state, &machines))?;
+        .read(|state| check_nothing_is_handed_on(state, &pool, &machines))?;
     let mut command = Command::from(ClaimCommand::Offer {
         pool: pool.clone(),
         machines: machines.clone(),
@@ -77,16 +86,15 @@ async fn offer(
         let mode = PutMode::Create;
         command = Command::Many(vec![Command::Put { object, mode }, command]);
     }
-    let warnings = app.cluster.read(|state| {
-        [
-            set_aside_warnings(state, &pool, &machines),
-            own_input_warnings(state, &machines),
-        ]
-        .concat()
-    });
+    let warnings = app
+        .cluster
+        .read(|state| set_aside_warnings(state, &pool, &machines));
     write(&app, caller.clone(), None, command).await?;
     caller.use_warnings.add(warnings);
     let mut answer = changed(&app, &caller, &machines);
+    answer
+        .plan
+        .extend(caller.dry_run.iter().flat_map(DryRun::disk_plan));
     for power in [true, false] {
         let plan = app
             .cluster
@@ -112,32 +120,6 @@ fn set_aside_warnings(state: &muster_storage::State, pool: &str, machines: &[Uui
             let name = &machine.name;
             format!("machine `{name}` is set aside; this request clears that mark")
         })
-        .collect()
-}
-
-/// The keys and the user data that machines have as their own params, as an install leaves them.
-fn own_input_warnings(state: &muster_storage::State, machines: &[Uuid]) -> Vec<String> {
-    let new = machines
-        .iter()
-        .filter(|uuid| state.pooled(**uuid).is_none());
-    let machines = Vec::from_iter(new.filter_map(|uuid| state.machine_with_uuid(*uuid)));
-    let warning = |param: &str| {
-        let having = machines.iter().filter(|machine| {
-            machine.params.contains_key(param) || machine.sealed.contains_key(param)
-        });
-        let names = Some(muster_storage::listing::some_of(
-            having.map(|machine| &machine.name),
-            5,
-        ))
-        .filter(|names| !names.is_empty())?;
-        Some(format!(
-            "{names}: a holder who brings no `{param}` gets the machine's own; to remove that, run \
-             `muster params unset {param} --machine NAME`"
-        ))
-    };
-    [MachineClaim::SSH_KEYS, MachineClaim::USER_DATA]
-        .into_iter()
-        .filter_map(warning)
         .collect()
 }
 

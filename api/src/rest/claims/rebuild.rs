@@ -1,5 +1,7 @@
 //! Gives a claim new inputs, and installs its machines again. All checks of a new claim come first.
 
+use std::collections::BTreeMap;
+
 use axum::Json;
 use axum::extract::State;
 use muster_site::{view, visible};
@@ -28,7 +30,7 @@ pub(super) async fn rebuild(
     let claim = app
         .cluster
         .read(|state| meant_claim(permissions, state, &asked))?;
-    let (machines, plan) = targets(&app, permissions, &claim, &asked.machines)?;
+    let (machines, mut plan) = targets(&app, permissions, &claim, &asked.machines)?;
     let bootenv = asked.bootenv.clone().or(claim.bootenv.clone());
     let mut order = RebuildOrder {
         holder: claim.holder.clone(),
@@ -52,6 +54,26 @@ pub(super) async fn rebuild(
         &values,
         &Vec::from_iter(claim.sealed.keys()),
     )?;
+    // Muster keeps each passphrase of a machine, and could not tell that one which is encrypted again is the same.
+    for (name, known) in os_inputs::opened(&app, &claim)? {
+        if let Some(sealed) = claim
+            .sealed
+            .get(&name)
+            .filter(|_| values.get(&name) == Some(&known))
+        {
+            order.sealed.insert(name, sealed.clone());
+        }
+    }
+    let erased = app
+        .cluster
+        .read(|state| caller.disk_plan(state, &command(&order)));
+    let mut erased =
+        BTreeMap::from_iter(erased.into_iter().map(|line| (line.machine.clone(), line)));
+    for line in &mut plan {
+        if let Some(with_disks) = erased.remove(&line.machine) {
+            *line = with_disks;
+        }
+    }
     if !caller.repeats(&app) {
         app.cluster.read(|state| {
             state

@@ -79,9 +79,6 @@ fn adapt_kind(
     Ok(match object {
         Object::Machine(machine) => keep_boot(state, machine, present.and_then(Machine::of)),
         Object::Param(param) => keep_default(param, present.and_then(Param::of)),
-        Object::Settings(settings) if state.settings().protect_in_use && !settings.protect_in_use => {
-            Some("this turns `protect_in_use` off".to_owned())
-        }
         Object::Content(content) => {
             let declared = content.declares.iter_mut();
             declared.fold(None, |gone, it| keep_default(it, None).or(gone))

@@ -14,15 +14,15 @@ use muster_storage::model;
 use muster_storage::state::{JobPlan, too_costly};
 use muster_storage::{Command, Effect};
 use muster_types::jobs::{self as api, JobAnswer, NewJob};
-use muster_types::lifecycle::PlannedMachine;
 use muster_types::{Code, Problem, ProblemReason};
 
-use super::tokens;
 use super::trial::{self, Doubts};
 use super::unavailable::{self, Reasons, Skipping};
+use super::{param_use, tokens};
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
+use crate::rest::write::dry_run::DryRun;
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, permit, write};
 use crate::{App, SharedApp};
 
@@ -168,11 +168,12 @@ async fn submit(
     keyring: &Keyring,
     mut order: JobOrder,
 ) -> Result<JobAnswer, Problem> {
-    let (mut preview, mut warnings, mut overwritten) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut preview, mut warnings) = (Vec::new(), Vec::new());
     // The job of the first try would block a second one.
     if !caller.repeats(app) {
         let mut plan = permitted_plan(app, caller, &order)?;
         order.hides_reservations = plan.job.hides_reservations;
+        warnings = app.cluster.read(|state| param_use::check(state, &plan))?;
         let mut doubts = Doubts::new();
         let errors;
         (preview, errors) = trial::try_scripts(app, caller, keyring, &plan, &mut doubts).await?;
@@ -181,12 +182,10 @@ async fn submit(
             let advice = app.cluster.read(|state| unavailable::advice(state, &plan));
             return Err(Problem::new(Code::Conflict, why + advice));
         }
-        warnings = app
-            .cluster
-            .read(|state| trial::warnings(caller.permissions(), state, &plan, doubts));
-        if caller.dry_run.is_some() {
-            overwritten = app.cluster.read(|state| overwritten_by(state, &plan));
-        }
+        warnings.extend(
+            app.cluster
+                .read(|state| trial::warnings(caller.permissions(), state, &plan, doubts)),
+        );
         app.cluster
             .read(|state| check_bmc_passwords(state, &plan))?;
         // With `power`, machines may begin without their agents.
@@ -212,25 +211,9 @@ async fn submit(
     Ok(JobAnswer {
         preview,
         warnings,
-        plan: overwritten,
+        plan: caller.dry_run.iter().flat_map(DryRun::disk_plan).collect(),
         ..shown
     })
-}
-
-/// The machines whose OS disks a job installs or erases.
-fn overwritten_by(
-    state: &muster_storage::State,
-    JobPlan { job, runs, .. }: &JobPlan,
-) -> Vec<PlannedMachine> {
-    let overwrites = |run: &&model::Run| {
-        job.steps_of(run).any(|(number, step)| {
-            matches!(step.work, model::StepWork::Install(_)) || state.erases_os(job, run, number)
-        })
-    };
-    runs.iter()
-        .filter(overwrites)
-        .map(|run| view::overwritten(state, run.machine))
-        .collect()
 }
 
 fn unknown(caller: &Caller, state: &muster_storage::State, name: &str) -> Problem {
@@ -295,7 +278,7 @@ fn read(app: &App, caller: &Caller, keyring: &Keyring, new: NewJob) -> Result<Jo
             .map(|key| lookup::machine(caller.permissions(), state, key).map(|it| it.uuid));
         params
             .keys()
-            .try_for_each(|name| muster_site::prepare::check_param_is_current(state, name))?;
+            .try_for_each(|name| muster_site::prepare::check_param_name(state, name))?;
         let secure = BTreeSet::from_iter(params.keys().filter(|it| state.is_secret(it)).cloned());
         Ok::<_, Problem>((
             found.collect::<Result<_, _>>()?,

@@ -24,9 +24,6 @@ const TRIED_AT_ONCE: usize = 10;
 /// The most machines for which the bootenvs of an order are tried.
 const BOOTS_TRIED_MAX: usize = 50;
 
-/// A param that every script gets, though it is not declared.
-const NO_PROXY: &str = "no-proxy";
-
 /// What may be a mistake, each with a machine that it was seen for.
 pub type Doubts = BTreeMap<String, String>;
 
@@ -292,9 +289,7 @@ pub fn warnings(
     doubts: Doubts,
 ) -> Vec<String> {
     let mut all = steps_left_out(plan);
-    all.extend(unused_params(state, plan));
     all.extend(installs_with_claim(state, plan));
-    all.extend(ignored_disk_params(state, &plan.job));
     all.extend(waits_for_passphrase(state, plan));
     all.extend(super::claim_params::warnings(permissions, state, plan));
     all.extend(super::tokens::warnings(state, &plan.job));
@@ -324,27 +319,6 @@ fn installs_with_claim(state: &State, JobPlan { job, runs, .. }: &JobPlan) -> Op
     ))
 }
 
-/// An installer gets only the params of its machine, so it would erase other disks than the user has chosen.
-fn ignored_disk_params(state: &State, job: &Job) -> Vec<String> {
-    let is_ignored = |name: &&str| {
-        job.steps.iter().any(|step| {
-            matches!(step.work, StepWork::Install(_))
-                && (job.params.contains_key(*name) || step.params.contains_key(*name))
-        })
-    };
-    let warning = |name| {
-        format!(
-            "an `install` step does not get the params of its job, so `{name}` has no effect on the disks that it \
-             erases; set it on the machines with `muster params set`"
-        )
-    };
-    state
-        .disk_params()
-        .filter(is_ignored)
-        .map(warning)
-        .collect()
-}
-
 fn steps_left_out(JobPlan { job, runs, .. }: &JobPlan) -> Vec<String> {
     let mut left_out = BTreeMap::from_iter(job.steps.iter().enumerate());
     for run in runs {
@@ -367,45 +341,6 @@ fn steps_left_out(JobPlan { job, runs, .. }: &JobPlan) -> Vec<String> {
         )
     };
     left_out.into_iter().map(warning).collect()
-}
-
-fn unused_params(state: &State, plan: &JobPlan) -> Vec<String> {
-    let mut texts = Vec::from_iter(plan.step_params.iter().cloned());
-    texts.push(NO_PROXY.to_owned());
-    for task in plan.job.tasks.values() {
-        let others = task
-            .needs
-            .iter()
-            .chain(&task.profile)
-            .chain(task.groups.values());
-        texts.extend(others.chain([&task.script]).cloned());
-    }
-    // Conditions, selectors and limits can name params too.
-    for workflow in plan
-        .workflows
-        .iter()
-        .filter_map(|it| state.get::<model::Workflow>(it))
-    {
-        let steps = workflow.steps.iter().chain(&workflow.always);
-        texts.extend(
-            steps.map(|it| {
-                serde_json::json!([it.when, it.on, it.at_once, it.delegate_to]).to_string()
-            }),
-        );
-    }
-    let is_named = |name: &String| texts.iter().any(|it| it.contains(name));
-    let params = plan.job.params.keys();
-    let unused = params.filter(|name| !is_named(name) && state.param(name).is_none());
-    let warning = |name: &String| {
-        let known = state
-            .all::<model::Param>()
-            .map(|it| it.name.clone())
-            .filter(is_named);
-        let advice = muster_types::nearest::nearest(name, known)
-            .map(|near| format!("; did you mean `{near}`?"));
-        format!("no step names param `{name}`{}", advice.unwrap_or_default())
-    };
-    unused.map(warning).collect()
 }
 
 /// Names the machines that a step would restart into a prompt for their passphrase.

@@ -32,7 +32,7 @@ use crate::rest::objects::patch::Patch;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::settle::{admitted, settle};
-use crate::rest::write::{AuthenticatedCaller, Caller, kept_disks, permit, rejected, trial, write};
+use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, trial, write};
 use crate::{App, SharedApp};
 use wanted::{Unanswered, WantedObject, Wish};
 
@@ -82,8 +82,6 @@ async fn import(
     let report = trial::before_write(&app, permissions, &objects, &[], force).await?;
     let hurts = caller.hurts(&app, &objects, &[]).await;
     write_steps(&app, &caller, &steps).await?;
-    let lost_disks = kept_disks::present_warnings(&app, &caller, unchanged_machines(&steps)).await;
-    caller.use_warnings.add(lost_disks);
     let items = steps.into_iter().map(|step| step.item).collect();
     let warnings = match &caller.dry_run {
         Some(dry_run) => dry_run.result(permissions, &objects).0,
@@ -134,15 +132,6 @@ async fn write_steps(app: &App, caller: &Caller, steps: &[ImportWrites]) -> Resu
 }
 
 /// The machines of the sheet that are as it wants them, perhaps since a first try whose answer was lost.
-fn unchanged_machines(steps: &[ImportWrites]) -> Vec<(ObjectKind, String)> {
-    let kind = ObjectKind::Machine;
-    let items = steps.iter().map(|step| &step.item);
-    items
-        .filter(|item| item.result == RowResult::Unchanged && item.kind == kind.singular())
-        .map(|item| (kind, item.key.clone()))
-        .collect()
-}
-
 /// What a sheet would write.
 struct ImportPlan {
     sheet: Sheet,

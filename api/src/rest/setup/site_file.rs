@@ -30,11 +30,6 @@ name: global
 # These keys can log in to installed machines. There is no default password.
 ";
 
-const PROTECTION: &str = "\
-# Refuse to erase a machine that a claim, a job or a Kubernetes cluster uses.
-protect_in_use: true
-";
-
 const UNKNOWN_MACHINES: &str = "\
 # What unknown machines do at a network boot: `local` boots their disk, and `hold` waits until you add them.
 # In a subnet with `discovery: true`, they boot the discovery system instead.
@@ -84,9 +79,6 @@ pub fn text(answers: &SiteAnswers) -> Result<String, Problem> {
 /// None if the answers change no setting.
 fn settings(answers: &SiteAnswers) -> Result<Option<String>, Problem> {
     let mut fields = String::new();
-    if answers.protect_in_use {
-        fields += PROTECTION;
-    }
     if let Some(bootenv) = &answers.unknown_bootenv {
         if bootenv != LOCAL && *bootenv != Settings::hold() {
             return Err(Problem::invalid(

@@ -17,6 +17,7 @@ use muster_storage::event::{ChangeAction, Subject};
 use muster_storage::model::{Install, Object, Token};
 use muster_storage::state::DryRunState;
 use muster_storage::{Command, Proposal, ProposalOutcome, Revision, State, StateChange};
+use muster_types::lifecycle::PlannedMachine;
 use muster_types::values::{OpenFields, to_json};
 use muster_types::writes::{self, Difference, Sides, Told, Trial};
 use muster_types::{Code, Problem};
@@ -44,6 +45,8 @@ struct DryRunProgress {
     warnings: Vec<String>,
     /// Whom the write would hurt.
     hurts: Vec<String>,
+    /// What the last write would do to disks.
+    plan: Vec<PlannedMachine>,
 }
 
 /// Makes a request a dry run.
@@ -81,18 +84,8 @@ pub async fn report(
     warnings.extend_from_slice(&progress.warnings);
     let mut items = progress.differences(&app, &access.permissions, changes());
     items.extend(progress.unrecorded.clone());
-    let installed = changes().filter_map(|change| match &change.subject {
-        Subject::Install(install) if change.action == ChangeAction::Created => {
-            Some(install.machine)
-        }
-        _ => None,
-    });
     let answer = writes::DryRun {
-        plan: app.cluster.read(|state| {
-            installed
-                .map(|machine| view::overwritten(progress.state_with(state, machine), machine))
-                .collect()
-        }),
+        plan: progress.plan.clone(),
         items,
         hurts,
         revision: app.cluster.read(State::revision).0,
@@ -159,6 +152,16 @@ impl DryRun {
         self.0.lock().hurts = prepare::told_of_hurts(hurts);
     }
 
+    /// Says what the write would do to disks, in place of what an earlier attempt has said.
+    pub fn would_erase(&self, plan: Vec<PlannedMachine>) {
+        self.0.lock().plan = plan;
+    }
+
+    /// What the last write would do to disks.
+    pub fn disk_plan(&self) -> Vec<PlannedMachine> {
+        self.0.lock().plan.clone()
+    }
+
     pub fn tried(&self, report: &WriteTrialReport) {
         self.0.lock().trial = Some(report.trial());
     }
@@ -206,14 +209,6 @@ impl DryRun {
 }
 
 impl DryRunProgress {
-    /// The real state, or the copy if the request creates this machine.
-    fn state_with<'a>(&'a self, real: &'a State, machine: uuid::Uuid) -> &'a State {
-        match (real.machine_with_uuid(machine), &self.copy) {
-            (None, Some(copy)) => copy.state(),
-            _ => real,
-        }
-    }
-
     fn differences<'a>(
         &self,
         app: &App,

@@ -1,4 +1,4 @@
-//! Tells the sender of a write which machines in use it harms, and passes on its override of `protect_in_use`.
+//! Tells the sender of a write which machines in use it harms, and passes on its `override_in_use`.
 //!
 //! Every write comes through here, so no handler can forget it. The state decides, in `State::risks`.
 
@@ -69,7 +69,6 @@ impl Assessment {
             orphaned_claims,
             taken_macs,
             releases_by_pxe,
-            doubtful_releases,
             unerasable_offers,
         ]
         .map(|find| find(permissions, state, command))
@@ -87,8 +86,7 @@ impl Assessment {
                 .iter()
                 .any(|name| named.contains(name))
         };
-        let is_on = state.settings().protect_in_use;
-        let protected = Vec::from_iter(risks.iter().filter(|risk| is_on && risk.is_protected));
+        let protected = Vec::from_iter(risks.iter().filter(|risk| risk.is_protected));
         let (overridden, refused): (Vec<&Risk>, Vec<&Risk>) =
             protected.iter().copied().partition(is_named);
         let describe = |risk: &Risk| describe(permissions, state, risk);
@@ -124,7 +122,7 @@ fn unerasable_offers(permissions: &Permissions, state: &State, command: &Command
         let machine = state.machine_with_uuid(*uuid).filter(|machine| {
             visible::field(permissions, &AccessTarget::machine(machine), fields::DISKS)
         })?;
-        let why = state.spared_by_pool(state.get(pool)?, machine, &state.lifecycle(*uuid))?;
+        let why = state.spared_by_pool(state.get(pool)?, machine, &state.lifecycle(*uuid), true)?;
         Some(format!("claims may be refused, because {why}"))
     };
     machines.iter().filter_map(warning).take(TOLD_MAX).collect()
@@ -150,14 +148,6 @@ fn released_by<'a>(
     let mut meant = state.meant_by_release(machines, holder.as_deref(), *claim);
     meant.retain(|pooled| visible::pooled(permissions, state, pooled));
     meant
-}
-
-/// A warning for each of the site's own installers that a release has to trust.
-fn doubtful_releases(permissions: &Permissions, state: &State, command: &Command) -> Vec<String> {
-    let released = released_by(permissions, state, command).into_iter();
-    let machines = released.filter_map(|pooled| state.machine_with_uuid(pooled.machine));
-    let doubts = machines.filter_map(|machine| state.why_release_is_doubtful(machine));
-    BTreeSet::from_iter(doubts).into_iter().collect()
 }
 
 /// A machine that was installed from virtual media may have no network on which it could boot the rescue OS.
@@ -266,7 +256,7 @@ fn refusal(reasons: Vec<String>, protected: &[&Risk]) -> Problem {
         false => names.join(","),
     };
     let detail = format!(
-        "{}. The setting `protect_in_use` refuses this; to do it anyway, add `override_in_use={value}`",
+        "{}. Machines in use are protected; to do it anyway, add `override_in_use={value}`",
         shortened(reasons).join(". ")
     );
     Problem::new(Code::Protected, detail).with("machines", names)

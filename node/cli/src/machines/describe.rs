@@ -249,6 +249,7 @@ fn os(disk: &DiskState) -> String {
             version.unwrap_or_default()
         ),
         DiskContents::Erased => format!("none, erased {when}"),
+        DiskContents::Cleared => format!("none, cleared {when}; its former data may be readable"),
         DiskContents::PartlyWritten => "its disk may be partly written".to_owned(),
         _ => "unknown".to_owned(),
     }
@@ -272,6 +273,7 @@ fn single_disk(disk: &SingleDisk) -> String {
         SingleDiskContents::Data if disk.kept => format!("kept data, first used {when}"),
         SingleDiskContents::Data => format!("data, formatted {when}"),
         SingleDiskContents::Erased => format!("erased {when}"),
+        SingleDiskContents::Cleared => format!("cleared {when}; its former data may be readable"),
         SingleDiskContents::PartlyWritten => format!("may be partly written, begun {when}"),
         _ => "may have data of an earlier install".to_owned(),
     };

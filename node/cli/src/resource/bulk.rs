@@ -151,6 +151,8 @@ fn planned(item: &BulkItem) -> Option<PlannedMachine> {
         machine: item.key.clone(),
         effect: PlannedEffect::Skipped,
         detail: item.reason.clone().unwrap_or_default(),
+        erases: None,
+        digest: None,
     })
 }
 

@@ -13,6 +13,7 @@ pub fn tell<'a>(plan: impl IntoIterator<Item = &'a PlannedMachine>) {
         machine,
         effect,
         detail,
+        ..
     } in plan
     {
         let effect = match effect {

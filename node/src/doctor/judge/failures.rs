@@ -91,12 +91,12 @@ const NEXT_RELEASE: FailureKind = FailureKind {
     next: "fix the cause, then check with `muster machines release NAME --dry-run`",
 };
 
-const DOUBTFUL_RELEASE: FailureKind = FailureKind {
-    check: "claims",
-    one: "the release of machine `NAME` may leave data behind",
-    several: "releases may leave data behind",
-    meaning: "Muster cannot tell whether your own installer has written only to the disks of `install-disk`",
-    next: "set `takes_install_disk` of the bootenv, as this finding says",
+const LAPSED_INSTALL: FailureKind = FailureKind {
+    check: "machines",
+    one: "the pending install of machine `NAME` will be cancelled",
+    several: "pending installs will be cancelled",
+    meaning: "an install erases only what its request has shown, so the machine will boot its disk",
+    next: "run `muster machines cancel NAME`, and request the install again",
 };
 
 pub fn findings(facts: &Machines) -> Vec<Finding> {
@@ -112,7 +112,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         CONSOLE.findings(facts.consoles.clone()),
         RELEASE.findings(facts.failed_releases.clone()),
         NEXT_RELEASE.findings(facts.failing_releases.clone()),
-        DOUBTFUL_RELEASE.findings(facts.doubtful_releases.clone()),
+        LAPSED_INSTALL.findings(facts.lapsed_installs.clone()),
     ]
     .concat()
 }

@@ -138,7 +138,6 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
             "muster machines claims",
         ))
         .chain(facts.pending_after_restore.iter().map(of_pending))
-        .chain(of_protection(facts.unprotected))
         .collect()
 }
 
@@ -211,18 +210,6 @@ fn of_pending(pending: &PendingAction) -> Finding {
         PendingAction::Job { id, .. } => finding.about("job", &id.to_string()),
         PendingAction::Rule(name) => finding.about("rule", name),
     }
-}
-
-fn of_protection(unprotected: usize) -> Option<Finding> {
-    (unprotected > 0).then(|| {
-        found(
-            Severity::Note,
-            "protection",
-            format!("the setting `protect_in_use` is off, and machines are in use: {unprotected}"),
-            "a request that erases or deletes one of them gets a warning, but is carried out",
-            "run `muster settings patch cluster -p 'protect_in_use: true'`; see docs/guides/machines/machines-in-use.md",
-        )
-    })
 }
 
 fn of_expiring(claim: &ExpiringClaim) -> Finding {

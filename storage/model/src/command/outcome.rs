@@ -167,12 +167,23 @@ pub enum Rejection {
     /// A pool has too few free machines that fit a claim; the text says why.
     #[error("{0}")]
     NoMachines(String),
-    /// The command would harm a machine that is in use, and the site protects those.
-    #[error("machine `{machine}` is in use, and the setting `protect_in_use` is on")]
+    /// The command would harm a machine that is in use.
+    #[error("machine `{machine}` is in use, and the request does not override that")]
     Protected {
         /// The name of the first such machine.
         machine: String,
     },
+    /// The command would destroy data that its sender has not accepted to lose.
+    #[error("this would erase data of machine `{machine}`; make a dry run to see which")]
+    DataLoss {
+        /// The name of the first such machine.
+        machine: String,
+    },
+    /// The command would do something else to disks than its dry run has shown.
+    #[error(
+        "the disks or their data have changed since the plan was shown, so nothing was done; try again"
+    )]
+    PlanChanged,
 }
 
 impl Rejection {
@@ -197,6 +208,8 @@ impl Rejection {
             Self::Quota { .. } => "quota",
             Self::NoMachines(_) => "no_machines",
             Self::Protected { .. } => "protected",
+            Self::DataLoss { .. } => "data_loss",
+            Self::PlanChanged => "plan_changed",
         }
     }
 }

@@ -70,12 +70,13 @@ pub struct Bootenv {
     #[schemars(extend("examples" = ["preseed.cfg"]), transform = kept_by_put)]
     pub final_file: Option<String>,
     /// Whether its installer follows the param `install-storage`. With `false`, Muster refuses to install a machine that
-    /// has a layout. Without a value, it warns.
+    /// has a layout. Without a value, it assumes that the install erases all disks, unless the bootenv is the copy of a
+    /// built-in one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub takes_layout: Option<bool>,
-    /// Whether its installer writes only to the disks of the param `install-disk`. With `false`, a release must erase all
-    /// disks that it may have taken. Without a value, Muster assumes `true`, and warns where a release relies on that.
+    /// Whether its installer writes only to the disks of the param `install-disk`. Otherwise Muster assumes that an
+    /// install erases all disks. Default: true for the copy of a built-in bootenv, else false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub takes_install_disk: Option<bool>,

@@ -58,7 +58,7 @@ pub struct Purpose {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [["database-role"]]))]
     pub params: Vec<String>,
-    /// The workflows that look after such machines. Their steps need no override of `protect_in_use` for this purpose.
+    /// The workflows that look after such machines. Their steps need no `override_in_use` for this purpose.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [["database-replace"]]))]
     pub workflows: Vec<String>,

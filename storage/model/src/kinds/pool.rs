@@ -43,11 +43,15 @@ pub struct MachinePool {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["status=active"]), transform = kept_by_put)]
     pub selector: Option<String>,
-    /// Whether a release succeeds although its erase leaves out a disk that may have the holder's data. The next holder
-    /// then gets that data.
+    /// Whether a release succeeds although its erase leaves out a built-in disk, or only clears it. The next holder
+    /// then gets the data on it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub allow_unerased_disks: bool,
+    /// The secure params of the site that its machines get, and so their holders. Default: none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [["activation-key"]]), transform = kept_by_put)]
+    pub shared_secrets: Vec<String>,
 }
 
 impl MachinePool {
@@ -64,6 +68,11 @@ impl MachinePool {
         let is_listed = |listed: &Vec<String>| listed.iter().any(|allowed| allowed == name);
         [MachineClaim::SSH_KEYS, MachineClaim::USER_DATA].contains(&name)
             || self.claim_params.as_ref().is_none_or(is_listed)
+    }
+
+    /// Whether its machines get the site's value of this secure param.
+    pub fn shares(&self, name: &str) -> bool {
+        self.shared_secrets.iter().any(|shared| shared == name)
     }
 
     /// Whether a machine fits the selector.

@@ -121,8 +121,7 @@ pub struct Settings {
     )]
     #[schemars(extend("examples" = [["192.0.2.53"]]), transform = kept_by_put)]
     pub dns_forwarders: Vec<Ipv4Addr>,
-    /// Whether a request is refused that would erase, delete or hand on a machine that is in use, unless it names the
-    /// machine in `override_in_use`.
+    /// Has no effect: machines in use are always protected.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub protect_in_use: bool,

@@ -42,7 +42,7 @@ pub struct Task {
     #[schemars(extend("examples" = [true]))]
     pub destroys: bool,
     /// Whether it erases all disks in `job.disks`. Muster then counts them as erased when it succeeds. It needs `destroys`.
-    /// Default: true if it destroys, has `job.disks` in its script, and runs in memory or in a release.
+    /// Without a value, a task that destroys in memory needs the same consent, but leaves the records as they are.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [false]), transform = kept_by_put)]
     pub erases_disks: Option<bool>,
@@ -108,7 +108,13 @@ impl Task {
         self.timeout_secs.unwrap_or(3600)
     }
 
-    /// Whether it works on the disks of its run. Only its script tells that of a task without `erases_disks`.
+    /// Whether it needs a grant for the disks of its run.
+    pub(crate) fn may_erase_disks(&self) -> bool {
+        self.erases_disks
+            .unwrap_or(self.destroys && self.runs_in == Some(Environment::Memory))
+    }
+
+    /// Whether schema 9 takes it to work on the disks of its run. Only its script tells that of a task without `erases_disks`.
     pub(crate) fn needs_disks(&self) -> bool {
         self.destroys && (self.erases_disks == Some(true) || self.script.contains("job.disks"))
     }

@@ -109,7 +109,7 @@ pub enum DiskContents {
     /// Anything, also an OS that Muster has not installed.
     #[default]
     Unknown,
-    /// Nothing.
+    /// Nothing that can be read.
     Erased,
     /// An installer or an erase has started, and has not succeeded.
     PartlyWritten,
@@ -117,9 +117,11 @@ pub enum DiskContents {
     Os,
     /// Volumes of a storage layout, but not the OS.
     Data,
+    /// No partitions or file systems, but its former data can still be read.
+    Cleared,
 }
 
-words!(DiskContents: Unknown = "unknown", Erased = "erased", PartlyWritten = "partly_written", Os = "os", Data = "data");
+words!(DiskContents: Unknown = "unknown", Erased = "erased", PartlyWritten = "partly_written", Os = "os", Data = "data", Cleared = "cleared");
 
 /// The disks of an install. Each has a serial that no other disk of its machine has.
 #[derive(Clone, Debug, Default)]
@@ -192,7 +194,12 @@ impl DiskState {
     }
 
     pub(crate) fn is_in_use(&self) -> bool {
-        !matches!(self.contents, DiskContents::Unknown | DiskContents::Erased)
+        self.contents != DiskContents::Unknown && !self.is_wiped()
+    }
+
+    /// Whether an erase of any method was the last to write it.
+    pub fn is_wiped(&self) -> bool {
+        matches!(self.contents, DiskContents::Erased | DiskContents::Cleared)
     }
 }
 
@@ -202,7 +209,29 @@ impl Lifecycle {
         [&self.disk].into_iter().chain(self.disks.values())
     }
 
-    /// One state for all disks of the OS. It is `erased` only if no other disk has the data of an install either.
+    /// Whether an install or an erase is on record.
+    pub(crate) fn has_record(&self) -> bool {
+        self.disk.contents != DiskContents::Unknown || !self.disks.is_empty()
+    }
+
+    /// Whether an install has kept disks that Muster could not tell.
+    pub(crate) fn keeps_unnamed_disks(&self) -> bool {
+        self.kept_by.is_some() && self.disk.is_in_use()
+    }
+
+    /// These disks are given up, or else all that this machine keeps.
+    pub(crate) fn give_up(&mut self, keys: &BTreeSet<String>, machine: &str) {
+        for (_, disk) in self
+            .disks
+            .iter_mut()
+            .filter(|(serial, _)| keys.contains(*serial))
+        {
+            disk.is_kept = false;
+        }
+        self.kept_by.take_if(|_| keys.contains(machine));
+    }
+
+    /// One state for all disks of the OS. It is `erased` only if no data can be read on any disk of the machine.
     pub fn disk_summary(&self, hardware: Option<&Hardware>) -> DiskState {
         let unknown = DiskState::default();
         let mut counted = Vec::from_iter(self.disks.values().filter(|disk| disk.is_for_os));
@@ -213,17 +242,27 @@ impl Lifecycle {
                 built_in(hardware).map(|disk| self.disks.get(&disk.serial).unwrap_or(&unknown)),
             );
         }
-        let is_erased = |disk: &DiskState| disk.contents == DiskContents::Erased;
-        let are_all_erased = counted
-            .iter()
-            .copied()
-            .chain(self.disks.values())
-            .all(is_erased);
         let found = latest(counted.iter().copied(), DiskContents::PartlyWritten)
             .or_else(|| latest(counted.iter().copied(), DiskContents::Os))
             .or_else(|| latest(self.disks.values(), DiskContents::Os))
-            .or_else(|| latest(counted, DiskContents::Erased).filter(|_| are_all_erased));
+            .or_else(|| self.last_erase(&counted, hardware));
         found.cloned().unwrap_or_default()
+    }
+
+    /// The state of the least erased disk, if all are wiped: those of the OS, all others on record and all that are built in.
+    fn last_erase<'a>(
+        &'a self,
+        os: &[&'a DiskState],
+        hardware: Option<&Hardware>,
+    ) -> Option<&'a DiskState> {
+        let all = || os.iter().copied().chain(self.disks.values());
+        let has_others = !self.disks.is_empty()
+            && built_in(hardware).any(|disk| !self.disks.contains_key(disk.key()))
+            || hardware.is_some_and(|hardware| !hardware.driverless.is_empty());
+        if has_others || !all().all(DiskState::is_wiped) {
+            return None;
+        }
+        latest(all(), DiskContents::Cleared).or_else(|| latest(all(), DiskContents::Erased))
     }
 
     /// The disks that may have the OS: those of the last install, or else all that it can have taken.
@@ -261,10 +300,7 @@ impl Lifecycle {
     /// A diskless OS has no disk of its own, so its user may write to each built-in one.
     pub fn open_to_diskless_os(&mut self, hardware: Option<&Hardware>) {
         for disk in built_in(hardware) {
-            if let Some(entry) = self
-                .entry_of(disk)
-                .filter(|entry| entry.contents == DiskContents::Erased)
-            {
+            if let Some(entry) = self.entry_of(disk).filter(|entry| entry.is_wiped()) {
                 entry.replace(DiskState::default());
             }
         }
@@ -405,8 +441,7 @@ impl Lifecycle {
 
     /// The unnamed disk may be any disk, so none is known to be erased any more.
     fn forget_os_disks(&mut self) {
-        self.disks
-            .retain(|_, disk| disk.contents != DiskContents::Erased);
+        self.disks.retain(|_, disk| !disk.is_wiped());
         self.disks
             .values_mut()
             .for_each(|disk| disk.is_for_os = false);
@@ -435,16 +470,21 @@ impl Lifecycle {
         }
     }
 
-    /// An erase of the disks with these serials has succeeded.
-    pub fn finish_erase(&mut self, serials: &[String], hardware: Option<&Hardware>, at: Timestamp) {
-        let erased = DiskState::new(DiskContents::Erased, None, at);
+    /// An erase of the disks with these serials has succeeded, and has left `erased` on them.
+    pub fn finish_erase(
+        &mut self,
+        serials: &[String],
+        hardware: Option<&Hardware>,
+        erased: DiskState,
+    ) {
         for serial in serials {
             if let Some(entry) = self.entry(serial, hardware) {
                 entry.replace(erased.clone());
             }
         }
-        if self.covers_unnamed(hardware, |serial| self.is_erased(serial)) {
-            self.disk = erased;
+        let is_wiped = |serial: &str| self.disks.get(serial).is_some_and(DiskState::is_wiped);
+        if self.covers_unnamed(hardware, is_wiped) {
+            (self.disk, self.kept_by) = (erased, None);
         }
     }
 

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::command::Actor;
-use crate::{LOCAL, NodeId, Revision, Timestamp};
+use crate::{DiskGrant, LOCAL, NodeId, Revision, Timestamp};
 
 /// The path in the timeline by which an installer has asked whether it may write.
 pub const CONFIRM_INSTALL: &str = "meta-data?confirm=install";
@@ -41,6 +41,9 @@ pub struct Install {
     /// When and why it ended. Absent while it has not ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended: Option<Ended>,
+    /// What it may erase. Absent once it has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub grant: Option<Box<DiskGrant>>,
 }
 
 /// When the script of an attempt was served to the machine, and by which node.

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::{
     Actor, Bmc, DiskState, DisklessBoot, KeptPassphrase, KeptPassword, Mac, Machine, Revision,
-    Sealed, Timestamp,
+    Sealed, Sha256, Timestamp,
 };
 
 /// What is on the disks of a machine, and whether it is in service.
@@ -21,6 +21,9 @@ pub struct Lifecycle {
     /// What is on the disks that an install or an erase has had, by serial.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub disks: BTreeMap<String, DiskState>,
+    /// If the layout of its last install keeps disks: the digest of how that install has chosen them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_by: Option<Sha256>,
     /// Whether its RAID volumes have been changed since its last inventory.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_changed_volumes: bool,

@@ -10,7 +10,9 @@ use super::row::{RowKey, StateRow};
 use super::table::{Context, State};
 use crate::command::{Command, CommandEntry, Effect, Proposal, ProposalOutcome, Rejection};
 use crate::event::{ChangeAction, StateChange, Subject};
-use crate::{Applied, BootReport, InstallVerdict, NodeId, Revision, TimelineStep, Timestamp};
+use crate::{
+    Applied, BootReport, Feature, InstallVerdict, NodeId, Revision, TimelineStep, Timestamp,
+};
 
 /// How many characters of a callback its event has. The last callback of each machine is also stored completely,
 /// while there is room.
@@ -45,6 +47,7 @@ impl State {
                     actor: &proposal.actor,
                     origin: proposal.origin.as_deref(),
                     tenant_network: proposal.tenant_network,
+                    reinstall: proposal.consent.reinstall,
                 };
                 self.undo.clear();
                 self.changes.clear();
@@ -87,14 +90,19 @@ impl State {
         self.check_revision(proposal.if_match, command)?;
         self.check_mac_takeovers(command)?;
         let risks = self.risks(command, context.actor);
-        // Read before the command, which may turn the protection off.
-        let is_protecting = !risks.is_empty() && self.settings().protect_in_use;
+        // Read before the command, which may raise the schema.
+        let has_grants = self.supports(Feature::DiskGrants);
+        let is_protecting = !risks.is_empty() && (has_grants || self.settings().protect_in_use);
+        let disks = has_grants.then(|| self.disk_plan(command, context.actor));
+        let disks = disks.unwrap_or_default();
         let effect = self.execute(context, command)?;
         self.check_administrator_stays()?;
         Self::check_protection(is_protecting, proposal, &risks)?;
+        disks.check(&proposal.consent)?;
         self.follow_permissions(context);
         self.follow_releases(context);
         self.audit_risks(context, is_protecting, risks);
+        self.audit_given_up(context, &disks);
         self.audit(context, command);
         self.keep(context, proposal.remember, &effect);
         Ok(effect)

@@ -1,7 +1,8 @@
 //! The rules for machines in pools: no machine has two holders, and none is free before its release has succeeded
 //! (invariant 18).
 //!
-//! Here machines come into pools and leave them. `choice` says which ones a claim gets, `holding` gives them to it,
+//! `offers` brings machines into pools, and here they leave them. `secrets` says what their holders get.
+//! `choice` says which ones a claim gets, `holding` gives them to it,
 //! `release` takes them back, and `unerased` remembers those that were deleted before they were erased.
 //! `expiry` ends claims whose time is up, and `transfer` gives them to other users. `handover` runs a pool's claim
 //! workflow, `rebuild` gives a claim new inputs, `spared_disks` checks that a release erases enough, and
@@ -13,8 +14,10 @@ mod former_holders;
 mod handover;
 mod holding;
 mod kept_disks;
+mod offers;
 mod rebuild;
 mod release;
+mod secrets;
 mod spared_disks;
 mod table;
 mod transfer;
@@ -26,7 +29,6 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::budgets::{Budget, row_cost};
 use super::row::{RowKey, StateRow};
 use super::table::{Context, State};
 use crate::access::{ADMIN, Permissions};
@@ -114,7 +116,7 @@ impl State {
             ClaimCommand::Offer { pool, machines } => {
                 self.named_pool(pool)?;
                 for machine in machines {
-                    self.offer_machine(context, pool, *machine)?;
+                    self.offer_machine(context, pool, *machine, false)?;
                 }
             }
             ClaimCommand::Withdraw { machines } => {
@@ -173,6 +175,11 @@ impl State {
         Permissions::of_user(self, &actor.0).filter(|_| actor.0 != ADMIN)
     }
 
+    /// Whether an actor is a person or a program, and not a pool, a rule or a node.
+    pub(in crate::state) fn is_user(&self, actor: &Actor) -> bool {
+        actor.0 == ADMIN || self.user(&actor.0).is_some()
+    }
+
     fn named_pool(&self, name: &str) -> Result<&MachinePool, Rejection> {
         self.get::<MachinePool>(name)
             .ok_or_else(|| not_found(ObjectKind::MachinePool, name))
@@ -182,52 +189,6 @@ impl State {
     pub fn is_offered_in(&self, pool: &str, machine: Uuid) -> bool {
         let pooled = self.pooled(machine);
         pooled.is_some_and(|pooled| pooled.pool == pool && !pooled.is_withdrawn)
-    }
-
-    /// Puts a machine into a pool. One that has a row keeps its phase, so no offer ends a claim or a release.
-    pub(super) fn offer_machine(
-        &mut self,
-        context: Context<'_>,
-        pool: &str,
-        uuid: Uuid,
-    ) -> Result<(), Rejection> {
-        let machine = self.named_machine(uuid)?;
-        let known = self.pooled(uuid);
-        if self.is_offered_in(pool, uuid) {
-            self.end_set_aside(context, uuid);
-            return Ok(());
-        }
-        self.check_not_held(machine)?;
-        self.check_unlocked(machine)?;
-        let offered = match known.filter(|it| it.phase != PoolPhase::Free) {
-            Some(unclean) => Pooled {
-                pool: pool.to_owned(),
-                is_withdrawn: false,
-                ..unclean.clone()
-            },
-            // An offer after a restore or in another pool says nothing about a repair.
-            None => Pooled {
-                failed_install: known.and_then(|pooled| pooled.failed_install.clone()),
-                ..free(context, pool, uuid)
-            },
-        };
-        self.check_room(
-            Budget::Claims,
-            known.map_or(0, row_cost),
-            row_cost(&offered),
-        )?;
-        self.write_pooled(context, offered);
-        Ok(())
-    }
-
-    fn end_set_aside(&mut self, context: Context<'_>, machine: Uuid) {
-        if let Some(known) = self.pooled(machine).filter(|pooled| pooled.is_set_aside()) {
-            let returned = Pooled {
-                left_in: known.left_in.clone(),
-                ..free(context, &known.pool, machine)
-            };
-            self.write_pooled(context, returned);
-        }
     }
 
     fn withdraw_machine(&mut self, context: Context<'_>, uuid: Uuid) -> Result<(), Rejection> {

@@ -56,8 +56,8 @@ use super::table::{Context, Meta, State};
 use crate::command::{Effect, JobCommand, JobOrder, Rejection};
 use crate::event::{ChangeAction, Subject};
 use crate::{
-    Actor, Agents, Job, JobPhase, JobStatus, JobStep, Machine, Output, Run, RunChange, RunPhase,
-    Sha256, Timestamp,
+    Actor, Agents, Feature, Job, JobPhase, JobStatus, JobStep, Machine, Output, Run, RunChange,
+    RunPhase, Sha256, Timestamp,
 };
 
 /// For how long a job is kept after its end, in seconds.
@@ -283,6 +283,13 @@ impl State {
                 Some((step, _)) => (step, RunPhase::Later),
                 None => (0, RunPhase::Done),
             };
+            if self.supports(Feature::DiskGrants) {
+                // Pools and rules have no sender, and were given their machines to erase.
+                let reinstall = context.reinstall || !self.is_user(context.actor);
+                run.grants = self.grants_of_run(&job, &run, |machine, taking| {
+                    self.grant(machine, taking, reinstall)
+                });
+            }
             self.put_run(run);
         }
         self.schedule_job(context, id);
@@ -364,7 +371,7 @@ impl State {
     }
 
     /// Writes the row of a machine, without an event.
-    fn put_run(&mut self, mut run: Run) {
+    pub(super) fn put_run(&mut self, mut run: Run) {
         if self.is_overspent(Budget::Jobs) {
             let oldest = run.results.len().saturating_sub(RESULTS_MIN);
             run.results = run.results.split_off(oldest);

@@ -5,6 +5,7 @@
 
 mod added_steps;
 mod disks;
+mod grants;
 mod pools;
 mod roles;
 mod selectors;
@@ -68,6 +69,7 @@ impl State {
             actor: &actor,
             origin: None,
             tenant_network: false,
+            reinstall: false,
         };
         self.write_migrated_meta(from);
         self.undo.clear();
@@ -104,6 +106,7 @@ impl State {
             actor: &actor,
             origin: Some(&origin),
             tenant_network: false,
+            reinstall: false,
         };
         self.undo.clear();
         self.changes.clear();
@@ -160,6 +163,7 @@ impl State {
         self.rewrite_former_selectors()?;
         self.name_added_steps(context);
         self.keep_present_passphrases();
+        self.introduce_grants(context);
         Ok(())
     }
 

@@ -12,6 +12,7 @@ mod dhcp;
 mod discovery;
 mod dns;
 mod dry_run;
+mod grants;
 mod indexes;
 mod interfaces;
 mod jobs;
@@ -49,6 +50,7 @@ pub use dns::published::{DnsClient, DnsKey};
 pub use dns::zone_names::{ListedName, NameOwner, NameSource};
 pub use dns::zones::parents;
 pub use dry_run::DryRunState;
+pub use grants::{DiskLoss, DiskPlan, DiskTaking, GrantLapse, KnownData, LossKind};
 pub use interfaces::{
     AddressConflict, AddressRival, AddressSource, MachineAddress, MachineInterface, NetworkSource,
 };

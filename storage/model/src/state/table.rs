@@ -248,6 +248,8 @@ pub(super) struct Context<'a> {
     pub origin: Option<&'a Origin>,
     /// See [`Proposal::tenant_network`](crate::Proposal::tenant_network).
     pub tenant_network: bool,
+    /// See [`DiskConsent::reinstall`](crate::DiskConsent::reinstall).
+    pub reinstall: bool,
 }
 
 impl State {

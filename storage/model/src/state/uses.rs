@@ -117,7 +117,7 @@ impl State {
     }
 
     /// The marks of the purposes that name the workflow of this job as their own, or a workflow inside it.
-    fn purposes_served_by(&self, job: &Job) -> Vec<&str> {
+    pub(super) fn purposes_served_by(&self, job: &Job) -> Vec<&str> {
         let (mut open, mut workflows) = (vec![&job.name], BTreeSet::new());
         while let Some(name) = open.pop() {
             if let Some(workflow) = self.get::<Workflow>(name)
@@ -138,20 +138,23 @@ impl State {
         served.map(|param| param.name.as_str()).collect()
     }
 
-    /// Says so if a machine with a purpose has an install or a job pending that will erase it. That may have been
-    /// ordered before the machine got its purpose, and so without a warning.
+    /// Says so if a machine with a purpose has an install or a job pending that will erase it, and has no grant that would
+    /// stop it. That may have been ordered before the machine got its purpose.
     pub fn pending_loss_of_purpose(&self, machine: &Machine) -> Option<String> {
         let mut purposes = Vec::from_iter(self.purposes_of(machine));
         purposes.first()?;
         let pending = match self.open_runs_of(machine.uuid).next() {
             Some(run) => {
-                let (job, _) = self.job(run.job).filter(|_| self.may_still_erase(run))?;
+                let (job, _) = self.job(run.job)?;
+                self.steps_left(run)
+                    .find(|(step, _)| job.destroys(*step) && !run.grants.contains_key(step))?;
                 let own = self.purposes_served_by(job);
                 purposes.retain(|used| !used.is_marked_by(&own));
                 format!("job {} (`{}`) may still erase it", job.id, job.name)
             }
             None => {
-                let install = self.runnable_install(machine.uuid)?;
+                let install = self.runnable_install(machine.uuid);
+                let install = install.filter(|install| install.grant.is_none())?;
                 format!(
                     "its pending install with `{}` will erase it",
                     install.bootenv
@@ -248,7 +251,7 @@ fn in_one_line(value: &str) -> String {
 
 impl MachineUse {
     /// Whether it is a purpose that one of these params marks.
-    fn is_marked_by(&self, marks: &[&str]) -> bool {
+    pub(super) fn is_marked_by(&self, marks: &[&str]) -> bool {
         matches!(self, Self::Purpose { param, .. } if marks.contains(&param.as_str()))
     }
 
@@ -262,6 +265,9 @@ impl fmt::Display for MachineUse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Claim { holder, user } => write!(f, "held by `{holder}` of user `{user}`"),
+            Self::Unerased { holder } if holder.is_empty() => {
+                f.write_str("not yet erased after its offer")
+            }
             Self::Unerased { holder } => write!(f, "not yet erased after its holder `{holder}`"),
             Self::Reused => f.write_str("installed anew since its release failed"),
             Self::Pool(pool) => write!(f, "free in pool `{pool}`"),

@@ -1,4 +1,4 @@
-//! What `skip_protected` leaves out of a bundle: the machines whose change `protect_in_use` refuses, the machines that
+//! What `skip_protected` leaves out of a bundle: the machines that are in use and would be harmed, the machines that
 //! would take their MACs, and the changes to the reservations of both.
 
 use std::collections::{BTreeMap, VecDeque};

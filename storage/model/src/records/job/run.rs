@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::{AgentProcess, Revision, Sha256, Timestamp};
+use crate::{AgentProcess, DiskGrant, Revision, Sha256, Timestamp};
 
 /// One machine in one job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,6 +69,9 @@ pub struct Run {
     /// The diskless bootenv that the machine was configured with before a step `boot`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diskless_bootenv: Option<String>,
+    /// For each step that installs or erases, what it may destroy.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub grants: BTreeMap<usize, DiskGrant>,
 }
 
 /// A failure or a cancel after which a machine does the steps of `always`.

@@ -15,9 +15,9 @@ use crate::rules::{check_attempts, check_reason, invalid, not_found};
 use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, Attempt, Bootenv, Content, Ended, Install, InstallPhase, InstallStatus,
-    InstallVerdict, LOCAL, Lock, Machine, MachineClaim, NodeId, Object, ObjectKind, Served,
-    TimelineStep, Timestamp,
+    Alert, AlertKind, Attempt, Bootenv, Content, Ended, Feature, Install, InstallPhase,
+    InstallStatus, InstallVerdict, LOCAL, Lock, Machine, MachineClaim, NodeId, Object, ObjectKind,
+    Served, TimelineStep, Timestamp,
 };
 
 /// How long after its last script an attempt can continue, if no node reported that it sent the kernel. After this time
@@ -73,6 +73,7 @@ impl State {
                     && self.tenancy(machine).is_none_or(|since| since <= install.order)
             }
         };
+        let is_allowed = is_allowed && self.lapse_of_install(install, now).is_none();
         (is_allowed && self.bootenv(&install.bootenv)?.ends_with_file(path)).then_some(install)
     }
 
@@ -200,6 +201,11 @@ impl State {
         }
         let attempts = attempts.unwrap_or_else(|| self.settings().install_attempts);
         check_attempts("attempts", attempts)?;
+        let has_grants = self.supports(Feature::DiskGrants);
+        let taking = has_grants.then(|| self.install_taking(machine, bootenv, context.actor));
+        let grant = taking
+            .flatten()
+            .map(|taking| self.grant(machine, taking, context.reinstall));
         // Otherwise a cancel would take a machine that has left its diskless OS back to it.
         if machine.bootenv == LOCAL {
             self.end_diskless_boot(context, uuid, LOCAL, context.at);
@@ -217,7 +223,11 @@ impl State {
             ordered_by: context.actor.clone(),
             served: None,
             ended: None,
+            grant: grant.map(Box::new),
         };
+        if has_grants {
+            self.withdraw_for_install(context, uuid);
+        }
         self.note_reuse(uuid);
         self.set_bootenv(context, uuid, bootenv);
         self.write_install(context, ChangeAction::Created, install.clone());
@@ -274,6 +284,11 @@ impl State {
                 ))
             })?
             .clone();
+        if let Some(lapse) = self.lapse_of_install(&install, context.at) {
+            let (phase, why) = (InstallPhase::Cancelled, lapse.to_string());
+            let install = self.end_install(context, install, phase, &why, Some(node));
+            return Ok(Effect::Install(Box::new(install)));
+        }
         let goes_on = install.served.as_ref().is_some_and(|served| {
             !install.started && context.at.0 < served.at.0.saturating_add(RESUME_MILLIS)
         });
@@ -522,6 +537,7 @@ impl State {
                 at: context.at,
                 why: why.to_owned(),
             }),
+            grant: None,
             ..install
         };
         self.write_install(context, ChangeAction::Updated, install.clone());

@@ -47,12 +47,12 @@ impl State {
             findings.errors.extend(self.unread_unlock(bootenv, param));
         }
         self.check_layout(machine, bootenv, param, &mut findings);
-        match self.spared_after_install(machine, bootenv, param) {
-            Some(why) => findings.errors.push(why),
-            None => findings
-                .warnings
-                .extend(self.unconfirmed_install_disk(machine, bootenv, param)),
-        }
+        findings
+            .errors
+            .extend(self.spared_after_install(machine, bootenv, param));
+        findings
+            .errors
+            .extend(self.why_passphrase_is_withheld(machine, |name| param(name).is_some()));
         findings
     }
 
@@ -61,6 +61,12 @@ impl State {
         let medium = self.medium_of(&bootenv.name, Some(machine));
         let is_disk_image = medium.is_some_and(|medium| medium.files.contains_key(DISK_IMAGE));
         bootenv.takes_layout.map(|takes| takes && !is_disk_image)
+    }
+
+    /// The same, where a copy of a built-in pack that does not say it counts as following one.
+    pub(in crate::state) fn follows_layout(&self, machine: &Machine, bootenv: &Bootenv) -> bool {
+        self.takes_layout(machine, bootenv)
+            .unwrap_or_else(|| self.is_like_built_in(bootenv))
     }
 
     /// Whether an installer does not say if it follows a layout. The copy of a pack from before schema 9
@@ -133,7 +139,7 @@ impl State {
                  `muster media add image --root` and install with `--bootenv image`, or run `muster params set {name} '[]' {here}`"
             )),
             None if self.may_ignore_layout(bootenv) => findings.warnings.push(format!(
-                "bootenv `{installer}` may ignore param `{name}`, and erase the disks that it keeps; if its templates follow \
+                "bootenv `{installer}` may ignore param `{name}`, so it counts as erasing all disks; if its templates follow \
                  `storage_plan`, run `muster bootenvs patch {installer} -p 'takes_layout: true'`"
             )),
             Some(true) | None => {}

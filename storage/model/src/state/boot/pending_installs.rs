@@ -1,14 +1,11 @@
-//! The installs that a machine will get without another request, and the kept disks that they erase.
+//! The installs that a machine will get without another request.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-
-use crate::records::listed_serials;
 use crate::state::objects::params::{ParamValue, values_of_claim};
 use crate::state::table::State;
-use crate::{InstallDisks, Machine, MachineClaim, RunPhase, StepWork};
+use crate::{Machine, MachineClaim, RunPhase, StepWork};
 
 /// An install that has been requested, and has not ended.
 pub struct PendingInstall<'a> {
@@ -19,7 +16,6 @@ pub struct PendingInstall<'a> {
     later_claim: Option<&'a MachineClaim>,
     /// The name of its bootenv. While it waits in a job, that can be deleted, and come back as another one.
     pub bootenv: &'a str,
-    stage: InstallStage,
 }
 
 /// What a pending install waits for.
@@ -27,8 +23,8 @@ pub struct PendingInstall<'a> {
 enum InstallStage {
     /// Only for the machine.
     Active,
-    /// For its step in the job with this number.
-    InJob(u64),
+    /// For its step in a job.
+    InJob,
     /// For the end of the pool's claim workflow.
     AfterClaimWorkflow,
 }
@@ -45,7 +41,7 @@ impl State {
                 if let StepWork::Install(bootenv) = &step.work
                     && !is_active
                 {
-                    stages.push((bootenv, InstallStage::InJob(run.job)));
+                    stages.push((bootenv, InstallStage::InJob));
                 }
             }
         }
@@ -65,16 +61,9 @@ impl State {
                 machine,
                 later_claim,
                 bootenv,
-                stage,
             }
         };
         stages.into_iter().map(install).collect()
-    }
-
-    /// A warning if a pending install of a machine erases kept disks.
-    pub fn pending_loss_of_kept_disks(&self, machine: &Machine) -> Option<String> {
-        let installs = self.pending_installs(machine);
-        installs.iter().find_map(PendingInstall::loss_of_kept_disks)
     }
 
     /// The claim of a machine whose claim workflow can still end in a handover.
@@ -90,10 +79,8 @@ impl State {
         let is_in_claim_workflow = || self.claim_being_prepared(machine).is_some();
         let claim = match stage {
             InstallStage::Active => None,
-            InstallStage::InJob(_) if is_in_claim_workflow() => None,
-            InstallStage::InJob(_) | InstallStage::AfterClaimWorkflow => {
-                self.claim_of(machine.uuid)
-            }
+            InstallStage::InJob if is_in_claim_workflow() => None,
+            InstallStage::InJob | InstallStage::AfterClaimWorkflow => self.claim_of(machine.uuid),
         };
         claim.filter(|_| self.claim_with_params(machine).is_none())
     }
@@ -105,72 +92,5 @@ impl PendingInstall<'_> {
         let mut params = self.state.params(Some(&self.machine));
         params.extend(self.later_claim.into_iter().flat_map(values_of_claim));
         params
-    }
-
-    /// The value that a param has during this install, unless it is secure.
-    pub fn param(&self, name: &str) -> Option<&Value> {
-        self.state.plain_param(Some(&self.machine), name)
-    }
-
-    /// Whether it follows a storage layout. None if its bootenv does not say.
-    pub fn takes_layout(&self) -> Option<bool> {
-        self.state
-            .takes_layout(&self.machine, self.state.bootenv(self.bootenv)?)
-    }
-
-    /// Whether it follows the param `install-disk`. None if its bootenv does not say.
-    pub fn takes_install_disk(&self) -> Option<bool> {
-        self.state.bootenv(self.bootenv)?.takes_install_disk
-    }
-
-    /// The disks that it takes. None if only the installer can tell, or if it would stop.
-    fn disks(&self) -> Option<InstallDisks<'_>> {
-        self.state
-            .present_install_disks(&self.machine, self.bootenv)
-    }
-
-    /// The serials of the disks that an earlier install has kept.
-    fn recorded_kept_disks(&self) -> Vec<String> {
-        let lifecycle = self.state.lifecycle(self.machine.uuid);
-        let kept = lifecycle.disks.iter().filter(|(_, disk)| disk.is_kept);
-        kept.map(|(serial, _)| serial.clone()).collect()
-    }
-
-    /// The serials of the disks that it keeps and no earlier install has kept, if Muster can tell them.
-    pub fn newly_kept_disks(&self) -> Option<Vec<String>> {
-        let recorded = self.recorded_kept_disks();
-        let serials = self.disks()?.kept.into_iter().map(|disk| &disk.serial);
-        let unrecorded = serials.filter(|serial| !recorded.contains(serial));
-        Some(unrecorded.cloned().collect())
-    }
-
-    /// A warning if it erases disks that an earlier install has kept. An adopted disk has no mark by which an installer
-    /// would know it, and Talos and hooks look for none.
-    pub fn loss_of_kept_disks(&self) -> Option<String> {
-        let mut lost = self.recorded_kept_disks();
-        lost.first()?;
-        let mut verb = "may erase";
-        if let Some(disks) = self.disks() {
-            lost.retain(|serial| disks.erased().any(|disk| disk.serial == *serial));
-            verb = "would erase";
-        }
-        lost.first()?;
-        Some(self.warning(&format!(
-            "{verb} disk {}, whose data a storage layout has kept",
-            listed_serials(lost.iter().map(String::as_str))
-        )))
-    }
-
-    /// A sentence that says of this install what it does to disks, and where to check that.
-    pub fn warning(&self, effect: &str) -> String {
-        let stage = match self.stage {
-            InstallStage::Active => String::new(),
-            InstallStage::InJob(job) => format!(" in job {job}"),
-            InstallStage::AfterClaimWorkflow => " after the claim workflow".to_owned(),
-        };
-        format!(
-            "its pending install{stage} {effect}; check its disks with `muster machines storage {}`",
-            self.machine.name
-        )
     }
 }

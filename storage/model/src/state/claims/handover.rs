@@ -78,6 +78,11 @@ impl State {
                 "it can erase after this claim; tell an operator that {why}"
             ));
         }
+        if let Some(disk) = self.kept_against_claim(order, user, machine) {
+            return Some(format!(
+                "this claim can install; tell an operator that it would erase `{disk}`, which has kept data or another owner"
+            ));
+        }
         let job = self.claim_job(order, user, machine)?;
         let why = self
             .plan(&job, &MachinePool::actor(&order.pool), self.time())

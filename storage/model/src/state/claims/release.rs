@@ -7,11 +7,11 @@ use uuid::Uuid;
 
 use crate::command::{JobCommand, JobOrder, Rejection, Steering};
 use crate::event::{ChangeAction, Subject};
-use crate::state::PAUSED;
 use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
+use crate::state::{JobPlan, PAUSED};
 use crate::{
-    Actor, Alert, AlertKind, InstallPhase, LOCAL, Machine, MachineClaim, MachinePool, NodeId,
+    Actor, Alert, AlertKind, InstallPhase, Job, LOCAL, Machine, MachineClaim, MachinePool, NodeId,
     Object, PoolPhase, Pooled, Revision, Run, RunPhase, StepWork,
 };
 
@@ -330,6 +330,22 @@ impl State {
             power: self.can_be_restarted(machine),
             ..JobOrder::default()
         }
+    }
+
+    /// The job that a release of this machine would be now.
+    pub(in crate::state) fn release_plan(&self, pool: &MachinePool, machine: &Machine) -> JobPlan {
+        let order = self.release_order(pool.workflow(), machine);
+        self.plan(&order, &MachinePool::actor(&pool.name), self.time())
+    }
+
+    /// The same without a machine.
+    pub(in crate::state) fn release_steps(&self, pool: &MachinePool) -> Job {
+        let order = JobOrder {
+            name: pool.workflow().to_owned(),
+            ..JobOrder::default()
+        };
+        self.plan(&order, &MachinePool::actor(&pool.name), self.time())
+            .job
     }
 
     /// Whether a release begins with a restart by the BMC, and never comes back to the holder's OS.

@@ -8,8 +8,9 @@ use uuid::Uuid;
 use crate::access::Permissions;
 use crate::command::Rejection;
 use crate::rules::invalid;
+use crate::state::lifecycle::encryption::INSTALL_PASSPHRASE;
 use crate::state::table::{Context, State};
-use crate::{Actor, InstallPhase, Machine, MachineClaim, Pooled};
+use crate::{Actor, Feature, InstallPhase, Machine, MachineClaim, Pooled};
 
 impl State {
     /// A holder is one user's, so its claims on all pools move together.
@@ -32,6 +33,13 @@ impl State {
         }
         for mut claim in claims {
             let detail = format!("from user {} to user {user}", claim.user.0);
+            if claim.user.0 != user && self.supports(Feature::DiskGrants) {
+                for name in Vec::from_iter(self.personal_inputs(&claim).cloned()) {
+                    claim.inputs_changed = Some(context.revision);
+                    claim.params.remove(&name);
+                    claim.sealed.remove(&name);
+                }
+            }
             if !ssh_keys.is_empty() {
                 claim.inputs_changed = Some(context.revision);
                 claim.sealed.remove(MachineClaim::SSH_KEYS);
@@ -60,6 +68,20 @@ impl State {
             self.audit_claim(context, &claim, "transferred", &detail);
         }
         Ok(())
+    }
+
+    /// The keys and secrets of a claim's user. The passphrase belongs to the disks, which the next user gets.
+    pub fn personal_inputs<'a>(
+        &'a self,
+        claim: &'a MachineClaim,
+    ) -> impl Iterator<Item = &'a String> {
+        let is_personal = |name: &&String| *name == MachineClaim::SSH_KEYS || self.is_secret(name);
+        let names = claim
+            .params
+            .keys()
+            .filter(is_personal)
+            .chain(claim.sealed.keys());
+        names.filter(|name| *name != self.install_param(INSTALL_PASSPHRASE))
     }
 
     /// Refuses a user who could not have claimed these machines.

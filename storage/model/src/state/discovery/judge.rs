@@ -384,7 +384,8 @@ impl State {
         let Some(rule) = rule else { return Ok(()) };
         self.count(&rule.name, HOUR_SECS, context.at);
         if let Some(pool) = &rule.pool {
-            self.offer_machine(context, pool, uuid)?;
+            let has_other_work = rule.bootenv.is_some() || rule.workflow.is_some();
+            self.offer_machine(context, pool, uuid, has_other_work)?;
         }
         match (&rule.bootenv, job_of(&rule, uuid)) {
             (Some(bootenv), _) => self.order_install(context, uuid, bootenv, None).map(drop),

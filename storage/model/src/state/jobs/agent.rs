@@ -241,6 +241,14 @@ impl State {
                 "the step does not wait for this agent".to_owned(),
             ));
         };
+        if let Some(lapse) = job
+            .task(run.step)
+            .and_then(|_| self.lapse_of_step(&job, &run))
+        {
+            self.fail_step(context, &job, run, &lapse.to_string());
+            self.settle_job(context, &job);
+            return Ok(());
+        }
         let step = run.step;
         let timeout = job
             .steps

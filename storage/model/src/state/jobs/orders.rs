@@ -116,6 +116,9 @@ impl State {
                 None
             }
             Some(StepWork::Install(bootenv)) => {
+                if let Some(lapse) = self.lapse_of_step(job, run) {
+                    return Err(Rejection::Conflict(lapse.to_string()));
+                }
                 // One that a person has left open while the step was stuck.
                 if self.active_install(run.machine).is_some() {
                     self.cancel_install(context, run.machine)?;

@@ -18,7 +18,7 @@ use uuid::Uuid;
 use crate::command::{Actor, JobOrder};
 use crate::state::State;
 use crate::state::budgets::{Budget, row_cost, too_costly};
-use crate::{Hardware, Job, Machine, MachinePool, Run, Timestamp, Workflow, cost};
+use crate::{Feature, Hardware, Job, Machine, MachinePool, Run, Timestamp, Workflow, cost};
 
 /// How long a step waits for its machine, in seconds. Large machines need ten minutes for their firmware alone.
 pub(super) const BOOT_SECS: u32 = 1800;
@@ -111,7 +111,9 @@ impl State {
             unavailable: BTreeMap::new(),
         };
         let choosers = steps::lay_out(self, &mut plan, order);
-        self.settle_erasing_tasks(&mut plan.job);
+        if !self.supports(Feature::DiskGrants) {
+            self.settle_erasing_tasks(&mut plan.job);
+        }
         let cost_of_runs = machines::add(self, &mut plan, &choosers, machines);
         for why in profile_locks::conflicts(self, &plan) {
             plan.refuse(why);

@@ -2,6 +2,7 @@
 //!
 //! No secret of a tenant is among them: a held machine cannot be deleted, and a release removes what its claim has added.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use uuid::Uuid;
@@ -93,6 +94,33 @@ impl State {
         }
     }
 
+    /// The deleted machines that had one of the MACs of this one.
+    fn deleted_with_macs_of<'a>(
+        &'a self,
+        machine: &Machine,
+    ) -> impl Iterator<Item = &'a DeletedMachine> {
+        let (first, last) = (Revision(0), Revision(u64::MAX));
+        let entries = machine.macs.iter().flat_map(move |mac| {
+            let range = (*mac, first, Uuid::nil())..=(*mac, last, Uuid::max());
+            self.lifecycles.deleted_by_mac.range(range)
+        });
+        entries.filter_map(|(_, revision, uuid)| self.deleted_machine(*uuid, *revision))
+    }
+
+    /// The lifecycle of a machine. Without a record of its own, it has the disks of the deleted machine that had its MACs.
+    pub(in crate::state) fn known_disks(&self, machine: &Machine) -> Cow<'_, Lifecycle> {
+        let mut known = self.lifecycle(machine.uuid);
+        let deleted = self.deleted_with_macs_of(machine);
+        let deleted = deleted.filter(|deleted| deleted.lifecycle.has_record());
+        if let Some(deleted) = deleted.max_by_key(|deleted| deleted.revision)
+            && !known.has_record()
+        {
+            let (known, former) = (known.to_mut(), deleted.lifecycle.clone());
+            (known.disk, known.disks, known.kept_by) = (former.disk, former.disks, former.kept_by);
+        }
+        known
+    }
+
     /// A machine that comes back has the same disk, and is still retired. Its MACs count only after a prune, and only
     /// once: whoever deletes a machine and adds it again, as for a new VM, wants a fresh start.
     pub(in crate::state) fn recognise_deleted(&mut self, context: Context<'_>, machine: &Machine) {
@@ -100,13 +128,9 @@ impl State {
         let by_uuid = tables
             .deleted
             .range((machine.uuid, first)..=(machine.uuid, last));
-        let by_mac = machine.macs.iter().flat_map(|mac| {
-            tables
-                .pruned_by_mac
-                .range((*mac, first, Uuid::nil())..=(*mac, last, Uuid::max()))
-        });
-        let newest = by_mac
-            .filter_map(|(_, revision, uuid)| self.deleted_machine(*uuid, *revision))
+        let newest = self
+            .deleted_with_macs_of(machine)
+            .filter(|deleted| deleted.is_pruned)
             .chain(by_uuid.map(|(_, deleted)| deleted.as_ref()))
             .max_by_key(|deleted| deleted.revision);
         if let Some(deleted) = newest.cloned() {
@@ -136,10 +160,16 @@ impl State {
                 .all_disks()
                 .all(|disk| disk.contents == DiskContents::Unknown)
         }) {
-            let Lifecycle { disk, disks, .. } = deleted.lifecycle.clone();
+            let Lifecycle {
+                disk,
+                disks,
+                kept_by,
+                ..
+            } = deleted.lifecycle.clone();
             self.put_lifecycle(Lifecycle {
                 disk,
                 disks,
+                kept_by,
                 ..known
             });
         }

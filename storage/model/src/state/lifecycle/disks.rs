@@ -7,10 +7,14 @@ use crate::layout::StoragePlan;
 use crate::records::ChooseDisks as _;
 use crate::state::table::State;
 use crate::{
-    BmcChange, Bootenv, CONFIRM_INSTALL, Disk, DiskChoice, DiskContents, DiskState, Hardware,
-    INSTALL_DISK, Install, InstallDisks, InstallPhase, InstallStatus, InstalledMedium, Job,
-    Lifecycle, Machine, Medium, ObjectKind, PowerAction, Run, Timestamp,
+    BmcChange, Bootenv, CONFIRM_INSTALL, Disk, DiskChoice, DiskContents, DiskGrant, DiskState,
+    Feature, Hardware, INSTALL_DISK, Install, InstallDisks, InstallPhase, InstallStatus,
+    InstalledMedium, Job, Lifecycle, Machine, Medium, ObjectKind, PowerAction, Run, Sha256, Task,
+    Timestamp,
 };
+
+/// The param with the method of an erase.
+const ERASE_METHOD: &str = "erase-method";
 
 impl State {
     /// The hardware of a machine, if it is discovered.
@@ -44,11 +48,11 @@ impl State {
             Some(_) => Some("this install is already requested".to_owned()),
             None if reinstall => None,
             None => {
-                let why = self.why_os_is_there(machine, bootenv)?;
-                Some(
-                    self.other_medium(machine, bootenv)
-                        .unwrap_or_else(|| why.to_owned()),
-                )
+                self.disk_summary(machine)
+                    .os()
+                    .filter(|os| *os == bootenv)?;
+                let other = self.other_medium(machine, bootenv);
+                Some(other.unwrap_or_else(|| "it already has this OS".to_owned()))
             }
         }
     }
@@ -78,19 +82,6 @@ impl State {
         }
     }
 
-    fn why_os_is_there(&self, machine: Uuid, bootenv: &str) -> Option<&'static str> {
-        let lifecycle = self.lifecycle(machine);
-        let mut with_os = lifecycle
-            .all_disks()
-            .filter(|disk| disk.last_os() == Some(bootenv));
-        with_os.find_map(|disk| match disk.contents {
-            DiskContents::Os => Some("it already has this OS"),
-            _ if disk.bootenv.is_none() => Some("it may still have this OS, because its erase has not succeeded"),
-            _ if disk.may_be_written => None,
-            _ => Some("it may still have this OS, because its last installer is not known to have written"),
-        })
-    }
-
     /// The disks that an install with these params takes. None if only the installer can tell, or if it would stop.
     pub fn install_disks<'a>(
         &'a self,
@@ -98,9 +89,45 @@ impl State {
         bootenv: &Bootenv,
         param: impl Fn(&str) -> Option<&'a Value> + Copy,
     ) -> Option<InstallDisks<'a>> {
-        let hardware = self
-            .hardware(machine.uuid)
-            .filter(|_| !self.is_own_param(INSTALL_DISK))?;
+        if self.supports(Feature::DiskGrants) {
+            return self.certain_install_disks(machine, bootenv, param);
+        }
+        self.install_disks_in(self.hardware(machine.uuid)?, machine, bootenv, param)
+    }
+
+    /// The same, where a site's own installer that declares nothing may take any disk.
+    pub(in crate::state) fn certain_install_disks<'a>(
+        &'a self,
+        machine: &Machine,
+        bootenv: &Bootenv,
+        param: impl Fn(&str) -> Option<&'a Value> + Copy,
+    ) -> Option<InstallDisks<'a>> {
+        let hardware = self.known_hardware(machine)?;
+        let disks = self.install_disks_in(hardware, machine, bootenv, param)?;
+        let follows_choice = match self.storage_plan(None, param, None) {
+            Some(_) => self.follows_layout(machine, bootenv),
+            None => bootenv
+                .takes_install_disk
+                .unwrap_or_else(|| self.is_like_built_in(bootenv)),
+        };
+        let has_no_other = hardware.driverless.is_empty()
+            && hardware
+                .disks
+                .iter()
+                .all(|disk| disk.removable || disks.os.contains(&disk));
+        (follows_choice || has_no_other).then_some(disks)
+    }
+
+    fn install_disks_in<'a>(
+        &'a self,
+        hardware: &'a Hardware,
+        machine: &Machine,
+        bootenv: &Bootenv,
+        param: impl Fn(&str) -> Option<&'a Value> + Copy,
+    ) -> Option<InstallDisks<'a>> {
+        if self.is_own_param(INSTALL_DISK) {
+            return None;
+        }
         let medium = self.medium_of(&bootenv.name, Some(machine));
         let plan = self.storage_plan(None, param, medium).transpose().ok()?;
         let takes_layout = bootenv
@@ -185,6 +212,18 @@ impl State {
         })
     }
 
+    /// The digest of how an install chooses its disks now, if it keeps some.
+    pub(in crate::state) fn keeping_choice(
+        &self,
+        machine: &Machine,
+        bootenv: &Bootenv,
+    ) -> Option<Sha256> {
+        let param = |name: &str| self.plain_param(Some(machine), name);
+        let plan = self.storage_plan(None, param, None)?.ok()?;
+        (!plan.kept_groups.is_empty() && self.follows_layout(machine, bootenv))
+            .then(|| self.choice_of_disks(machine, bootenv, param))
+    }
+
     /// The lifecycle of a machine, with the doubts of [`State::doubt_disks_beside_os`].
     pub(in crate::state) fn lifecycle_with_doubts(&self, machine: Uuid) -> Lifecycle {
         let mut lifecycle = self.lifecycle(machine).into_owned();
@@ -209,9 +248,19 @@ impl State {
         self.put_disks(self.lifecycle_with_doubts(machine));
     }
 
+    /// The work of a grant begins. Its machine takes over the disks of a deleted one, and no longer keeps those given up.
+    fn begin_writing(&mut self, uuid: Uuid, grant: Option<&DiskGrant>) {
+        let Some((machine, grant)) = self.machine_with_uuid(uuid).zip(grant) else {
+            return self.keep_doubts(uuid);
+        };
+        let mut lifecycle = self.known_disks(machine).into_owned();
+        lifecycle.give_up(&grant.given_up, &machine.name);
+        self.put_disks(lifecycle);
+    }
+
     /// An installer has got its kernel.
     pub(in crate::state) fn note_install_start(&mut self, install: &Install) {
-        self.keep_doubts(install.machine);
+        self.begin_writing(install.machine, install.grant.as_deref());
         let mut lifecycle = self.lifecycle(install.machine).into_owned();
         let (targets, hardware) = (
             self.disks_of_install(install),
@@ -262,6 +311,11 @@ impl State {
         self.end_overwritten_passphrases(&mut lifecycle, install, status, targets.as_ref());
         self.finish_install_on(&mut lifecycle, targets.as_ref(), &os, param);
         lifecycle.host_keys.clear();
+        if self.supports(Feature::DiskGrants) {
+            let installed = machine.zip(self.bootenv(&install.bootenv));
+            lifecycle.kept_by =
+                installed.and_then(|(machine, bootenv)| self.keeping_choice(machine, bootenv));
+        }
         self.put_disks(lifecycle);
     }
 
@@ -303,7 +357,7 @@ impl State {
     pub(in crate::state) fn note_script_start(&mut self, job: &Job, run: &Run) {
         if job.erases_disks(run, run.step) {
             let now = self.time();
-            self.keep_doubts(run.machine);
+            self.begin_writing(run.machine, run.grants.get(&run.step));
             self.change_disks(run.machine, |lifecycle, hardware| {
                 lifecycle.start_erase(&run.disks, hardware, now)
             });
@@ -313,12 +367,35 @@ impl State {
     /// The script of a step has succeeded.
     pub(in crate::state) fn note_script_success(&mut self, job: &Job, run: &Run) {
         if job.erases_disks(run, run.step) {
-            let now = self.time();
+            let contents = match run.grants.get(&run.step) {
+                Some(grant) if grant.only_clears => DiskContents::Cleared,
+                _ => DiskContents::Erased,
+            };
+            let erased = DiskState::new(contents, None, self.time());
             self.change_disks(run.machine, |lifecycle, hardware| {
-                lifecycle.finish_erase(&run.disks, hardware, now);
+                lifecycle.finish_erase(&run.disks, hardware, erased);
                 lifecycle.end_erased_passphrases(&run.disks, hardware);
             });
         }
+    }
+
+    /// Whether a step erases by a method that leaves the data readable.
+    pub(in crate::state) fn only_clears(&self, job: &Job, run: &Run, step: usize) -> bool {
+        let has_method = |task: &Task| task.needs.iter().any(|name| name == ERASE_METHOD);
+        let given = job
+            .steps
+            .get(step)
+            .and_then(|step| step.params.get(ERASE_METHOD));
+        let method = given.or(job.params.get(ERASE_METHOD)).or_else(|| {
+            self.plain_param_in_job(job, self.machine_with_uuid(run.machine), ERASE_METHOD)
+        });
+        job.task(step).is_some_and(has_method) && method.is_some_and(|method| method == "clear")
+    }
+
+    /// Whether a step of a machine makes the data on its disks unreadable.
+    pub(in crate::state) fn purges(&self, job: &Job, run: &Run) -> bool {
+        job.steps_of(run)
+            .any(|(step, _)| job.erases_disks(run, step) && !self.only_clears(job, run, step))
     }
 
     /// Whether a step is known to erase the OS.

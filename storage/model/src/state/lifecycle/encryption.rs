@@ -6,7 +6,7 @@ use crate::state::Kept;
 use crate::state::table::State;
 use crate::{DiskUnlock, Job, LOCAL, Machine, PowerAction, Run, StepWork};
 
-pub(super) const INSTALL_PASSPHRASE: &str = "install-passphrase";
+pub(in crate::state) const INSTALL_PASSPHRASE: &str = "install-passphrase";
 
 /// The param that binds encrypted volumes to Tang servers or a TPM.
 pub(in crate::state) const INSTALL_UNLOCK: &str = "install-unlock";

@@ -28,7 +28,7 @@ impl State {
     /// The passphrase that an install of a machine would get now.
     pub fn present_passphrase(&self, machine: Uuid) -> Option<KeptPassphrase> {
         let param = self.install_param(INSTALL_PASSPHRASE);
-        let params = self.params(Some(self.machine_with_uuid(machine)?));
+        let params = self.granted_params(self.machine_with_uuid(machine)?);
         let ParamValue { value, from } = *params.get(param)?;
         // The history has the earlier values of a param that is not secure.
         let Kept::Sealed(sealed) = value else {

@@ -39,6 +39,8 @@ pub enum MachineStatus {
     Erasing,
     /// Its disks are erased.
     Erased,
+    /// Its disks have no file systems, but their data can still be read.
+    Cleared,
     /// It is in maintenance.
     Maintenance,
     /// It is retired, and its last claim is over.
@@ -49,7 +51,7 @@ type Explained = (MachineStatus, String);
 
 impl MachineStatus {
     /// Every status.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::Unknown,
         Self::Pending,
         Self::Installing,
@@ -62,6 +64,7 @@ impl MachineStatus {
         Self::Releasing,
         Self::Erasing,
         Self::Erased,
+        Self::Cleared,
         Self::Maintenance,
         Self::Retired,
     ];
@@ -81,6 +84,7 @@ impl MachineStatus {
             Self::Releasing => "releasing",
             Self::Erasing => "erasing",
             Self::Erased => "erased",
+            Self::Cleared => "cleared",
             Self::Maintenance => "maintenance",
             Self::Retired => "retired",
         }
@@ -191,6 +195,10 @@ impl State {
                 format!("{writer} has started on its disk, and has not finished"),
             ),
             DiskContents::Erased => (MachineStatus::Erased, "it has no OS".to_owned()),
+            DiskContents::Cleared => (
+                MachineStatus::Cleared,
+                "it has no OS, but its former data may still be readable".to_owned(),
+            ),
             DiskContents::Unknown | DiskContents::Data => {
                 (MachineStatus::Unknown, why_unknown(lifecycle))
             }
@@ -226,11 +234,7 @@ impl State {
 }
 
 fn why_unknown(lifecycle: &Lifecycle) -> String {
-    let has_data = lifecycle
-        .disks
-        .values()
-        .any(|disk| disk.contents != DiskContents::Erased);
-    if has_data {
+    if !lifecycle.disks.is_empty() {
         "not all of its disks are erased"
     } else {
         "no install is on record"

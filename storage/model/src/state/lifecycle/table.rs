@@ -13,7 +13,7 @@ use crate::{DeletedMachine, Lifecycle, Mac, Revision, Timestamp};
 pub(in crate::state) struct LifecycleTables {
     pub(in crate::state) present: BTreeMap<Uuid, Arc<Lifecycle>>,
     pub(super) deleted: BTreeMap<(Uuid, Revision), Arc<DeletedMachine>>,
-    pub(super) pruned_by_mac: BTreeSet<(Mac, Revision, Uuid)>,
+    pub(super) deleted_by_mac: BTreeSet<(Mac, Revision, Uuid)>,
     pub(super) deleted_by_time: BTreeSet<(Timestamp, RowKey)>,
 }
 
@@ -48,9 +48,9 @@ impl LifecycleTables {
             [(deleted.at, key.clone())],
             comes,
         );
-        let macs = deleted.macs.iter().filter(|_| deleted.is_pruned);
+        let macs = deleted.macs.iter();
         update(
-            &mut self.pruned_by_mac,
+            &mut self.deleted_by_mac,
             macs.map(|mac| (*mac, deleted.revision, deleted.lifecycle.machine)),
             comes,
         );

@@ -82,6 +82,10 @@ impl State {
         (schema["format"] == LAYOUT_FORMAT).then_some(name)
     }
 
+    pub(in crate::state) fn layout_hook_param(&self) -> &str {
+        self.install_param(LAYOUT_HOOK)
+    }
+
     /// The params from which [`State::storage_plan`] follows.
     pub fn plan_params(&self) -> impl Iterator<Item = &str> {
         [INSTALL_DISK, self.install_param("install-layout")]
@@ -126,7 +130,7 @@ impl State {
     ) -> DiskChoice<'a> {
         match param(INSTALL_DISK) {
             // A hook may choose disks itself.
-            None if param(self.install_param(LAYOUT_HOOK)).is_some() => DiskChoice::Unknown,
+            None if param(self.layout_hook_param()).is_some() => DiskChoice::Unknown,
             disk => hardware.choose_disks(disk),
         }
     }

@@ -18,7 +18,7 @@ pub(in crate::state) fn last_versions(commands: &[Command]) -> BTreeMap<&str, &M
         .collect()
 }
 
-pub(super) fn written_machine(command: &Command) -> Option<&Machine> {
+pub(in crate::state) fn written_machine(command: &Command) -> Option<&Machine> {
     match command {
         Command::Put { object, .. } | Command::Apply { object, .. } => Machine::of(object),
         _ => None,

@@ -142,7 +142,7 @@ impl State {
     }
 
     /// Whether a job was ordered by the user who has claimed this machine.
-    fn is_job_of_holder(&self, job: &Job, machine: Option<&Machine>) -> bool {
+    pub fn is_job_of_holder(&self, job: &Job, machine: Option<&Machine>) -> bool {
         let claim = machine.and_then(|machine| self.claim_of(machine.uuid));
         claim.is_some_and(|claim| claim.user == job.ordered_by)
     }

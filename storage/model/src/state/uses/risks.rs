@@ -1,4 +1,4 @@
-//! Which machines in use a command would harm. Warnings, the setting `protect_in_use` and the audit log all ask here.
+//! Which machines in use a command would harm. Warnings, refusals and the audit log all ask here.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -13,8 +13,8 @@ use crate::journal::Act;
 use crate::state::JobPlan;
 use crate::state::table::{Context, State};
 use crate::{
-    Actor, BmcChange, Command, LOCAL, Machine, Object, ObjectKind, PoolPhase, PowerAction, Run,
-    StepWork, Task,
+    Actor, BmcChange, Command, Feature, LOCAL, Machine, Object, ObjectKind, PoolPhase, Pooled,
+    PowerAction, Run, StepWork, Task,
 };
 
 /// What a command does to a machine, the worst first.
@@ -63,7 +63,7 @@ pub struct Risk {
     pub harm: Harm,
     /// The uses that this harms.
     pub uses: Vec<MachineUse>,
-    /// Whether the setting `protect_in_use` refuses it. It refuses the holder only after a restore.
+    /// Whether a request must name the machine to do this. Its holder must only after a restore.
     pub is_protected: bool,
     labels: BTreeMap<String, String>,
 }
@@ -310,9 +310,17 @@ impl State {
                 (order.machines.clone(), Harm::BootOther)
             }
             ClaimCommand::Rebuild(order) => (order.machines.clone(), Harm::Erase),
-            ClaimCommand::Transfer { holder, .. } => {
-                let held = self.held_by(holder).map(|pooled| pooled.machine);
-                (held.collect(), Harm::Transfer)
+            ClaimCommand::Transfer { holder, user, .. } => {
+                // A transfer to the same user confirms a claim, or changes its keys.
+                let is_handed_on = |pooled: &&Pooled| {
+                    pooled
+                        .user
+                        .as_ref()
+                        .is_none_or(|present| present.0 != *user)
+                        || !self.supports(Feature::DiskGrants)
+                };
+                let held = self.held_by(holder).filter(is_handed_on);
+                (held.map(|pooled| pooled.machine).collect(), Harm::Transfer)
             }
             // A claim gets only machines that have no use but their pool. It expires only after a warning, and only
             // while they have no other use.
@@ -439,7 +447,7 @@ impl State {
             .collect()
     }
 
-    /// Refuses a proposal that harms a machine in use without naming it, if the site has asked for that.
+    /// Refuses a proposal that harms a machine in use without naming it.
     pub(in crate::state) fn check_protection(
         is_on: bool,
         proposal: &Proposal,
@@ -564,10 +572,9 @@ impl fmt::Display for Risk {
         )?;
         for used in uses {
             match (harm, used) {
-                (Harm::Erase, MachineUse::Pool(_)) => write!(
-                    f,
-                    ". The next claim can overwrite it again, unless you run `muster machines withdraw {name}`"
-                )?,
+                (Harm::Erase, MachineUse::Pool(_)) => {
+                    f.write_str(". An install takes it out of the pool")?;
+                }
                 (Harm::Erase | Harm::AddPurpose, MachineUse::Unerased { .. }) => {
                     f.write_str(". Its release can still erase it afterwards")?;
                 }
@@ -576,9 +583,6 @@ impl fmt::Display for Risk {
                         f,
                         ". No claim gets it before `muster machines release {name}` has succeeded"
                     )?;
-                }
-                (Harm::Offer, MachineUse::Purpose { .. }) => {
-                    f.write_str(". No claim gets it while it has this purpose")?;
                 }
                 _ => {}
             }

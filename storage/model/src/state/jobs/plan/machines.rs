@@ -349,6 +349,7 @@ fn new_run(job: &Job, machine: &Machine) -> Run {
         tried: BTreeSet::new(),
         former_bootenv: None,
         diskless_bootenv: None,
+        grants: BTreeMap::new(),
         failure: None,
     }
 }

@@ -6,8 +6,8 @@ use std::fmt;
 use super::{ERASE_DISKS, JobPlan};
 use crate::state::State;
 use crate::{
-    BIOS_PARAM, Block, Environment, Job, JobStep, LOCAL, Machine, RAID_PARAM, Rejection, Run,
-    StepWork, Task,
+    BIOS_PARAM, Block, Environment, Feature, Job, JobStep, LOCAL, Machine, RAID_PARAM, Rejection,
+    Run, StepWork, Task,
 };
 
 const NO_NEW_AGENT: &str =
@@ -234,12 +234,18 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
                 format!("task `{task}` needs param `{name}`; set it, or add --param {name}=VALUE");
             found.add_to(number, why);
         }
-        if task.needs_disks() && run.disks.is_empty() && !state.releases_without_disks(job, machine)
-        {
+        let needs_disks = match state.supports(Feature::DiskGrants) {
+            true => task.erases_disks == Some(true),
+            false => task.needs_disks(),
+        };
+        if needs_disks && run.disks.is_empty() && !state.releases_without_disks(job, machine) {
             found.add_to(number, format!("the serials of its disks are not known; boot it into `discovery` once, or set param `{ERASE_DISKS}`"));
         } else if job.erases_disks(run, number)
             && let Some(why) = state.spared_by_job(job, run, machine)
         {
+            found.add_to(number, why);
+        }
+        if let Some(why) = state.why_release_needs_declaration(job, task, machine) {
             found.add_to(number, why);
         }
         if task.destroys

@@ -1,0 +1,76 @@
+//! Names the pools and the pending installs that behave differently once installs and erases have grants.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use muster_site::visible;
+use muster_storage::access::{Permissions, Scope};
+use muster_storage::model::{Feature, Machine, MachinePool};
+use muster_storage::{State, Timestamp, listing};
+
+/// How many machines of each pool are looked at. Writes wait meanwhile.
+const CHECKED_MAX: usize = 1000;
+
+/// How many machines a warning names.
+const NAMED_MAX: usize = 10;
+
+pub fn warnings(permissions: &Permissions, state: &State, now: Timestamp) -> Vec<String> {
+    if state.supports(Feature::DiskGrants) || !visible::all(permissions, Scope::MACHINES) {
+        return Vec::new();
+    }
+    let of_pools = state.all::<MachinePool>().flat_map(|pool| {
+        let pooled = state.pooled_in(&pool.name).take(CHECKED_MAX);
+        let machines = Vec::from_iter(pooled.filter_map(|it| state.machine_with_uuid(it.machine)));
+        [
+            failing_release(state, pool, &machines),
+            withheld_secrets(state, pool, &machines),
+        ]
+    });
+    of_pools
+        .flatten()
+        .chain(lapsing_installs(state, now))
+        .collect()
+}
+
+fn failing_release(state: &State, pool: &MachinePool, machines: &[&Machine]) -> Option<String> {
+    let why = machines.iter().find_map(|machine| {
+        state.spared_by_pool(pool, machine, &state.lifecycle(machine.uuid), true)
+    })?;
+    Some(format!(
+        "pool `{}` will refuse claims and releases in a finalized cluster, because {why}",
+        pool.name
+    ))
+}
+
+fn withheld_secrets(state: &State, pool: &MachinePool, machines: &[&Machine]) -> Option<String> {
+    let withheld = machines
+        .iter()
+        .flat_map(|machine| state.withheld_secrets(machine.uuid, &state.params(Some(machine))));
+    let names = Vec::from_iter(BTreeSet::from_iter(withheld));
+    (!names.is_empty()).then(|| {
+        format!(
+            "the machines of pool `{}` no longer get the site's secrets `{}`; after `muster cluster finalize`, list those that \
+             holders may read in the pool's `shared_secrets`",
+            pool.name,
+            names.join("`, `")
+        )
+    })
+}
+
+fn lapsing_installs(state: &State, now: Timestamp) -> Vec<String> {
+    let mut by_cause = BTreeMap::<String, Vec<&str>>::new();
+    for machine in state.all::<Machine>() {
+        let install = state.active_install(machine.uuid).cloned();
+        let granted = install.map(|install| state.install_with_grant(install));
+        if let Some(lapse) = granted.and_then(|install| state.lapse_of_install(&install, now)) {
+            let machines = by_cause.entry(lapse.to_string()).or_default();
+            machines.push(&machine.name);
+        }
+    }
+    let warning = |(cause, machines): (String, Vec<&str>)| {
+        format!(
+            "a finalized cluster will cancel the pending install of {}: {cause}",
+            listing::some_of(&machines, NAMED_MAX)
+        )
+    };
+    by_cause.into_iter().map(warning).collect()
+}

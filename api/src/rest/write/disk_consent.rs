@@ -1,0 +1,76 @@
+//! Compares what a write does to disks with what its sender has accepted, and words the refusal.
+//!
+//! Every write comes through here, so no handler can forget it. The state decides, in `State::disk_plan`.
+
+use std::collections::BTreeSet;
+
+use muster_site::view;
+use muster_storage::access::Permissions;
+use muster_storage::model::DiskConsent;
+use muster_storage::state::DiskPlan;
+use muster_storage::{Rejection, State, listing};
+use muster_types::query::Protection;
+use muster_types::{Code, Problem};
+
+use super::rejected::without_hidden;
+
+/// How many losses a refusal describes.
+const TOLD_MAX: usize = 20;
+
+/// What the parameters of a request accept.
+pub fn of_parameters(given: &Protection) -> DiskConsent {
+    let items = |list: &Option<String>| {
+        let items = list.iter().flat_map(|list| list.split(','));
+        let items = items.map(str::trim).filter(|item| !item.is_empty());
+        items.map(str::to_owned).collect()
+    };
+    DiskConsent {
+        reinstall: given.reinstall,
+        give_up: items(&given.give_up),
+        reviewed: items(&given.reviewed),
+    }
+}
+
+/// The answer to a request that has not agreed to this plan.
+pub fn refusal(
+    permissions: &Permissions,
+    state: &State,
+    plan: &DiskPlan,
+    consent: &DiskConsent,
+) -> Option<Problem> {
+    let rejection = plan.check(consent).err()?;
+    if rejection == Rejection::PlanChanged {
+        return Some(rejection.into());
+    }
+    let (mut reasons, mut machines) = (BTreeSet::new(), BTreeSet::new());
+    let (mut needs_reinstall, mut give_up, mut is_possible) = (false, BTreeSet::new(), true);
+    for (taking, loss) in plan.refused(consent) {
+        let lost = view::lost(state, taking, loss);
+        reasons.insert(format!("machine `{}` would lose {lost}", taking.machine));
+        machines.insert(taking.machine.as_str());
+        needs_reinstall |= loss.is_data();
+        give_up.extend(loss.needs_giving_up().then(|| loss.key()));
+        is_possible &= loss.is_data() || loss.needs_giving_up();
+    }
+    let reasons = listing::shortened(Vec::from_iter(reasons), TOLD_MAX, " losses");
+    let advice = match is_possible {
+        true => advice(needs_reinstall, &give_up),
+        false => "Nothing overrides a lock".to_owned(),
+    };
+    let detail = format!("{}. {advice}", reasons.join("; "));
+    let problem = Problem::new(Code::DataLoss, without_hidden(permissions, state, &detail));
+    Some(problem.with("machines", Vec::from_iter(machines)))
+}
+
+fn advice(needs_reinstall: bool, give_up: &BTreeSet<&str>) -> String {
+    let mut parameters = Vec::from_iter(needs_reinstall.then(|| "`reinstall=true`".to_owned()));
+    match give_up.len() {
+        0 => {}
+        1..=TOLD_MAX => {
+            let serials = Vec::from_iter(give_up.iter().copied());
+            parameters.push(format!("`give_up={}`", serials.join(",")));
+        }
+        _ => parameters.push("`give_up=SERIAL,SERIAL,…`".to_owned()),
+    }
+    format!("To erase that, add {}", parameters.join(" and "))
+}

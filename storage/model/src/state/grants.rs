@@ -1,0 +1,346 @@
+//! A machine loses only the disks that a committed grant lists (invariant 19).
+//!
+//! Here a command is compared with the consent of its sender. `losses` says what is lost with some disks, `lapse` when a
+//! stored grant no longer holds, and `serials` gives installers the granted disks.
+
+mod lapse;
+mod losses;
+mod serials;
+
+pub use lapse::GrantLapse;
+pub use losses::{DiskLoss, KnownData, LossKind};
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::DISCOVERY;
+use super::objects::mac_swaps::written_machine;
+use super::table::{Context, State};
+use crate::command::{ClaimCommand, JobCommand, JobOrder, Rejection};
+use crate::journal::Act;
+use crate::{
+    Actor, Bootenv, Command, DiskConsent, DiskGrant, GrantedDisks, INSTALL_DISK, Job, Machine, Run,
+    Sha256, StepWork,
+};
+
+/// How many characters the digest of a plan has. A request for 256 machines has as many digests in its URL.
+const DIGEST_CHARS: usize = 12;
+
+/// The disks that one install, erase or offer takes, and what is lost with them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct DiskTaking {
+    /// The name of the machine.
+    pub machine: String,
+    /// The disks.
+    pub disks: GrantedDisks,
+    /// Whether they may have the OS of the machine, or get another one.
+    pub takes_os: bool,
+    /// What is lost.
+    pub losses: Vec<DiskLoss>,
+}
+
+/// All that a command does to disks.
+#[derive(Clone, Debug, Default)]
+pub struct DiskPlan {
+    /// A machine is in it once for each step of a job that takes disks.
+    pub takings: Vec<DiskTaking>,
+}
+
+impl DiskPlan {
+    /// What a sender names to get this plan or none.
+    pub fn digest(&self) -> String {
+        let digest = Sha256::of(json!(self.takings).to_string().as_bytes());
+        digest.to_string().chars().take(DIGEST_CHARS).collect()
+    }
+
+    /// The losses that a sender has not accepted, each with the machine for which it is requested.
+    pub fn refused<'a>(
+        &'a self,
+        consent: &'a DiskConsent,
+    ) -> impl Iterator<Item = (&'a DiskTaking, &'a DiskLoss)> {
+        let all = self.takings.iter();
+        all.flat_map(|taking| taking.losses.iter().map(move |loss| (taking, loss)))
+            .filter(|(_, loss)| !loss.is_accepted(consent.reinstall, &consent.give_up))
+    }
+
+    /// Refuses a plan that its sender has not agreed to.
+    pub fn check(&self, consent: &DiskConsent) -> Result<(), Rejection> {
+        let is_unseen = !self.takings.is_empty()
+            && !consent.reviewed.is_empty()
+            && !consent.reviewed.contains(&self.digest());
+        if is_unseen {
+            return Err(Rejection::PlanChanged);
+        }
+        match self.refused(consent).next() {
+            Some((taking, _)) => Err(Rejection::DataLoss {
+                machine: taking.machine.clone(),
+            }),
+            None => Ok(()),
+        }
+    }
+}
+
+impl State {
+    /// What a command of this actor would do to disks. All parts of it are compared with the present state.
+    ///
+    /// Claims, releases, discovery rules and RAID changes are not in it: each of these says by itself what it erases, and
+    /// passes over or refuses a machine that would lose more.
+    pub fn disk_plan(&self, command: &Command, by: &Actor) -> DiskPlan {
+        let parts = match command {
+            Command::Many(parts) => parts.as_slice(),
+            single => std::slice::from_ref(single),
+        };
+        let takings = parts.iter().flat_map(|part| self.takings(part, parts, by));
+        DiskPlan {
+            takings: takings.collect(),
+        }
+    }
+
+    fn takings(&self, command: &Command, bundle: &[Command], by: &Actor) -> Vec<DiskTaking> {
+        match command {
+            Command::OrderInstall {
+                machine, bootenv, ..
+            } => {
+                let mut written = bundle.iter().filter_map(written_machine);
+                let written = written.rfind(|written| written.uuid == *machine);
+                let machine = written.or_else(|| self.machine_with_uuid(*machine));
+                Vec::from_iter(
+                    machine.and_then(|machine| self.install_taking(machine, bootenv, by)),
+                )
+            }
+            Command::Job(command) => match &**command {
+                JobCommand::Order(order) => self.job_takings(order, by),
+                _ => Vec::new(),
+            },
+            Command::Claim(command) => match &**command {
+                ClaimCommand::Offer { pool, machines } => machines
+                    .iter()
+                    .filter_map(|uuid| self.offer_taking(pool, self.machine_with_uuid(*uuid)?, by))
+                    .collect(),
+                ClaimCommand::Rebuild(order) => order
+                    .machines
+                    .iter()
+                    .filter_map(|uuid| self.machine_with_uuid(*uuid))
+                    .filter_map(|machine| self.install_taking(machine, &order.bootenv, by))
+                    .map(DiskTaking::of_reinstall)
+                    .collect(),
+                _ => Vec::new(),
+            },
+            _ => Vec::new(),
+        }
+    }
+
+    /// What an install takes with the params that the machine has now. None if the bootenv installs nothing.
+    pub fn install_taking(
+        &self,
+        machine: &Machine,
+        bootenv: &str,
+        by: &Actor,
+    ) -> Option<DiskTaking> {
+        let bootenv = self.bootenv(bootenv).filter(|known| known.installs)?;
+        let param = |name: &str| self.plain_param(Some(machine), name);
+        Some(self.install_taking_with(machine, bootenv, param, by))
+    }
+
+    pub(super) fn install_taking_with<'a>(
+        &'a self,
+        machine: &Machine,
+        bootenv: &Bootenv,
+        param: impl Fn(&str) -> Option<&'a Value> + Copy,
+        by: &Actor,
+    ) -> DiskTaking {
+        let choice = self.choice_of_disks(machine, bootenv, param);
+        let disks = match self.certain_install_disks(machine, bootenv, param) {
+            Some(disks) => {
+                GrantedDisks::Serials(disks.erased().map(|disk| disk.serial.clone()).collect())
+            }
+            None => GrantedDisks::ChosenByInstaller(choice),
+        };
+        let mut taking = self.taking(machine, disks, Some(choice), by);
+        // No record has the disks that this layout is the first to keep.
+        let plan = self.storage_plan(None, param, None).and_then(Result::ok);
+        if plan.is_some_and(|plan| !plan.kept_groups.is_empty())
+            && !self.follows_layout(machine, bootenv)
+            && taking.losses.iter().all(|loss| loss.kind != LossKind::Kept)
+        {
+            let loss = DiskLoss::new(machine, None, LossKind::Kept);
+            taking.losses.push(loss);
+        }
+        taking
+    }
+
+    /// `choice` is that of an install.
+    pub(super) fn taking(
+        &self,
+        machine: &Machine,
+        disks: GrantedDisks,
+        choice: Option<Sha256>,
+        by: &Actor,
+    ) -> DiskTaking {
+        DiskTaking {
+            machine: machine.name.clone(),
+            takes_os: true,
+            losses: self.losses(machine, &disks, choice, by),
+            disks,
+        }
+    }
+
+    /// The digest of all that decides which disks an installer erases and keeps. The sizes of volumes are not in it.
+    pub(super) fn choice_of_disks<'a>(
+        &self,
+        machine: &Machine,
+        bootenv: &Bootenv,
+        param: impl Fn(&str) -> Option<&'a Value> + Copy,
+    ) -> Sha256 {
+        let plan = self.storage_plan(None, param, None).and_then(Result::ok);
+        let choice = match plan.filter(|_| self.follows_layout(machine, bootenv)) {
+            Some(plan) => Value::from_iter(
+                plan.groups
+                    .iter()
+                    .map(|group| json!([group.keep, group.takes_remaining, group.selectors])),
+            ),
+            None => json!({"disk": param(INSTALL_DISK), "hook": param(self.layout_hook_param())}),
+        };
+        Sha256::of(choice.to_string().as_bytes())
+    }
+
+    fn job_takings(&self, order: &JobOrder, by: &Actor) -> Vec<DiskTaking> {
+        // Most jobs destroy nothing, and their machines need not be planned for this.
+        let steps = self.plan_for(order, (by, self.time()), Vec::new()).job;
+        if !(0..steps.steps.len()).any(|step| steps.destroys(step)) {
+            return Vec::new();
+        }
+        let plan = self.plan(order, by, self.time());
+        let takings = plan.runs.iter();
+        let takings = takings.flat_map(|run| self.takings_of_run(&plan.job, run).into_values());
+        takings.collect()
+    }
+
+    /// What the steps of a machine take, by their numbers.
+    fn takings_of_run(&self, job: &Job, run: &Run) -> BTreeMap<usize, DiskTaking> {
+        let Some(machine) = self.machine_with_uuid(run.machine) else {
+            return BTreeMap::new();
+        };
+        let (mut takings, mut are_disks_changed) = (BTreeMap::new(), false);
+        for (number, step) in job.steps_of(run).filter(|(number, _)| *number >= run.step) {
+            let taking = match &step.work {
+                StepWork::Install(_) if are_disks_changed => {
+                    Some(self.taking(machine, GrantedDisks::ChosenAtStep, None, &job.ordered_by))
+                }
+                _ => self.step_taking(job, run, number),
+            };
+            takings.extend(taking.map(|taking| (number, taking)));
+            are_disks_changed |= self.changes_choice_of_disks(job, number);
+        }
+        takings
+    }
+
+    /// What a step takes if it begins now.
+    fn step_taking(&self, job: &Job, run: &Run, step: usize) -> Option<DiskTaking> {
+        let (machine, by) = (self.machine_with_uuid(run.machine)?, &job.ordered_by);
+        if let StepWork::Install(bootenv) = job.work(step)? {
+            return self.install_taking(machine, bootenv, by);
+        }
+        let disks = GrantedDisks::Serials(run.disks.iter().cloned().collect());
+        job.task(step)?.may_erase_disks().then(|| DiskTaking {
+            takes_os: self.erases_os(job, run, step),
+            ..self.taking(machine, disks, None, by)
+        })
+    }
+
+    fn changes_choice_of_disks(&self, job: &Job, step: usize) -> bool {
+        let is_disk_param = |name: &String| self.disk_params().any(|param| param == name);
+        match job.work(step) {
+            Some(StepWork::Raid) => true,
+            Some(StepWork::Boot(bootenv)) => bootenv == DISCOVERY,
+            _ => job
+                .task(step)
+                .is_some_and(|task| task.kept().any(is_disk_param)),
+        }
+    }
+
+    /// The grants of the steps that a machine has left.
+    pub(super) fn grants_of_run(
+        &self,
+        job: &Job,
+        run: &Run,
+        grant: impl Fn(&Machine, DiskTaking) -> DiskGrant,
+    ) -> BTreeMap<usize, DiskGrant> {
+        let of_step = |(step, taking)| {
+            let granted = DiskGrant {
+                only_clears: self.only_clears(job, run, step),
+                ..grant(self.machine_with_uuid(run.machine)?, taking)
+            };
+            Some((step, granted))
+        };
+        let takings = self.takings_of_run(job, run).into_iter();
+        takings.filter_map(of_step).collect()
+    }
+
+    /// The grant for a taking whose losses are accepted. With `reinstall`, it also covers data that becomes known later.
+    pub(super) fn grant(
+        &self,
+        machine: &Machine,
+        taking: DiskTaking,
+        reinstall: bool,
+    ) -> DiskGrant {
+        let (data, others): (Vec<_>, Vec<_>) =
+            taking.losses.iter().partition(|loss| loss.is_data());
+        DiskGrant {
+            reinstall: reinstall || !data.is_empty(),
+            given_up: others.iter().map(|loss| loss.key().to_owned()).collect(),
+            purposes: self.purpose_digests(machine),
+            only_clears: false,
+            disks: taking.disks,
+        }
+    }
+
+    /// Writes into the audit log which disks were given up.
+    pub(super) fn audit_given_up(&mut self, context: Context<'_>, plan: &DiskPlan) {
+        let mut by_machine = BTreeMap::<&str, BTreeSet<&str>>::new();
+        let losses = plan.takings.iter().flat_map(|taking| &taking.losses);
+        for loss in losses.filter(|loss| loss.needs_giving_up()) {
+            let keys = by_machine.entry(&loss.machine).or_default();
+            keys.insert(loss.key());
+        }
+        for (name, keys) in by_machine {
+            let machine = self.get::<Machine>(name);
+            let act = Act {
+                detail: Vec::from_iter(keys).join(", "),
+                labels: machine
+                    .map(|known| known.labels.clone())
+                    .unwrap_or_default(),
+                ..context.act("gave_up", "machine", name)
+            };
+            self.append_act(context, act);
+        }
+    }
+}
+
+impl Command {
+    /// Whether [`State::disk_plan`] can find anything in it.
+    pub fn may_take_disks(&self) -> bool {
+        match self {
+            Self::Many(parts) => parts.iter().any(Self::may_take_disks),
+            Self::OrderInstall { .. } => true,
+            Self::Job(command) => matches!(**command, JobCommand::Order(_)),
+            Self::Claim(command) => {
+                matches!(
+                    **command,
+                    ClaimCommand::Offer { .. } | ClaimCommand::Rebuild(_)
+                )
+            }
+            _ => false,
+        }
+    }
+}
+
+impl DiskTaking {
+    /// The same for a request whose purpose is to replace the OS, as that of a rebuild is.
+    fn of_reinstall(mut self) -> Self {
+        self.losses.retain(|loss| !loss.is_data());
+        self
+    }
+}

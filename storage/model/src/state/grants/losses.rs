@@ -1,0 +1,297 @@
+//! What is lost if some disks of a machine are erased. This alone answers "does this lose data?".
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use serde::Serialize;
+use uuid::Uuid;
+
+use crate::records::HardwareMarks as _;
+use crate::state::table::State;
+use crate::{
+    Actor, Disk, DiskState, GrantedDisks, Hardware, Lifecycle, Machine, Mark, Sha256, Timestamp,
+    real_serial,
+};
+
+/// Something that a request would destroy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct DiskLoss {
+    /// The name of the machine that Muster knows it of. That is another one if both have the same hardware.
+    pub machine: String,
+    /// The serial of the disk. None for the machine as a whole.
+    pub disk: Option<String>,
+    /// What it is.
+    pub kind: LossKind,
+}
+
+/// What is lost.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub enum LossKind {
+    /// The requester's own data.
+    Data(KnownData),
+    /// A disk that a storage layout has kept.
+    Kept,
+    /// A disk that belongs to the claim of another user.
+    Claimed,
+    /// A disk of another machine, which has the same NIC, serial or disk.
+    OtherMachine,
+    /// The same, and that machine is locked. Nothing overrides this.
+    LockedMachine,
+}
+
+/// How Muster knows of data.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub enum KnownData {
+    /// An installer or an erase has started since the last finished erase, at this time.
+    Written(Option<Timestamp>),
+    /// The machine runs a diskless OS, which may use any disk.
+    Diskless,
+    /// Discovery has found it.
+    Found,
+    /// The machine has got a MAC of another one, which has an OS.
+    FormerOwnerOfMac,
+}
+
+impl DiskLoss {
+    /// What names it in a request that gives it up.
+    pub fn key(&self) -> &str {
+        self.disk.as_ref().unwrap_or(&self.machine)
+    }
+
+    /// Whether `reinstall` accepts it.
+    pub fn is_data(&self) -> bool {
+        matches!(self.kind, LossKind::Data(_))
+    }
+
+    /// Whether a request can accept it, and only by its [`key`](Self::key).
+    pub fn needs_giving_up(&self) -> bool {
+        !self.is_data() && self.kind != LossKind::LockedMachine
+    }
+
+    pub(super) fn is_accepted(&self, reinstall: bool, given_up: &BTreeSet<String>) -> bool {
+        self.is_data() && reinstall || self.needs_giving_up() && given_up.contains(self.key())
+    }
+
+    pub(super) fn new(machine: &Machine, disk: Option<&str>, kind: LossKind) -> Self {
+        Self {
+            machine: machine.name.clone(),
+            disk: disk.map(str::to_owned),
+            kind,
+        }
+    }
+
+    /// One for each of these serials, or one for the machine if there are none.
+    fn of_all(machine: &Machine, serials: &BTreeSet<&str>, kind: &LossKind) -> Vec<Self> {
+        let disks = serials.iter().copied().map(Some);
+        let disks = disks.chain(serials.is_empty().then_some(None));
+        disks
+            .map(|disk| Self::new(machine, disk, kind.clone()))
+            .collect()
+    }
+}
+
+/// The disks that are taken from one machine.
+struct TakenDisks<'a> {
+    machine: &'a Machine,
+    granted: &'a GrantedDisks,
+    hardware: Option<&'a Hardware>,
+    lifecycle: Cow<'a, Lifecycle>,
+}
+
+impl TakenDisks<'_> {
+    fn has(&self, serial: &str) -> bool {
+        match self.granted {
+            GrantedDisks::Serials(serials) => serials.contains(serial),
+            GrantedDisks::ChosenByInstaller(_) | GrantedDisks::ChosenAtStep => true,
+        }
+    }
+
+    /// Those in the inventory. An installer takes a removable disk only by its serial.
+    fn in_inventory(&self) -> impl Iterator<Item = &Disk> {
+        let is_named = matches!(self.granted, GrantedDisks::Serials(_));
+        let disks = self.hardware.iter().flat_map(|hardware| &hardware.disks);
+        disks.filter(move |disk| self.has(&disk.serial) && (is_named || !disk.removable))
+    }
+
+    fn recorded(&self) -> impl Iterator<Item = (&String, &DiskState)> {
+        let all = self.lifecycle.disks.iter();
+        all.filter(|(serial, _)| self.has(serial))
+    }
+
+    /// None at all if one of them has no serial.
+    fn serials(&self) -> BTreeSet<&str> {
+        if let GrantedDisks::Serials(serials) = self.granted {
+            return serials.iter().map(String::as_str).collect();
+        }
+        let serials = BTreeSet::from_iter(self.in_inventory().map(|disk| disk.serial.as_str()));
+        Some(serials)
+            .filter(|serials| !serials.contains(""))
+            .unwrap_or_default()
+    }
+}
+
+impl State {
+    /// What is lost if this actor takes these disks. `choice` is that of an install.
+    pub(super) fn losses(
+        &self,
+        machine: &Machine,
+        granted: &GrantedDisks,
+        choice: Option<Sha256>,
+        by: &Actor,
+    ) -> Vec<DiskLoss> {
+        let taken = self.taken_disks(machine, granted);
+        let mut losses = Vec::from_iter(self.lost_data(&taken));
+        losses.extend(lost_kept_disks(&taken, choice));
+        let is_foreign = self.pooled(machine.uuid).is_some_and(|pooled| {
+            pooled.is_held() && pooled.handover.is_none() && pooled.user.as_ref() != Some(by)
+        });
+        if is_foreign {
+            losses.extend(DiskLoss::of_all(
+                machine,
+                &taken.serials(),
+                &LossKind::Claimed,
+            ));
+        }
+        for twin in self.machines_with_same_hardware(&taken) {
+            losses.extend(self.lost_by_twin(twin));
+        }
+        losses.extend(self.lost_shared_disks(&taken));
+        losses
+    }
+
+    fn taken_disks<'a>(
+        &'a self,
+        machine: &'a Machine,
+        granted: &'a GrantedDisks,
+    ) -> TakenDisks<'a> {
+        TakenDisks {
+            machine,
+            granted,
+            hardware: self.known_hardware(machine),
+            lifecycle: self.known_disks(machine),
+        }
+    }
+
+    /// The hardware of a machine, also of one that is about to be added for a discovered MAC.
+    pub(in crate::state) fn known_hardware(&self, machine: &Machine) -> Option<&Hardware> {
+        self.hardware(machine.uuid).or_else(|| {
+            let found = machine.macs.iter().find_map(|mac| self.discovered(*mac))?;
+            Some(&found.sighting.hardware)
+        })
+    }
+
+    /// An OS may have written to any disk, so all count while the machine has one.
+    fn lost_data(&self, taken: &TakenDisks<'_>) -> Option<DiskLoss> {
+        let (machine, lifecycle) = (taken.machine, &taken.lifecycle);
+        let loss = |disk, data| Some(DiskLoss::new(machine, disk, LossKind::Data(data)));
+        let os = lifecycle.all_disks().find(|disk| disk.last_os().is_some());
+        if let Some(disk) = os.or(Some(&lifecycle.disk).filter(|disk| disk.is_in_use())) {
+            return loss(None, KnownData::Written(disk.since));
+        }
+        if self.last_diskless_os(machine.uuid).is_some() {
+            return loss(None, KnownData::Diskless);
+        }
+        if let Some((serial, disk)) = taken.recorded().find(|(_, disk)| !disk.is_wiped()) {
+            return loss(Some(serial), KnownData::Written(disk.since));
+        }
+        let seen_at = self.inventory(machine.uuid).map(|known| known.seen_at);
+        let is_wiped_since = |disk: &Disk| {
+            let recorded = lifecycle.disks.get(&disk.serial);
+            recorded.is_some_and(|recorded| recorded.since >= seen_at)
+        };
+        let mut found = taken.in_inventory();
+        if let Some(disk) = found.find(|disk| !disk.blank && !is_wiped_since(disk)) {
+            return loss(Some(disk.key()), KnownData::Found);
+        }
+        let former = self.former_owner_of_macs(machine)?;
+        (taken.hardware.is_none() && !lifecycle.has_record())
+            .then(|| DiskLoss::new(former, None, LossKind::Data(KnownData::FormerOwnerOfMac)))
+    }
+
+    /// Another machine with an OS from which one of these MACs was taken.
+    fn former_owner_of_macs(&self, machine: &Machine) -> Option<&Machine> {
+        machine.macs.iter().find_map(|mac| {
+            let former = self.discovery.former.get(&Mark::of_mac(*mac))?;
+            self.get::<Machine>(&former.machine)
+                .filter(|former| former.uuid != machine.uuid && self.has_os(former.uuid))
+        })
+    }
+
+    /// The other machines that have one of its NICs or its serial, unless both inventories show different boards.
+    fn machines_with_same_hardware(&self, taken: &TakenDisks<'_>) -> Vec<&Machine> {
+        let (machine, hardware) = (taken.machine, taken.hardware);
+        let serial = hardware.and_then(|own| Mark::of_serial(&real_serial(&own.serial)?));
+        let marks = machine.macs.iter().map(|mac| Mark::of_mac(*mac));
+        let by_inventory = marks.chain(serial).flat_map(|mark| self.marked_by(&mark));
+        let by_nic = hardware.into_iter().flat_map(Hardware::macs);
+        let by_nic = by_nic.filter_map(|mac| Some(self.machine_with_mac(mac)?.uuid));
+        let is_twin = |uuid: &Uuid| {
+            let both = hardware.zip(self.hardware(*uuid));
+            *uuid != machine.uuid && !both.is_some_and(|(own, its)| own.has_other_board_than(its))
+        };
+        let twins = BTreeSet::from_iter(by_inventory.chain(by_nic).filter(is_twin));
+        let twins = twins.into_iter();
+        twins
+            .filter_map(|uuid| self.machine_with_uuid(uuid))
+            .collect()
+    }
+
+    /// The machines whose inventories have a mark.
+    fn marked_by(&self, mark: &Mark) -> impl Iterator<Item = Uuid> + use<'_> {
+        let entries = self
+            .discovery
+            .marks
+            .range(mark.all(Uuid::nil(), Uuid::max()));
+        entries.map(|(_, machine)| *machine)
+    }
+
+    fn lost_by_twin(&self, twin: &Machine) -> Vec<DiskLoss> {
+        if self.lock(twin.uuid).is_some() {
+            return vec![DiskLoss::new(twin, None, LossKind::LockedMachine)];
+        }
+        let taken = self.taken_disks(twin, &GrantedDisks::ChosenAtStep);
+        if self.lost_data(&taken).is_none() && self.uses_of(twin).is_empty() {
+            return Vec::new();
+        }
+        DiskLoss::of_all(twin, &taken.serials(), &LossKind::OtherMachine)
+    }
+
+    /// The disks that another machine keeps, or uses on a storage network.
+    fn lost_shared_disks(&self, taken: &TakenDisks<'_>) -> Vec<DiskLoss> {
+        let mut losses = Vec::new();
+        for disk in taken.in_inventory() {
+            let mark = real_serial(&disk.serial).and_then(|_| Mark::of_disk(disk));
+            let others = mark.iter().flat_map(|mark| self.marked_by(mark));
+            let is_needed = |uuid: &Uuid| {
+                let lifecycle = self.lifecycle(*uuid);
+                let recorded = lifecycle.disks.get(&disk.serial);
+                *uuid != taken.machine.uuid
+                    && recorded.is_some_and(|its| its.is_kept || disk.remote && its.is_in_use())
+            };
+            let owners = others.filter(is_needed);
+            let owners = owners.filter_map(|uuid| self.machine_with_uuid(uuid));
+            losses.extend(
+                owners
+                    .map(|owner| DiskLoss::new(owner, Some(&disk.serial), LossKind::OtherMachine)),
+            );
+        }
+        losses
+    }
+}
+
+/// An installer that chooses its disks by itself spares the kept ones only with the choice that has kept them.
+fn lost_kept_disks(taken: &TakenDisks<'_>, choice: Option<Sha256>) -> Vec<DiskLoss> {
+    let (machine, lifecycle) = (taken.machine, &taken.lifecycle);
+    let is_same_choice = choice.is_some() && choice == lifecycle.kept_by;
+    match taken.granted {
+        GrantedDisks::ChosenAtStep => return Vec::new(),
+        GrantedDisks::ChosenByInstaller(_) if is_same_choice => return Vec::new(),
+        GrantedDisks::ChosenByInstaller(_) | GrantedDisks::Serials(_) => {}
+    }
+    let kept = taken.recorded().filter(|(_, disk)| disk.is_kept);
+    let kept = kept.map(|(serial, _)| Some(serial.as_str()));
+    let unnamed = (lifecycle.keeps_unnamed_disks() && !is_same_choice).then_some(None);
+    kept.chain(unnamed)
+        .map(|disk| DiskLoss::new(machine, disk, LossKind::Kept))
+        .collect()
+}
