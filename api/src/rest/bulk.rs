@@ -85,7 +85,6 @@ async fn change<C: BulkChange>(
     let mut work = BulkWork {
         app: &app,
         caller: &caller,
-        resource,
         path: format!("{ROOT}/bulk/{}/{}", resource.plural(), C::VERB),
         action,
         force,
@@ -144,7 +143,6 @@ async fn change<C: BulkChange>(
 struct BulkWork<'a> {
     app: &'a App,
     caller: &'a Caller,
-    resource: Resource,
     /// For the audit record.
     path: String,
     action: BulkAction,

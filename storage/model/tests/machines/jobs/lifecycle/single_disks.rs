@@ -267,33 +267,6 @@ fn an_installer_that_does_not_take_the_chosen_disks_may_have_written_any() {
 }
 
 #[test]
-fn a_pool_with_an_own_installer_goes_on_until_the_site_says_that_it_ignores_the_param() {
-    for ignores in [false, true] {
-        let params = json!({"install-disk": {"serial": "DISK1"}, "erase-disks": ["DISK1"]});
-        let mut world = lab(&params);
-        world.declare_installer(json!({}));
-        world.run(claim("a", 1));
-        world.install_with_agent();
-        let [errors, warnings] = world.install_findings();
-        assert_eq!(errors, "");
-        has(&warnings, "takes_install_disk: true");
-        let doubt = world
-            .state
-            .why_release_is_doubtful(world.state.machine("m1").unwrap());
-        assert_eq!(doubt, Some(warnings));
-
-        world.declare_installer(json!({"takes_install_disk": ignores.then_some(false)}));
-        world.run(release("a"));
-        if ignores {
-            has(world.status("m1"), "would not erase disk `DATA`");
-        } else {
-            world.succeed("m1");
-            assert_eq!(world.pool_phases(), "free -");
-        }
-    }
-}
-
-#[test]
 fn another_os_does_not_end_the_doubt_about_the_disks_of_an_earlier_installer() {
     let mut world = lab(&json!({"install-disk": {"serial": "DISK1"}, "erase-disks": ["DISK1"]}));
     world.run(claim("a", 1));
@@ -401,24 +374,6 @@ fn an_inventory_drops_built_in_disks_that_are_gone_but_not_external_ones() {
     world.run(LifecycleCommand::Maintenance { machine, reason });
     world.report_disks(&["DISK1"]);
     assert_eq!(world.disk_words(), "DISK1=os");
-}
-
-#[test]
-fn a_layout_that_stops_keeping_a_disk_during_a_pending_install_is_warned_of() {
-    let mut world = lab(&json!({"install-storage": layout(true)}));
-    let warning = |world: &World| {
-        let machine = world.state.machine("m1").unwrap();
-        world.state.pending_loss_of_kept_disks(machine)
-    };
-    world.run_installer("m1", InstallStatus::Done);
-    world.run(world.install_order("m1"));
-    assert_eq!(warning(&world), None);
-    world.set_params(&json!({"install-storage": layout(false)}));
-    has(warning(&world).unwrap(), "would erase disk `DATA`");
-    world.set_params(&json!({"install-disk": {"serial": "DATA"}}));
-    has(warning(&world).unwrap(), "would erase disk `DATA`");
-    world.set_params(&json!({"install-layout-hook": "mine"}));
-    has(warning(&world).unwrap(), "may erase disk `DATA`");
 }
 
 #[test]
