@@ -14,7 +14,6 @@ const suggested: Schema['SiteAnswers'] = {
   router: '10.0.0.1',
   dns_servers: ['10.0.0.1', '10.0.0.2'],
   ssh_keys: ['ssh-ed25519 AAAA ana', 'ssh-ed25519 AAAB bo'],
-  protect_in_use: true,
 };
 
 test('the form keeps the suggestions, and sends no hidden field in proxy mode', () => {

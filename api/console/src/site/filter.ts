@@ -74,6 +74,8 @@ const EXACT_FACTS: typeof FACTS = new Map([
   ['status', statusOf],
 ]);
 
+const IDLE_STATES = ['unknown', 'erased', 'cleared', 'rescue', 'netboot'];
+
 const isUsed = (machine: Machine) => usesOf(machine).length > 0;
 
 /** What `is:` finds beside states. */
@@ -82,7 +84,7 @@ const TRAITS = new Map<string, (machine: Detailed) => boolean>([
   ['is:locked', (machine) => Boolean(machine.locked)],
   ['is:used', isUsed],
   ['is:in use', isUsed],
-  ['is:idle', (machine) => ['unknown', 'erased', 'rescue', 'netboot'].includes(stateOf(machine)) && !isUsed(machine)],
+  ['is:idle', (machine) => IDLE_STATES.includes(stateOf(machine)) && !isUsed(machine)],
   ['is:unconfirmed', (machine) => machine.install?.phase === 'unconfirmed'],
 ]);
 

@@ -57,6 +57,7 @@ export const STATES = {
   installed: { tone: 'good', word: 'Installed' },
   diskless: { tone: 'good', word: 'Diskless' },
   erased: { tone: 'off', word: 'Erased' },
+  cleared: { tone: 'off', word: 'Cleared' },
   unknown: { tone: 'off', word: 'Unknown' },
   retired: { tone: 'off', word: 'Retired' },
 } as const satisfies Record<string, { tone: Tone; word: string }>;
@@ -192,6 +193,7 @@ function statusSince(machine: Machine): string | null | undefined {
     failed: claim?.phase === 'release_failed' || claim?.preparing ? claim.since : written,
     erasing: written,
     erased: written,
+    cleared: written,
     preparing: claim?.since,
     releasing: claim?.since,
     maintenance: maintenance?.at,

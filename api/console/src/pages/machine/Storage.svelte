@@ -28,6 +28,7 @@
     os: 'OS',
     data: 'Data',
     erased: 'Erased',
+    cleared: 'Cleared, but its data may still be readable',
     partly_written: 'May be partly written',
     unknown: 'May have data of an earlier install',
   };

@@ -13,6 +13,7 @@
   const WITHOUT_OS: Record<string, string> = {
     partly_written: 'Not known: the disk may be partly written',
     erased: 'None: the disks are erased',
+    cleared: 'None: the disks are cleared, but their data may still be readable',
   };
 
   const { machine, health, on }: { machine: Machine; health?: Health; on: () => string[] } = $props();

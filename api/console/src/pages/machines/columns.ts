@@ -25,7 +25,7 @@ export const pairsOf = ({ labels }: Detailed) => Object.entries(labels ?? {}).ma
 export function listedDetail(machine: Detailed): string {
   const { text } = detailOf(machine);
   if (stateOf(machine) === 'installing') return machine.status_reason ?? text;
-  if (!['installed', 'diskless', 'erased', 'unknown', 'netboot'].includes(stateOf(machine))) return text;
+  if (!['installed', 'diskless', 'erased', 'cleared', 'unknown', 'netboot'].includes(stateOf(machine))) return text;
   return (
     usesOf(machine).join(', ').replaceAll('`', '') ||
     ([installedOs(machine), machine.disk?.bootenv].includes(text) ? '' : text)

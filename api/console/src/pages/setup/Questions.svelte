@@ -117,9 +117,6 @@
       </span>
       <textarea rows="3" bind:value={form.ssh_keys} aria-invalid={isWrong('ssh_keys')} spellcheck="false"></textarea>
     </label>
-    <label class="choice">
-      <input type="checkbox" bind:checked={form.protect_in_use} /> Refuse to erase or delete machines that are in use
-    </label>
     {#if problem}<Notice tone="failed" text={problem.detail} />{/if}
     <p><button class={{ primary: !text }}>Show the site file</button></p>
   </section>

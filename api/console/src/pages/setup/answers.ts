@@ -14,10 +14,10 @@ export const formOf = (suggested: Answers) => ({
 
 /** In proxy mode the form hides the fields about addresses, so a mistake in them must not count. */
 export function answersOf(form: ReturnType<typeof formOf>): Answers {
-  const { mode, protect_in_use } = form;
+  const { mode } = form;
   const lines = form.ssh_keys.split('\n').map((line) => line.trim());
   const ssh_keys = lines.filter((line) => line && !line.startsWith('#'));
-  const common = { name: form.name.trim(), cidr: form.cidr.trim(), mode, ssh_keys, protect_in_use };
+  const common = { name: form.name.trim(), cidr: form.cidr.trim(), mode, ssh_keys };
   if (mode === 'proxy') return { ...common, dns_servers: [] };
   return {
     ...common,

@@ -22,7 +22,6 @@ const PAGES: Record<string, string[]> = {
   journal: SETTINGS,
   objects: ['objects'],
   passwords: SETTINGS,
-  protection: SETTINGS,
   relays: ['objects', 'subnets'],
   roles: SETTINGS,
   'rogue-dhcp': ['objects', 'subnets'],
