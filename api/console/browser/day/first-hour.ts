@@ -14,12 +14,7 @@ const steps = (tab: Tab) => tab.page.getByRole('list', { name: 'Steps of the lat
 /** The lab has no router, so this stands in for the probe. `story.ts` uses the real one. */
 function pretendARouter(tab: Tab) {
   const suggested = { name: 'office', cidr: '10.87.0.0/24', mode: 'proxy', pool: '10.87.0.100-10.87.0.199' };
-  const network = {
-    interface: 'eth1',
-    asks_about_unknown: true,
-    dhcp_servers: ['10.87.0.1'],
-    suggested: { ...suggested, protect_in_use: false },
-  };
+  const network = { interface: 'eth1', asks_about_unknown: true, dhcp_servers: ['10.87.0.1'], suggested };
   return tab.page.route('**/setup/networks', (route) => route.fulfill({ json: { node: 'n1', networks: [network] } }));
 }
 
@@ -141,6 +136,31 @@ async function picksTheDisksOfAnInstall(tab: Tab) {
   assert.deepEqual(await savedDisks(), [{ serial: '0087' }, { serial: 'S87B' }]);
   await tab.press("Show the site's other params");
   await tab.page.getByLabel('first-unread').waitFor();
+  await installsOnlyOnTheDiskOfTheReview(tab);
+}
+
+/** Somebody else names the other disk of `first-disks` while the review is open. */
+async function installsOnlyOnTheDiskOfTheReview(tab: Tab) {
+  const namesDisk = (serial: string) =>
+    api('PATCH', '/machines/first-disks', { params: { 'install-disk': { serial }, 'install-layout': null } });
+  const install = async () => (await api<{ install?: object }>('GET', '/machines/first-disks')).install;
+  const plan = tab.page.getByRole('dialog').getByRole('list', { name: 'Plan' });
+  await api('PATCH', '/bootenvs/lab-install', { takes_install_disk: true });
+  await namesDisk('0087');
+  await tab.go('/console/machines/first-disks');
+  await tab.go('/console/install?machine=first-disks&bootenv=lab-install');
+  await tab.press('Install…');
+  await plan.filter({ hasText: 'Erases 0087' }).waitFor();
+
+  await namesDisk('S87B');
+  await tab.press('Install');
+  await tab.sees('The plan has changed, so nothing was done.');
+  await plan.filter({ hasText: 'Erases S87B' }).waitFor();
+  assert.ok(!(await install()));
+  await tab.isAccessible();
+  await tab.confirms('Install', 'Loses data', 'muster machines install first-disks --bootenv lab-install --reinstall');
+  assert.ok(await install());
+  await api('DELETE', '/machines/first-disks/install');
 }
 
 async function addsAndRenamesAMachine(tab: Tab) {

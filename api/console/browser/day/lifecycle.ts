@@ -25,7 +25,7 @@ async function keepsAnOsUnlessToldToReinstall(tab: Tab) {
   await api('POST', '/bulk/machines/maintenance', { select: { keys: ['plan-sick'] } });
   await api('POST', '/machines/plan-old/install', INSTALL);
   await lab('install 2');
-  await api('POST', '/machines/plan-old/install', INSTALL);
+  await api('POST', '/machines/plan-old/install?reinstall=true', INSTALL);
   await tab.go('/console/machines/plan-old');
   await isIn(tab, 'Pending');
   await api('DELETE', '/machines/plan-old/install');

@@ -14,7 +14,7 @@
   import Effects from './Effects.svelte';
   import JobPreview from './JobPreview.svelte';
   import Outside from './Outside.svelte';
-  import { SECRET, losingOs, review, type Outcome, type Plan } from './plan.svelte';
+  import { SECRET, isPlanChanged, review, type Outcome, type Plan } from './plan.svelte';
 
   const { plan }: { plan: Plan } = $props();
   let force = $state(false);
@@ -22,6 +22,8 @@
   let outcome = $state.raw<Outcome>();
   let problem = $state.raw<Refusal['problem']>();
   let phase = $state<'trying' | 'shown' | 'writing' | 'ended'>('trying');
+  /** Set by each write that has found another plan, with the number of machines whose plans still held. */
+  let outdated = $state.raw<{ done: number }>();
   const isUnrenderable = $derived([problem, ...(outcome?.refused ?? [])].some((it) => it?.code === 'unrenderable'));
   const protectedNames = $derived([
     ...(problem?.code === 'protected' ? (problem.machines ?? []) : []),
@@ -31,7 +33,9 @@
     (force ? ' --force' : '') + (overridden.length ? ` --override-in-use ${overridden.join()}` : ''),
   );
   const many = $derived(outcome?.done.length ?? 0);
-  const losing = $derived(losingOs(outcome?.effects).length);
+  const commandLine = $derived(outcome?.command ?? plan.command);
+  const losingOs = $derived(outcome?.effects?.filter(({ effect }) => effect === 'loses_os').length);
+  const losingData = $derived(outcome?.effects?.filter(({ effect }) => effect === 'loses_data').length);
   const hasPlan = $derived(outcome?.effects?.some((planned) => planned.effect !== 'skipped'));
   const danger = $derived(outcome?.danger ?? plan.danger);
   const isDangerous = $derived(Boolean(danger || outcome?.hurts?.length || overridden.length));
@@ -50,6 +54,7 @@
 
   $effect(() => {
     let isOver = false;
+    void outdated;
     [phase, outcome, problem] = ['trying', undefined, undefined];
     const how = { isDry: true, force, overridden };
     // A request reads which node the page uses. Another node is no reason to begin again.
@@ -72,7 +77,8 @@
         only: new Set(outcome?.done),
         reviewed: outcome?.effects,
       });
-      if (written.refused.length) [phase, outcome] = ['ended', written];
+      if (written.refused.some(isPlanChanged)) outdated = { done: written.done.length };
+      else if (written.refused.length) [phase, outcome] = ['ended', written];
       else {
         void close();
         review.done = `${isOrder ? 'Requested' : 'Done'}: ${title}`;
@@ -80,21 +86,31 @@
       }
       if (written.done.length || !written.refused.length) choice?.clear();
     } catch (error) {
-      [phase, problem] = ['shown', problemOf(error)];
+      if (isPlanChanged(problemOf(error))) outdated = { done: 0 };
+      else [phase, problem] = ['shown', problemOf(error)];
     }
     live.wrote();
   }
 </script>
 
 <Dialog title={plan.title} onclose={close} onsubmit={write} isBusy={phase === 'writing'}>
+  {#if outdated && phase !== 'ended'}
+    {const done = $derived(outdated.done ? `it was done only for ${count(outdated.done, 'machine')}` : '')}
+    <Notice tone="failed" text="The plan has changed, so {done || 'nothing was done'}. Review the new one." />
+  {/if}
   {#if phase === 'trying'}<p class="muted" aria-busy="true">Finding out what would change…</p>{/if}
   {#if problem}<Notice tone="failed" text={problem.detail} />{/if}
   {#if outcome}
     {#if phase === 'ended'}<Notice tone="late" text="{many} done, {outcome.refused.length} refused." />{/if}
     {#if phase !== 'ended'}<Outside names={outside} />{/if}
-    {#if losing && phase !== 'ended'}
+    {#if losingOs && phase !== 'ended'}
       <Notice tone="failed">
-        <strong>{count(losing, 'machine already has', 'machines already have')} an OS and will be erased.</strong>
+        <strong>{count(losingOs, 'machine already has', 'machines already have')} an OS and will be erased.</strong>
+      </Notice>
+    {/if}
+    {#if losingData && phase !== 'ended'}
+      <Notice tone="failed">
+        <strong>{count(losingData, 'machine has', 'machines have')} data that will be erased.</strong>
       </Notice>
     {/if}
     <Effects effects={outcome.effects} />
@@ -129,14 +145,14 @@
     </label>
   {/if}
   <h3>The same on the command line</h3>
-  {#if plan.command.includes('PRIVATE KEY')}
+  {#if commandLine.includes('PRIVATE KEY')}
     <p class="muted">The command is not shown, because it has a private key.</p>
-  {:else if !plan.command}
+  {:else if !commandLine}
     <p class="muted">There is nothing to do.</p>
   {:else}
-    <Command text={plan.command.replace(/( <<'END_*')?$/m, (end) => flags + end)} />
+    <Command text={commandLine.replace(/( <<'END_*')?$/m, (end) => flags + end)} />
   {/if}
-  {#if plan.command.includes(SECRET)}<p class="muted">Put the secret in place of <code>{SECRET}</code>.</p>{/if}
+  {#if commandLine.includes(SECRET)}<p class="muted">Put the secret in place of <code>{SECRET}</code>.</p>{/if}
   {#snippet buttons()}
     {#if phase !== 'ended'}
       <button class={isDangerous ? 'danger' : 'primary'} disabled={!canWrite}>

@@ -5,9 +5,10 @@ import type { Schema } from '../api/types';
 import type { Pooled } from '../site/claims';
 import { command, count, groupBy, some } from '../site/words';
 import { UNSAVED, whom } from './machines';
-import { as, nothing, type Plan, type Run } from './plan.svelte';
+import { as, erasing, nothing, type Plan, type Run } from './plan.svelte';
 
 const ERASES = 'It erases the OS disk, and the disks of a storage layout that are not kept.';
+const RELEASES = 'The workflow of the pool begins now. The usual one erases all disks, and that cannot be undone.';
 
 const post = <T>(path: string, body: object, how: Run) => call<T>(as({ method: 'POST', path, body }, how));
 const namesOf = (items: Pooled[]) => items.map((it) => it.machine);
@@ -17,19 +18,29 @@ async function changePool(path: string, body: Schema['Offer'] | Schema['Withdraw
   const answer = await post<Schema['PooledMachinePage']>(path, body, how);
   const warnings = [...(answer.warnings ?? []), ...(answer.release_problems ?? [])];
   const done = new Set(namesOf(answer.items));
-  return { ...nothing(), warnings, done: [...done], unchanged: body.machines.filter((it) => !done.has(it)) };
+  const unchanged = body.machines.filter((it) => !done.has(it));
+  return { ...nothing(), warnings, done: [...done], unchanged, effects: answer.plan };
 }
 
-export const offer = (machines: string[], pool: string): Plan => ({
-  title: `Offer ${whom(machines)} in pool ${pool}`,
-  verb: 'Offer',
-  command: command('machines', 'offer', ...machines, '--pool', pool),
-  async run(how) {
+export function offer(machines: string[], pool: string): Plan {
+  const words = ['machines', 'offer', ...machines, '--pool', pool];
+  async function run(how: Run) {
     const outcome = await changePool('/pooled/offer', { pool, machines }, how);
-    return { ...outcome, notes: [`Whoever may claim from \`${pool}\` can get ${some(outcome.done)}.`] };
-  },
-  danger: 'An offer erases nothing. The first holder finds what is on the disks now, and may destroy it.',
-});
+    const released = (outcome.effects ?? []).map(({ machine }) => machine);
+    const notes = [
+      `Whoever may claim from \`${pool}\` can get ${some(outcome.done)}.`,
+      'A machine that comes into the pool loses its own SSH keys, user data and disk passphrase.',
+    ];
+    const danger = released.length ? `The pool releases ${some(released)} first. ${RELEASES}` : undefined;
+    return { ...outcome, notes, danger };
+  }
+  return {
+    title: `Offer ${whom(machines)} in pool ${pool}`,
+    verb: 'Offer',
+    command: command(...words),
+    run: erasing(run, () => command(...words, '--reinstall')),
+  };
+}
 
 export const withdraw = (machines: string[]): Plan => ({
   title: `Withdraw ${whom(machines)}`,
@@ -109,7 +120,7 @@ export function rebuild(body: Schema['Rebuild'] & { pool: string; machines: stri
     verb: 'Rebuild',
     command: claimCommand(['rebuild', ...body.machines], body),
     takesForce: true,
-    async run(how) {
+    run: erasing(async (how) => {
       const {
         id,
         plan,
@@ -117,7 +128,7 @@ export function rebuild(body: Schema['Rebuild'] & { pool: string; machines: stri
       } = await post<Schema['Claim']>('/claims/rebuild', { ...body, claim: reviewed }, how);
       reviewed = id;
       return { ...nothing(), done: body.machines, effects: plan, warnings };
-    },
+    }),
     danger: body.power
       ? `The install begins now. ${ERASES} ${UNSAVED}`
       : `The install begins at the next network boot. ${ERASES}`,
@@ -163,7 +174,7 @@ export function release(machines: string[]): Plan {
     verb: 'Release',
     command: command('machines', 'release', ...machines),
     run: (how) => (how.isDry ? review(how) : write(how)),
-    danger: 'The workflow of the pool begins now. The usual one erases all disks, and that cannot be undone.',
+    danger: RELEASES,
     isOrder: true,
   };
 }

@@ -5,7 +5,7 @@ import type { Schema } from '../api/types';
 import { FITS, FITS_ONE, type Job, type JobMachine, type Steering } from '../site/jobs';
 import { command, groupBy, line, some } from '../site/words';
 import { whom } from './machines';
-import { SECRET, as, nothing, type Effect, type Plan } from './plan.svelte';
+import { SECRET, as, erasing, nothing, type Effect, type Plan, type Run } from './plan.svelte';
 
 /** Which machines a job would overwrite, and which it leaves out. */
 export const effectsOf = ({ plan = [], skipped = [] }: Job): Effect[] => [
@@ -19,40 +19,43 @@ const targetsOf = ({ machines, skip }: Schema['NewJob'] | Schema['NewCommand']) 
 export function order(body: Schema['NewJob'], isSecure: (param: string) => boolean, then: (job: Job) => void): Plan {
   const { run, params = {}, at_once, tolerate, power } = body;
   const machines = targetsOf(body);
+  const words = [
+    'run',
+    run,
+    ...machines,
+    ...Object.entries(params).flatMap(([name, value]) => [
+      '--param',
+      `${name}=${isSecure(name) ? SECRET : line(value)}`,
+    ]),
+    ...(at_once ? ['--at-once', String(at_once)] : []),
+    ...(tolerate ? ['--tolerate', String(tolerate)] : []),
+    ...(power ? ['--power'] : []),
+  ];
   let job: Job;
+  async function submit(how: Run) {
+    // A task that destroys but erases no whole disk has no digest. Its script gets only the disks of the review, too.
+    const withDigest = new Set(how.reviewed?.filter(({ digest }) => digest).map(({ machine }) => machine));
+    const shown = how.isDry ? [] : (job.preview ?? []).filter((it) => it.disks?.length && !withDigest.has(it.machine));
+    const disks = Object.fromEntries(shown.map((it) => [it.machine, it.disks]));
+    job = await call<Job>(as({ method: 'POST', path: '/jobs', body: { ...body, disks } }, how));
+    const destroying = [...new Set(job.steps.filter((it) => it.destroys).map((it) => it.name))];
+    return {
+      ...nothing(),
+      done: machines,
+      job,
+      effects: effectsOf(job),
+      warnings: [
+        ...(job.steps.some((it) => it.disrupts) ? ['It takes machines out of service for a time.'] : []),
+        ...(job.warnings ?? []),
+      ],
+      danger: destroying.length ? `This destroys data, and cannot be undone: ${some(destroying)}.` : undefined,
+    };
+  }
   return {
     title: `Run ${run} on ${whom(machines)}`,
     verb: machines.length > 1 ? 'Run on' : 'Run',
-    command: command(
-      'run',
-      run,
-      ...machines,
-      ...Object.entries(params).flatMap(([name, value]) => [
-        '--param',
-        `${name}=${isSecure(name) ? SECRET : line(value)}`,
-      ]),
-      ...(at_once ? ['--at-once', String(at_once)] : []),
-      ...(tolerate ? ['--tolerate', String(tolerate)] : []),
-      ...(power ? ['--power'] : []),
-    ),
-    async run(how) {
-      // The order holds only for the disks of the review.
-      const shown = how.isDry ? [] : (job.preview ?? []).filter((it) => it.disks?.length);
-      const disks = Object.fromEntries(shown.map((it) => [it.machine, it.disks]));
-      job = await call<Job>(as({ method: 'POST', path: '/jobs', body: { ...body, disks } }, how));
-      const destroying = [...new Set(job.steps.filter((it) => it.destroys).map((it) => it.name))];
-      return {
-        ...nothing(),
-        done: machines,
-        job,
-        effects: effectsOf(job),
-        warnings: [
-          ...(job.steps.some((it) => it.disrupts) ? ['It takes machines out of service for a time.'] : []),
-          ...(job.warnings ?? []),
-        ],
-        danger: destroying.length ? `This destroys data, and cannot be undone: ${some(destroying)}.` : undefined,
-      };
-    },
+    command: command(...words),
+    run: erasing(submit, () => command(...words, '--reinstall')),
     isOrder: true,
     after: () => then(job),
   };

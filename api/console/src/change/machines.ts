@@ -4,7 +4,7 @@ import { isMap } from '../api/fields';
 import { path, read, readAll } from '../api/request';
 import type { Fields, Schema } from '../api/types';
 import { command, count, groupBy, line, named } from '../site/words';
-import { bulk, each, losingOs, single, type Plan, type Run } from './plan.svelte';
+import { bulk, each, erasing, single, type Plan } from './plan.svelte';
 import { withProfile } from './profiles';
 
 export const SWITCHES = {
@@ -51,31 +51,47 @@ interface InstallOptions {
   byMedia?: boolean;
 }
 
-/** A write reinstalls only if its review has shown the loss of an OS. */
-const installing = (names: string[], reinstall: boolean, order: object) => (how: Run) => {
-  const isAllowed = how.isDry || losingOs(how.reviewed).length > 0;
-  return bulk('install', names, { ...order, reinstall: reinstall && isAllowed })(how);
-};
+/**
+ * With the consent to erase, nodes would also install the machines that have this OS already. So a first dry run goes
+ * without it, and only the machines that it refuses for their data are tried with it.
+ */
+function keepingSameOs(run: Plan['run']): Plan['run'] {
+  return async (how) => {
+    if (!how.isDry) return run(how);
+    const first = await run({ ...how, canErase: false });
+    const withData = new Set(first.refused.filter(({ code }) => code === 'data_loss').map(({ key }) => key));
+    const second = await run({ ...how, only: withData });
+    return {
+      changes: [...first.changes, ...second.changes],
+      warnings: [...first.warnings, ...second.warnings],
+      done: [...first.done, ...second.done],
+      unchanged: [...first.unchanged, ...second.unchanged],
+      refused: [...first.refused.filter(({ key }) => !withData.has(key)), ...second.refused],
+      effects: [...(first.effects ?? []), ...(second.effects ?? [])],
+    };
+  };
+}
 
-export const install = (names: string[], { bootenv, reinstall, atOnce, byMedia }: InstallOptions): Plan => ({
-  title: `Install ${bootenv} on ${whom(names)}`,
-  verb: 'Install',
-  command: selecting(
-    'install',
-    names,
-    '--bootenv',
-    bootenv,
-    ...(names.length > 1 && reinstall ? ['--reinstall'] : []),
-    ...(atOnce ? [byMedia ? '--virtual-media' : '--power', ...pace(names, atOnce)] : []),
-  ),
-  run: installing(names, reinstall, {
+export function install(names: string[], { bootenv, reinstall, atOnce, byMedia }: InstallOptions): Plan {
+  const commandFor = (machines: string[], ...flags: string[]) => {
+    const power = atOnce ? [byMedia ? '--virtual-media' : '--power', ...pace(machines, atOnce)] : [];
+    return selecting('install', machines, '--bootenv', bootenv, ...power, ...flags);
+  };
+  const run = bulk('install', names, {
     bootenv,
     ...(atOnce && { power: true, ...(byMedia && { virtual_media: true }), ...paced(atOnce) }),
-  }),
-  danger: atOnce
-    ? `The install begins now, and erases a disk. ${UNSAVED}`
-    : 'The install begins at the next network boot, and erases a disk.',
-});
+  });
+  return {
+    title: `Install ${bootenv} on ${whom(names)}`,
+    verb: 'Install',
+    command: commandFor(names),
+    // With `--reinstall`, the command must not name a machine that is skipped for its OS.
+    run: erasing(reinstall ? run : keepingSameOs(run), (machines) => commandFor(machines, '--reinstall')),
+    danger: atOnce
+      ? `The install begins now, and erases a disk. ${UNSAVED}`
+      : 'The install begins at the next network boot, and erases a disk.',
+  };
+}
 
 export const cancel = (names: string[]): Plan => ({
   title: `Cancel the install of ${whom(names)}`,

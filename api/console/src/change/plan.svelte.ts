@@ -1,6 +1,6 @@
 // Every change is a plan. `Review.svelte` shows what it would do and its command line, and only then carries it out.
 
-import { Refusal, call, problemOf, type Request } from '../api/request';
+import { Refusal, call, problemOf, type Query, type Request } from '../api/request';
 import type { Schema } from '../api/types';
 import { session } from '../site/session.svelte';
 
@@ -13,7 +13,9 @@ export const SECRET = '<secure>';
 
 export type Effect = Schema['PlannedMachine'];
 
-export const losingOs = (effects: Effect[] = []) => effects.filter((planned) => planned.effect === 'loses_os');
+/** Whether a machine loses an OS or other known data. */
+export const showsLoss = (effects: Effect[] = []) =>
+  effects.some(({ effect }) => effect === 'loses_os' || effect === 'loses_data');
 
 export interface Outcome {
   changes: Schema['Difference'][];
@@ -22,7 +24,7 @@ export interface Outcome {
   done: string[];
   unchanged: string[];
   refused: { key: string; reason: string; code?: string }[];
-  /** Which machines lose an OS, which are new, and which are skipped. */
+  /** Which machines lose an OS or data, which are new, and which are skipped. */
   effects?: Effect[];
   /** What would happen, where there is no difference to show. */
   notes?: string[];
@@ -32,18 +34,22 @@ export interface Outcome {
   hurts?: string[];
   /** What it destroys, if only the dry run can tell. */
   danger?: string;
+  /** The command line, if the dry run shows that it needs other words. */
+  command?: string;
 }
 
 export interface Run {
   isDry: boolean;
   /** Also if templates no longer render. */
   force: boolean;
-  /** The machines that may be harmed although they are in use and protected. */
+  /** The machines that may be harmed although they are in use. */
   overridden?: string[];
   /** The keys that the review has shown as changed. No other one is written, whatever has happened since. */
   only?: Set<string>;
   /** The plan that the review has shown. */
   reviewed?: Effect[];
+  /** Whether its requests may erase data. `erasing` turns it on. */
+  canErase?: boolean;
 }
 
 /** The ticked rows that a plan is for. */
@@ -91,12 +97,49 @@ export const propose = (plan: Plan) => void (review.plan = { choice: review.choi
 
 export const nothing = (): Outcome => ({ changes: [], warnings: [], done: [], unchanged: [], refused: [] });
 
+/** The digest of no plan. Without any digest, nodes would accept every plan. */
+const ERASES_NOTHING = 'none';
+
+/** A dry run accepts the loss of data, in order to show it. A write accepts only what its review has shown. */
+function consentOf({ isDry, reviewed = [] }: Run): Query {
+  if (isDry) return { reinstall: true };
+  const digests = new Set(reviewed.flatMap(({ digest }) => digest ?? []));
+  return { reinstall: showsLoss(reviewed) || undefined, reviewed: [...digests].join() || ERASES_NOTHING };
+}
+
 /** A request as a dry run or a real one, forced or not. */
-export const as = (request: Request, { isDry, force, overridden }: Run): Request => ({
+export const as = (request: Request, how: Run): Request => ({
   ...request,
-  path: (isDry ? '/dry-run' : '') + request.path,
-  query: { ...request.query, force: force || undefined, override_in_use: overridden?.join() || undefined },
+  path: (how.isDry ? '/dry-run' : '') + request.path,
+  query: {
+    ...request.query,
+    force: how.force || undefined,
+    override_in_use: how.overridden?.join() || undefined,
+    ...(how.canErase ? consentOf(how) : {}),
+  },
 });
+
+/** Nodes name the parameter of the API. The console has nothing like it, on purpose. */
+const withGiveUpFlag = (detail: string) =>
+  detail.replace(/`give_up=([^`]*)`/, '`--give-up $1` on the command line; the console gives up no disk');
+
+/** Holds an action that can erase disks to its review. `reinstalling` gives its command line if data is lost. */
+export function erasing(run: Plan['run'], reinstalling?: (machines: string[]) => string): Plan['run'] {
+  return async (how) => {
+    const outcome = await run({ ...how, canErase: true }).catch((error: unknown) => {
+      const problem = problemOf(error);
+      throw problem.code === 'data_loss' ? new Refusal({ ...problem, detail: withGiveUpFlag(problem.detail) }) : error;
+    });
+    return {
+      ...outcome,
+      refused: outcome.refused.map((refusal) => ({ ...refusal, reason: withGiveUpFlag(refusal.reason) })),
+      command: showsLoss(outcome.effects) ? reinstalling?.(outcome.done) : undefined,
+    };
+  };
+}
+
+/** Whether a write was refused because it would no longer erase what its review has shown. */
+export const isPlanChanged = ({ code }: { code?: string }) => code === 'plan_changed';
 
 interface Told {
   warnings?: string[] | null;
@@ -169,9 +212,11 @@ export const bulk = (action: string, names: string[], change: object) => async (
   for (let left = names.filter((it) => how.only?.has(it) ?? true); left.length;) {
     const keys = left.slice(0, PIECE);
     const request = { method: 'POST', path: `/bulk/machines/${action}`, body: { select: { keys, where }, ...change } };
+    // The digests of all machines would not fit into one URL.
+    const reviewed = how.reviewed?.filter(({ machine }) => keys.includes(machine));
     let items;
     try {
-      ({ items } = await call<Schema['BulkResult']>(as(request, how)));
+      ({ items } = await call<Schema['BulkResult']>(as(request, { ...how, reviewed })));
     } catch (error) {
       // What is done already must be told.
       if (!outcome.done.length || how.isDry) throw error;
