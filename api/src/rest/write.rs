@@ -201,6 +201,11 @@ pub async fn write(
             let refusal = refusal.or_else(|| caller.disk_refusal(state, &command));
             refusal.map_or(Ok(()), Err)?;
         }
+        if !state.supports(Feature::WritesAbortNothing) && !state.remembers(request) {
+            state
+                .check_bootenvs_in(if_match, &command)
+                .map_err(|rejection| rejected::problem(&permissions, state, rejection))?;
+        }
         if let Some(dry_run) = &caller.dry_run {
             dry_run.would_erase(caller.disk_plan(state, &command));
         }

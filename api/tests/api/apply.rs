@@ -148,12 +148,19 @@ async fn what_would_end_an_install_is_refused_with_the_command_that_cancels_it()
     api.delete(INSTALL).await.expect(204);
     api.apply(&file).await.expect(200);
     assert_eq!(api.get(M1).await.json()["bootenv"], "rescue");
-    // PUT and PATCH do what they say.
     api.post(ORDER, &order).await.expect(201);
-    api.patch(M1, &json!({"bootenv": "rescue"}))
+    for refused in [
+        api.patch(M1, &json!({"bootenv": "rescue"})).await,
+        api.patch(M1, &json!({"bootenv": "local"})).await,
+        api.put(M1, &m1(json!({}))).await,
+    ] {
+        let (_, detail) = refused.problem(409);
+        assert!(detail.contains("`muster machines cancel m1`"), "{detail}");
+    }
+    api.patch(M1, &json!({"description": "noisy"}))
         .await
         .expect(200);
-    assert_eq!(phase(&api).await, "cancelled");
+    assert_eq!(phase(&api).await, "armed");
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use muster_client::{ApiCall, ApiClient};
 use muster_model::ObjectKind;
-use muster_types::fields::BOOTENV_BY_JOB;
+use muster_types::fields::CONFIGURED_BOOTENV;
 use muster_types::headers::JSON_PATCH;
 use muster_types::machines::{NewName, RENAME_MACHINE};
 use muster_types::objects::{
@@ -46,7 +46,7 @@ impl Objects {
             Some(mut answer) => {
                 let is_other = kept.state.get("bootenv").json() != answer["bootenv"];
                 if self.kind == ObjectKind::Machine && is_other {
-                    add_origin_of_bootenv(client, &mut answer).await?;
+                    add_configured_bootenv(client, &mut answer).await?;
                 }
                 self.refreshed(kept, answer)
             }
@@ -224,14 +224,14 @@ fn param_operations(params: &Json, mut own: BTreeSet<String>) -> Vec<Json> {
     operations
 }
 
-/// Adds to a machine whether a job has set its bootenv. Both are read anew, so that they fit together.
-async fn add_origin_of_bootenv(client: &ApiClient, machine: &mut Json) -> Result<(), String> {
+/// Adds to a machine the bootenv that it is configured with. Both bootenvs are read anew, so that they fit together.
+async fn add_configured_bootenv(client: &ApiClient, machine: &mut Json) -> Result<(), String> {
     let condition = format!(
         "name={}",
         quoted(machine["name"].as_str().unwrap_or_default())
     );
     let search = ApiCall::to(&SEARCH, &["machines"]).query("where", condition);
-    let search = search.query("fields", format!("bootenv,{BOOTENV_BY_JOB}"));
+    let search = search.query("fields", format!("bootenv,{CONFIGURED_BOOTENV}"));
     let page = client.json(search).await.map_err(told)?;
     if let (Json::Object(fields), Json::Object(found)) = (machine, &page["items"][0]) {
         fields.extend(found.clone());

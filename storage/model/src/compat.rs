@@ -38,6 +38,8 @@ features! {
     /// Installs and erases have grants, machines in use are always protected, an offer of a used machine is a release, a
     /// release erases all built-in disks, and a transfer takes the former user's keys and secrets away.
     DiskGrants = 10,
+    /// A write is refused if it changes the bootenv that an install or a job needs, and a run keeps any configured bootenv.
+    WritesAbortNothing = 10,
 }
 
 impl State {

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use muster_storage::State;
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{
-    Applied, AppliedBootenv, Install, InstallPhase, LOCAL, Machine, Object, ObjectKind, Run,
+    Applied, AppliedBootenv, Install, InstallPhase, LOCAL, Machine, Object, ObjectKind,
 };
-use muster_types::{Code, Problem};
+use muster_types::Problem;
 
 use super::Warning;
 
@@ -54,7 +54,7 @@ pub fn settle(
             return Ok(settled);
         }
     }
-    state.check_install_goes_on(machine, said)?;
+    state.check_bootenv_change(machine, said)?;
     Ok(settled)
 }
 
@@ -67,13 +67,8 @@ fn settle_with_job(
 ) -> Result<Settled, Problem> {
     let is_new = ![LOCAL, state.configured_bootenv(machine)].contains(&said)
         && before.is_none_or(|before| before.said != said);
-    if let Some(Run { job, name, .. }) = state.open_run(machine.uuid).filter(|_| is_new) {
-        let detail = format!(
-            "job {job} has set machine `{name}` to bootenv `{}`, and a change to `{said}` would undo that step; wait until \
-             the job has ended, or run `muster jobs cancel {job} {name}` first",
-            machine.bootenv
-        );
-        return Err(Problem::new(Code::Conflict, detail));
+    if is_new {
+        state.check_bootenv_change(machine, said)?;
     }
     Ok(Settled {
         bootenv: if is_new { said } else { &machine.bootenv }.to_owned(),

@@ -258,7 +258,7 @@ fn is_gone(field: &str) -> String {
     format!("the secret `{field}` is gone, because the history has no secrets; set it again")
 }
 
-/// Another bootenv would cancel a running install, and that of an earlier install must not come back.
+/// A running install or job needs its bootenv, and that of an earlier install must not come back.
 fn keep_boot(state: &State, machine: &mut Machine, present: Option<&Machine>) -> Option<String> {
     // The earlier version may be of a deleted machine with the same name.
     machine.uuid = present.map_or(machine.uuid, |it| it.uuid);

@@ -153,10 +153,10 @@ async fn installs_leases_and_refusals_say_whom_they_are_about_and_why() {
     ]);
     api.apply(&objects).await.expect(200);
     api.install("m1").await;
-    api.change("m1", json!({"bootenv": "local"})).await;
+    api.delete("/api/v1/machines/m1/install").await.expect(204);
     assert_eq!(
         line(&mut slack).await,
-        "install.cancelled m1 by admin: bootenv deb: admin gave the machine bootenv 'local'"
+        "install.cancelled m1 by admin: bootenv deb: admin cancelled it"
     );
 
     let (client, address) = (client("52:54:00:00:00:01"), [10, 77, 0, 100].into());

@@ -52,7 +52,7 @@ impl Export {
                     export.omissions.unread.push(kind.plural());
                 }
                 machines if kind == ObjectKind::Machine => {
-                    let machines = without_bootenvs_of_jobs(context, machines?).await?;
+                    let machines = with_configured_bootenvs(context, machines?).await?;
                     export.add(kind, without_host_keys(context, machines).await?);
                     export.omissions.count_marks(&out_of_service(context).await);
                 }
@@ -180,8 +180,8 @@ async fn out_of_service(context: &Context) -> Vec<Value> {
     pages(context, call, None).await.unwrap_or_default()
 }
 
-/// Takes back what steps of jobs have done to the bootenvs, as for an install.
-async fn without_bootenvs_of_jobs(
+/// Takes back what installs, jobs and claims have done to the bootenvs.
+async fn with_configured_bootenvs(
     context: &Context,
     mut machines: Vec<Value>,
 ) -> Result<Vec<Value>, CliError> {
@@ -237,7 +237,6 @@ pub fn writable(object: Value) -> Map<String, Value> {
 
 /// An object without credentials and empty fields, and without what holds only in this cluster or at this moment.
 fn portable(kind: ObjectKind, blank: &Map<String, Value>, object: Value) -> Map<String, Value> {
-    let is_being_installed = matches!(object[INSTALL]["phase"].as_str(), Some("armed" | "open"));
     // This makes another cluster ask for the password.
     let has_password = object["robot"] == false && object["roles"].is_array();
     let mut fields = writable(object);
@@ -246,9 +245,6 @@ fn portable(kind: ObjectKind, blank: &Map<String, Value>, object: Value) -> Map<
     }
     if kind == ObjectKind::Machine {
         fields.remove("uuid");
-    }
-    if is_being_installed {
-        fields.insert("bootenv".to_owned(), LOCAL.into());
     }
     let empty = [Value::Null, json!([]), json!({})];
     fields.retain(|name, value| !(empty.contains(value) && blank.get(name) == Some(value)));

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use muster_input::Draft;
 use muster_model::{LOCAL, ObjectKind};
-use muster_types::fields::BOOTENV_BY_JOB;
+use muster_types::fields::CONFIGURED_BOOTENV;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
@@ -274,18 +274,13 @@ pub fn own_params(kept: &ResourceState) -> BTreeSet<String> {
     PrivateData::of(kept).params.unwrap_or_default()
 }
 
-/// Whether it is an install or a job that has changed the bootenv of a machine. Writing it back would cancel the install,
-/// undo the step, or send an installed machine to the installer.
+/// Whether it is an install or a job that has changed the bootenv of a machine. Writing it back would be refused, or
+/// send an installed machine to the installer.
 fn is_set_by_order(before: &Json, machine: &Json) -> bool {
-    if machine[BOOTENV_BY_JOB] == true {
-        return true;
-    }
-    let install = &machine["install"];
-    match install["phase"].as_str() {
-        Some("armed" | "open") => machine["bootenv"] == install["bootenv"],
-        Some(_) => machine["bootenv"] == LOCAL && *before == install["bootenv"],
-        None => false,
-    }
+    let (now, configured) = (&machine["bootenv"], machine.get(CONFIGURED_BOOTENV));
+    let is_temporary = configured.is_some_and(|configured| configured != now);
+    let was_installer = *now == LOCAL && *before == machine["install"]["bootenv"];
+    is_temporary || was_installer
 }
 
 #[cfg(test)]
@@ -388,7 +383,9 @@ mod tests {
         ] {
             let set = json!({"bootenv": given});
             let kept = created(&config(set.clone()), answer(set.clone()));
-            let shown = json!({"bootenv": now, "install": {"bootenv": "debian", "phase": phase}});
+            let configured = if phase == "open" { "local" } else { now };
+            let shown = json!({"bootenv": now, "configured_bootenv": configured,
+                "install": {"bootenv": "debian", "phase": phase}});
             let written = next_write(&kept, answer(shown), &config(set));
             assert_eq!(written, expected, "{given} {now}");
         }
@@ -398,7 +395,7 @@ mod tests {
     fn a_plan_does_not_undo_the_boot_step_of_a_job() {
         let set = json!({"bootenv": "local"});
         let kept = created(&config(set.clone()), answer(set.clone()));
-        let shown = answer(json!({"bootenv": "rescue", "bootenv_by_job": true}));
+        let shown = answer(json!({"bootenv": "rescue", "configured_bootenv": "local"}));
         assert_eq!(next_write(&kept, shown, &config(set)), json!({}));
     }
 

@@ -247,7 +247,7 @@ fn a_bundle_that_is_applied_again_does_not_install_again() {
 }
 
 #[test]
-fn another_bootenv_takes_the_order_back() {
+fn another_bootenv_is_refused_until_the_install_is_cancelled() {
     let mut world = World::new();
     world.order(3);
     world.boot(A);
@@ -258,8 +258,14 @@ fn another_bootenv_takes_the_order_back() {
     tagged.params = [("rack".into(), 7.into())].into();
     world.put(Object::Machine(tagged));
     assert_eq!(world.install().phase, InstallPhase::Open);
+    for bootenv in ["live", "local"] {
+        let refused = world.try_put(machine(bootenv)).unwrap_err().to_string();
+        assert!(refused.contains("muster machines cancel m1"), "{refused}");
+        assert_eq!(world.install().phase, InstallPhase::Open);
+    }
+    world
+        .propose(Command::CancelInstall { machine: M1 })
+        .expect("cancelled");
     world.put(machine("live"));
-    assert_eq!(world.install().phase, InstallPhase::Cancelled);
-    assert!(world.install().ended.as_ref().unwrap().why.contains("live"));
     assert!(matches!(world.target(), BootTarget::Bootenv(_)));
 }

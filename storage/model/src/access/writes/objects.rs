@@ -72,7 +72,7 @@ impl Check<'_> {
                 .check_install_goes_on(machine, &machine.bootenv)
                 .is_err()
             {
-                // Another bootenv cancels the install.
+                // Another bootenv needs the install to be cancelled.
                 permissions.require(Verb::Install, &after)?;
             }
         }

@@ -66,9 +66,10 @@ pub struct Run {
     /// Set if it does the steps of `always` after a failure or a cancel, or has done them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<RunFailure>,
-    /// The diskless bootenv that the machine was configured with before a step `boot`.
+    /// The bootenv that the machine was configured with before a step `boot`, unless that was `local`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub diskless_bootenv: Option<String>,
+    #[serde(rename = "diskless_bootenv")]
+    pub configured_bootenv: Option<String>,
     /// For each step that installs or erases, what it may destroy.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub grants: BTreeMap<usize, DiskGrant>,

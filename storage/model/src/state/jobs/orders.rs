@@ -6,8 +6,8 @@ use crate::command::Rejection;
 use crate::state::DISCOVERY;
 use crate::state::table::{Context, State};
 use crate::{
-    BmcChange, Bootenv, InstallPhase, Job, LOCAL, Machine, PoolPhase, PowerPhase, Run, RunPhase,
-    StepOutcome, StepWork,
+    BmcChange, Bootenv, Feature, InstallPhase, Job, LOCAL, Machine, PoolPhase, PowerPhase, Run,
+    RunPhase, StepOutcome, StepWork,
 };
 
 impl State {
@@ -21,8 +21,20 @@ impl State {
         if self.is_diskless_by_claim(machine) {
             return true;
         }
-        let run = self.run_that_boots(machine.uuid);
-        let Some((run, (job, _))) = run.and_then(|run| Some((run, self.job(run.job)?))) else {
+        self.run_that_boots(machine.uuid)
+            .is_some_and(|run| self.has_set_bootenv(run, machine))
+    }
+
+    /// The open run that has given a machine its bootenv. Not one that is stuck, because a person may have to boot
+    /// something else to repair the machine.
+    pub(in crate::state) fn run_that_needs_bootenv(&self, machine: &Machine) -> Option<&Run> {
+        let run = self.open_runs_of(machine.uuid).next()?;
+        (!run.phase.is_stuck() && self.has_set_bootenv(run, machine)).then_some(run)
+    }
+
+    /// Whether a run has begun a step `boot` with the bootenv that its machine has now.
+    fn has_set_bootenv(&self, run: &Run, machine: &Machine) -> bool {
+        let Some((job, _)) = self.job(run.job) else {
             return false;
         };
         let has_begun = |step: usize| {
@@ -40,6 +52,8 @@ impl State {
     }
 
     /// The bootenv that belongs in a file: the machine's own, without the change of an install, a job or a claim.
+    ///
+    /// During an install that is `local`, because whoever requests one wants the machine to boot its disk afterwards.
     pub fn configured_bootenv<'a>(&'a self, machine: &'a Machine) -> &'a str {
         if self.active_install(machine.uuid).is_some() {
             return LOCAL;
@@ -48,9 +62,14 @@ impl State {
             return &machine.bootenv;
         }
         self.run_that_boots(machine.uuid)
-            .and_then(|run| run.diskless_bootenv.as_deref())
-            .filter(|bootenv| self.is_diskless(bootenv))
+            .and_then(|run| run.configured_bootenv.as_deref())
+            .filter(|bootenv| self.boots_without_install(bootenv))
             .unwrap_or(LOCAL)
+    }
+
+    /// Whether a bootenv exists and is no installer, which must not come back without its order.
+    fn boots_without_install(&self, bootenv: &str) -> bool {
+        Bootenv::is_built_in(bootenv) || self.bootenv(bootenv).is_some_and(|it| !it.installs)
     }
 
     /// The run of the job that a machine is in, or else of its last release.
@@ -72,7 +91,11 @@ impl State {
             .pooled(run.machine)
             .is_some_and(|pooled| matches!(pooled.phase, PoolPhase::Releasing | PoolPhase::Failed));
         if !is_released && !self.has_bootenv_by_job(machine) {
-            run.diskless_bootenv = Some(machine.bootenv.clone()).filter(|it| self.is_diskless(it));
+            let is_kept = match self.supports(Feature::WritesAbortNothing) {
+                true => machine.bootenv != LOCAL,
+                false => self.is_diskless(&machine.bootenv),
+            };
+            run.configured_bootenv = is_kept.then(|| machine.bootenv.clone());
         }
     }
 
@@ -241,10 +264,7 @@ impl State {
             return;
         };
         let machine = self.machine_with_uuid(run.machine);
-        // One that installs must not come back without its order.
-        let can_be_booted =
-            Bootenv::is_built_in(&former) || self.bootenv(&former).is_some_and(|it| !it.installs);
-        if can_be_booted && machine.is_some_and(|it| it.bootenv == *ordered) {
+        if self.boots_without_install(&former) && machine.is_some_and(|it| it.bootenv == *ordered) {
             self.set_bootenv(context, run.machine, &former);
         }
     }

@@ -7,7 +7,7 @@ use crate::rules::is_at;
 use crate::state::budgets::{Budget, row_cost};
 use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
-use crate::{Applied, AppliedField, AppliedFields, Machine, Object, ObjectKind, Revision, SetName};
+use crate::{Applied, AppliedField, AppliedFields, Object, ObjectKind, Revision, SetName};
 
 impl State {
     /// The fields that the last apply of a set wrote into an object. None if it was not applied since schema 3.
@@ -74,19 +74,6 @@ impl State {
                 applied.fields = applied.fields.with("params", AppliedField::Fields(params));
             }
             self.put_applied(applied);
-        }
-    }
-
-    /// Refuses an apply that would end an install by another bootenv. People apply a file many
-    /// times, usually to change something else in it.
-    pub fn check_install_goes_on(&self, machine: &Machine, bootenv: &str) -> Result<(), Rejection> {
-        match self.active_install(machine.uuid) {
-            Some(install) if install.bootenv != bootenv => Err(Rejection::Conflict(format!(
-                "machine `{0}` is being installed by bootenv `{1}`, and a change to bootenv `{bootenv}` \
-                 would end the install; wait until it has ended, or run `muster machines cancel {0}` first",
-                machine.name, install.bootenv
-            ))),
-            _ => Ok(()),
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::event::{ChangeAction, Subject};
 use crate::rules::{invalid, is_at, not_found};
 use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
-use crate::{Machine, Object, ObjectKind, Revision, StoredRecord};
+use crate::{Feature, Machine, Object, ObjectKind, Revision, StoredRecord};
 
 impl State {
     pub(in crate::state) fn check_revision(
@@ -130,7 +130,10 @@ impl State {
                 if mode != PutMode::Reseal {
                     self.check_unlocked(machine)?;
                 }
-                self.supersede_install(context, machine);
+                match self.supports(Feature::WritesAbortNothing) {
+                    true => self.check_bootenv_of(&object)?,
+                    false => self.supersede_install(context, machine),
+                }
             }
             if let Object::Param(param) = &object
                 && param.secure

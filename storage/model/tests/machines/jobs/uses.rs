@@ -327,3 +327,44 @@ fn the_bootenv_of_a_boot_step_is_by_its_job_until_that_has_ended() {
     world.steer(Steering::Cancel, &[]);
     assert!(!is_by_job(&world));
 }
+
+#[test]
+fn a_write_does_not_undo_the_boot_step_of_a_job() {
+    let mut world = site(1);
+    world.workflow("look", json!([{"boot": "ram"}, {"task": "once"}]));
+    world.run(world.changed("m1", json!({"bootenv": "hold"})));
+    world.order("look");
+    world.run(world.changed("m1", json!({"description": "noisy"})));
+    let to_disk = world.changed("m1", json!({"bootenv": "local"}));
+    world.refuses(to_disk.clone(), "muster jobs cancel");
+    let machine = world.state.machine("m1").unwrap();
+    assert_eq!(machine.bootenv, "ram");
+    assert_eq!(world.state.configured_bootenv(machine), "hold");
+    world.steer(Steering::Cancel, &[]);
+    world.run(to_disk);
+}
+
+#[test]
+fn before_finalize_the_api_can_tell_which_write_would_abort_an_install() {
+    let mut world = World::with_schema(9);
+    world.put("bootenv", json!({"name": "own", "installs": true}));
+    world.put("machine", json!({"name": "own1", "macs": [mac(900)]}));
+    let stored = world.state.object(ObjectKind::Machine, "own1").unwrap();
+    let read = stored.revision;
+    let machine = world.state.machine("own1").unwrap().uuid;
+    world.run(Command::OrderInstall {
+        machine,
+        bootenv: "own".into(),
+        attempts: None,
+    });
+    let described = world.changed("own1", json!({"description": "noisy"}));
+    let to_disk = world.changed("own1", json!({"bootenv": "local"}));
+    let state = &world.state;
+    assert!(state.check_bootenvs_in(None, &described).is_ok());
+    assert!(state.check_bootenvs_in(None, &to_disk).is_err());
+    // A patch that has read the machine before the order is stale, and is tried again.
+    assert!(state.check_bootenvs_in(Some(read), &to_disk).is_ok());
+    // Nodes that are not upgraded yet decide so too.
+    world.run(to_disk);
+    assert!(world.state.active_install(machine).is_none());
+}

@@ -348,7 +348,7 @@ fn new_run(job: &Job, machine: &Machine) -> Run {
         delegate: None,
         tried: BTreeSet::new(),
         former_bootenv: None,
-        diskless_bootenv: None,
+        configured_bootenv: None,
         grants: BTreeMap::new(),
         failure: None,
     }
