@@ -25,13 +25,13 @@ fn blank_lines_are_no_part_of_a_password() {
 }
 
 #[test]
-fn an_empty_file_gets_a_warning() {
+fn an_empty_file_is_refused_as_a_param_and_warned_of_as_user_data() {
     let (user, _site) = logged_in();
     fs::write(user.path("empty"), "").unwrap();
     user.check(
         "params set bios-settings -f empty --machine a-1",
-        0,
-        "warning: empty is empty",
+        2,
+        "empty is empty",
     );
     apply(
         &user,

@@ -1,6 +1,6 @@
 //! The value that `params set` is given, as the param wants it.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use muster_input::params::{self, Fitted, is_hash, ssh_keys, takes};
@@ -54,12 +54,7 @@ impl Given {
             (Some(value), _) => value,
             (None, Some(file)) => {
                 let text = files::text(&file)?;
-                if text.trim().is_empty() {
-                    eprintln!(
-                        "muster: warning: {} is empty, so param `{name}` gets an empty value; `muster params unset` removes a param",
-                        files::name(&file)
-                    );
-                }
+                check_not_empty(name, &file, &text)?;
                 text.trim_end_matches(['\r', '\n']).to_owned()
             }
             (None, None) => match ask()? {
@@ -93,7 +88,11 @@ impl Given {
     /// User data is read and checked as that of an install. An argument in no known format may be a map.
     fn user_data(self) -> Result<Value, CliError> {
         let given: Value = match (self.file, self.value.unwrap_or_default()) {
-            (Some(file), _) => file_text::user_data(&file)?.into(),
+            (Some(file), _) => {
+                let text = file_text::user_data(&file)?;
+                check_not_empty(MachineClaim::USER_DATA, &file, &text)?;
+                text.into()
+            }
             (None, text) if UserData::is_recognised(&text) => text.into(),
             (None, text) => typed(&text, &Value::Null)?,
         };
@@ -104,6 +103,17 @@ impl Given {
         }
         Ok(data.text.into())
     }
+}
+
+/// An empty file is what a failed command leaves behind, and would replace a value that may have no other copy.
+fn check_not_empty(name: &str, file: &Path, text: &str) -> Result<(), CliError> {
+    if !text.trim().is_empty() {
+        return Ok(());
+    }
+    Err(CliError::Usage(format!(
+        "{} is empty, so nothing was done; if param `{name}` should have an empty value, give that without a file",
+        files::name(file)
+    )))
 }
 
 /// The certificates in a PEM file, without the comments, attributes and keys around them.
