@@ -82,8 +82,7 @@ pub struct CliConnection {
     /// If no node answers, keep trying for this long.
     #[arg(long, global = true, value_name = "TIME", env = "MUSTER_TIMEOUT", default_value = "10s", value_parser = duration)]
     pub timeout: Duration,
-    /// Erase, delete or hand on these machines although they are in use and the setting `protect_in_use` is on:
-    /// their names, separated by commas, or '*' for all.
+    /// Erase, delete or hand on these machines although they are in use: their names, separated by commas, or '*' for all.
     #[arg(long, global = true, value_name = "MACHINES", value_delimiter = ',')]
     pub override_in_use: Vec<String>,
     /// Upload files although only one node or one room can store them now.

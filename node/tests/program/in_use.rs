@@ -30,18 +30,17 @@ fn with_kubernetes() -> (Workstation, WorkstationSite) {
 
 #[test]
 #[ignore = "needs script, for a terminal"]
-fn a_member_is_listed_as_in_use_and_installed_only_after_a_question_or_an_override() {
+fn a_member_is_listed_as_in_use_and_installed_only_with_an_override() {
     let (user, _site) = with_kubernetes();
     user.done("params set kubernetes-member prod --machine m1");
     user.check("machines list", 0, MEMBER);
-    user.check("machines install m1 --bootenv deb --dry-run", 0, MEMBER);
-    let mut terminal = user.terminal("muster machines install m1 --bootenv deb");
+    user.check("machines install m1 --bootenv deb --dry-run", 4, MEMBER);
+    let mut terminal =
+        user.terminal("muster machines install m1 --bootenv deb --override-in-use m1");
     assert!(terminal.shows("Continue? [y/N]").contains(MEMBER));
     terminal.press("n\n");
     assert_eq!(terminal.exit_code(), 1);
 
-    fs::write(user.path("protect.yaml"), "protect_in_use: true").unwrap();
-    user.done("settings patch cluster -f protect.yaml");
     let install = "machines install m1 --bootenv deb --yes --force";
     user.check(install, 4, "--override-in-use m1");
     user.check(&format!("{install} --override-in-use m1"), 0, MEMBER);
@@ -216,8 +215,6 @@ fn claims_in_a_backup_of_schema_6_stay_in_doubt_after_resume_and_finalize() {
 fn a_protected_machine_stops_neither_a_diff_nor_an_apply_that_skips_it() {
     let (user, _site) = with_kubernetes();
     user.done("params set kubernetes-member prod --machine m1");
-    fs::write(user.path("protect.yaml"), "protect_in_use: true").unwrap();
-    user.done("settings patch cluster -f protect.yaml");
     fs::write(
         user.path("site.yaml"),
         machines(1..=2).replace("52:54:00:01", "52:54:00:02"),
@@ -232,11 +229,11 @@ fn a_protected_machine_stops_neither_a_diff_nor_an_apply_that_skips_it() {
             assert!(said.contains(part), "{part}: {said}");
         }
     }
-    user.check("apply -f site.yaml", 4, "protect_in_use");
+    user.check("apply -f site.yaml", 4, "--override-in-use m1");
     user.check(
         "apply -f site.yaml --skip-protected",
         8,
-        "`protect_in_use`: m1;",
+        "they are in use: m1;",
     );
     user.check("machines list -o wide", 0, "52:54:00:01:00:01");
     user.check("machines list -o wide", 0, "52:54:00:02:00:02");

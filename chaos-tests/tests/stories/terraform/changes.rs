@@ -117,12 +117,13 @@ fn a_destroy_spares_a_protected_machine_and_one_that_has_taken_the_name() -> Res
         )?;
         desk.run(
             "tofu apply; muster machines rename db1 db1-old; muster apply -f new.yaml
-             muster apply -f purpose.yaml; muster params set member prod --machine db1-old
-             muster settings patch cluster -p 'protect_in_use: true'",
+             muster apply -f purpose.yaml; muster params set member prod --machine db1-old",
         )?;
         desk.run_in_vain("tofu destroy", "end that use first")?;
         ensure!(!desk.read("output")?.contains("override_in_use"));
-        desk.run("muster settings patch cluster -p 'protect_in_use: false'; tofu destroy; muster machines get db1")?;
+        desk.run(
+            "muster params unset member --machine db1-old; tofu destroy; muster machines get db1",
+        )?;
         desk.run_in_vain("muster machines get db1-old", "db1-old")
     })
 }

@@ -43,8 +43,8 @@ pub struct AnswerFlags {
     /// The file with the public SSH keys for installed machines, or `none` [default: your key in ~/.ssh].
     #[arg(long, value_name = "FILE")]
     ssh_key: Option<String>,
-    /// Whether to refuse to erase machines that are in use [default: yes on a new site].
-    #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
+    /// Has no effect: machines in use are always protected.
+    #[arg(long, hide = true, value_name = "yes|no", value_parser = yes_or_no)]
     protect_in_use: Option<bool>,
     /// Whether unknown machines boot their disk or wait [default: on a new site, `local` in proxy mode, else `hold`].
     #[arg(long, value_name = "local|hold", value_parser = local_or_hold)]
@@ -70,13 +70,11 @@ impl AnswerFlags {
             ));
         }
         answers.ssh_keys = self.choose_keys(prompt, site_keys)?;
-        answers.protect_in_use = match self.protect_in_use {
-            Some(given) => given,
-            None => {
-                answers.protect_in_use
-                    && prompt.yes_or_no("Refuse to erase machines that are in use?", true)?
-            }
-        };
+        if self.protect_in_use == Some(false) {
+            eprintln!(
+                "muster: --protect-in-use has no effect; machines in use are always protected"
+            );
+        }
         answers.unknown_bootenv = self.choose_unknown(prompt, network, answers.mode)?;
         Ok(answers)
     }

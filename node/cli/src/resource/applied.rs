@@ -33,7 +33,7 @@ pub fn check_none_skipped(items: &[Sent<AppliedObject>]) -> Result<(), CliError>
         return Ok(());
     }
     Err(CliError::Skipped(format!(
-        "skipped because of `protect_in_use`: {}; apply again when the machines are no longer in use, or add --override-in-use",
+        "skipped because they are in use: {}; apply again when that use has ended, or add --override-in-use",
         confirm::some_of(&names)
     )))
 }

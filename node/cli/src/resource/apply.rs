@@ -40,7 +40,7 @@ pub struct SiteOptions {
     /// Delete the objects that the set had and the files no longer have. Machines that are in use stay.
     #[arg(long)]
     prune: bool,
-    /// Leave out the machines whose change `protect_in_use` refuses, and what depends on it. An apply then exits with 8.
+    /// Leave out the machines whose change is refused because they are in use, and what depends on it. An apply then exits with 8.
     #[arg(long)]
     skip_protected: bool,
     /// Take the secrets and files that an export leaves out from this file.
@@ -58,7 +58,7 @@ pub struct ApplyOptions {
     /// Do not ask on a terminal, and prune even more than ten objects.
     #[arg(short, long)]
     yes: bool,
-    /// Whether this is the dry run of `diff`, which also shows what `protect_in_use` refuses.
+    /// Whether this is the dry run of `diff`, which also shows what is refused for machines in use.
     #[arg(skip)]
     is_diff: bool,
 }
@@ -246,7 +246,7 @@ impl ApplyOptions {
         Sent::all(items(json))
     }
 
-    /// Sends the objects. For a diff, a refusal by `protect_in_use` is only a warning.
+    /// Sends the objects. For a diff, a refusal for machines in use is only a warning.
     async fn ask(
         &self,
         context: &Context,
@@ -257,7 +257,7 @@ impl ApplyOptions {
         match context.client.ask_with_json(call()).await {
             Err(ClientError::Problem { code, .. }) if self.is_diff && code == "protected" => {
                 eprintln!(
-                    "muster: warning: `protect_in_use` would refuse this apply; see --skip-protected and --override-in-use"
+                    "muster: warning: the cluster would refuse this apply, because machines are in use; see --skip-protected and --override-in-use"
                 );
                 context
                     .client
