@@ -74,8 +74,7 @@ impl Instances {
         } else if plan.replaced_by.is_empty() && plan::is_rebuild(&prior.state, &plan.state) {
             plan.warnings = rebuild::check(client, &plan.state, config).await?;
         } else if let Some(client) = client.filter(|_| plan.replaced_by.contains(&"holder")) {
-            plan.warnings
-                .extend(checks::holder_warning(client, config).await);
+            checks::check_holder_is_free(client, config).await?;
         }
         Ok(plan)
     }

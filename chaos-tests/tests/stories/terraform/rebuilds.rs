@@ -91,6 +91,19 @@ fn the_next_apply_repeats_a_rebuild_that_has_failed() -> Result<()> {
 
 #[test]
 #[ignore = "needs the lab"]
+fn a_new_holder_that_has_a_claim_fails_the_plan() -> Result<()> {
+    TerraformSite::run(2, |site| {
+        site.offer_all()?;
+        site.desk.init(REBUILT)?;
+        site.desk
+            .run("tofu apply; muster machines claim --pool lab --holder db")?;
+        site.desk
+            .run_in_vain("tofu plan -var holder=db", "has another claim")
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
 fn mistakes_fail_the_plan_although_the_pool_is_full() -> Result<()> {
     with_instance(|site| {
         let desk = &site.desk;

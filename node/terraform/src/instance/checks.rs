@@ -76,12 +76,18 @@ pub async fn try_out(
     }
 }
 
-/// Warns if the new holder of an instance has a claim. That is no mistake if another instance gives the holder up.
-pub async fn holder_warning(client: &ApiClient, config: &Value) -> Option<String> {
-    let holder = config.get("holder").text()?;
-    let claims: Vec<Claim> = items(site::read(client, &claims_of(holder)).await.ok()?).ok()?;
-    (!claims.is_empty()).then(|| format!(
-        "holder `{holder}` has another claim; unless this apply ends that, the replacement can fail after its machine is erased"
+/// Refuses a new holder that has a claim. Even if another instance gives it up, that may happen too late, or fail.
+pub async fn check_holder_is_free(client: &ApiClient, config: &Value) -> Result<(), String> {
+    let Some(holder) = config.get("holder").text() else {
+        return Ok(());
+    };
+    let claims: Vec<Claim> = items(site::read(client, &claims_of(holder)).await?)?;
+    if claims.is_empty() {
+        return Ok(());
+    }
+    Err(format!(
+        "holder `{holder}` has another claim, so the replacement could fail after its machine is erased; end that claim \
+         first, or choose another holder"
     ))
 }
 
