@@ -90,6 +90,7 @@ impl From<ClientError> for RequestFailure {
                 error.to_string().replace("--endpoint", "`endpoints`")
             }
             _ if has_code(&error, Code::Protected.word()) => without_override(&error.to_string()),
+            _ if has_code(&error, Code::DataLoss.word()) => without_give_up(&error.to_string()),
             _ => error.to_string(),
         };
         Self { text, may_pass }
@@ -103,6 +104,17 @@ fn without_override(refusal: &str) -> String {
         .map_or(refusal, |(reasons, _)| reasons);
     format!(
         "{reasons}; end that use first, or make this change with the `muster` command, and then apply again"
+    )
+}
+
+/// The last sentence of such a refusal advises parameters that the provider does not have.
+fn without_give_up(refusal: &str) -> String {
+    let losses = refusal
+        .rsplit_once(". ")
+        .map_or(refusal, |(losses, _)| losses);
+    format!(
+        "{losses}. The provider never erases such data; choose a bootenv and a layout that spare it, or give it up with \
+         `muster machines rebuild --give-up`, and then apply again"
     )
 }
 
@@ -161,4 +173,22 @@ pub async fn read_once(client: &ApiClient, call: &ApiCall) -> Result<Option<Json
         text: texts.join("\n"),
         may_pass,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refused_loss_advises_no_parameter_of_the_api() {
+        let loss = "machine `m1` would lose the data that a storage layout keeps on disk DATA";
+        let text = told(ClientError::Problem {
+            status: 409,
+            code: Code::DataLoss.word().to_owned(),
+            detail: format!("{loss}. To erase that, add `give_up=DATA`"),
+            body: Json::Null,
+        });
+        assert!(text.starts_with(loss), "{text}");
+        assert!(!text.contains("give_up="), "{text}");
+    }
 }
