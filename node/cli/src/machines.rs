@@ -75,7 +75,8 @@ pub enum MachineVerb {
     },
     /// Install an OS on machines.
     ///
-    /// The machine boots a bootenv with `installs: true` until it reports that it is installed.
+    /// The machine boots a bootenv with `installs: true` until it reports that it is installed. One that has an OS or
+    /// other known data is erased only with --reinstall, or if you agree on a terminal.
     Install(Box<install::InstallOptions>),
     /// Power machines on and off through their BMCs, or ask for their state.
     #[command(subcommand)]
@@ -114,7 +115,8 @@ pub enum MachineVerb {
     Discovery(discovered::DiscoveryVerb),
     /// Put machines into a pool, from which they can be claimed.
     ///
-    /// They are free immediately, with their disks as they are. A pool that does not exist is created.
+    /// A machine that may have data is first erased by the pool's release workflow, and loses its own keys and user data.
+    /// A pool that does not exist is created.
     Offer(pools::OfferOptions),
     /// Take machines that nobody has claimed out of their pools.
     Withdraw(Targets),

@@ -21,6 +21,7 @@ use serde_json::json;
 
 use crate::requests::{items, read, tell, told_in, warn};
 use crate::resource::consent::{Consent, Review};
+use crate::resource::disk_consent::DiskConsent;
 use crate::resource::{Mode, plan};
 use crate::{CliError, Context, confirm};
 
@@ -41,6 +42,8 @@ pub enum PendingVerb {
 
 /// What `confirm` and `cancel` take.
 #[derive(Debug, Args)]
+// Whoever confirms an install or an offer accepts that it erases.
+#[command(mut_arg("reinstall", |flag| flag.hide(true)))]
 pub struct DecisionOptions {
     /// Entries, as in the first column of `muster cluster pending list`.
     #[arg(value_name = "ID", required = true)]
@@ -48,6 +51,8 @@ pub struct DecisionOptions {
     /// Do not ask first if this erases disks, or hands them to other users.
     #[arg(long)]
     erase: bool,
+    #[command(flatten)]
+    disks: DiskConsent,
     #[command(flatten)]
     mode: Mode,
 }
@@ -69,12 +74,13 @@ pub async fn run(context: &Context, verb: PendingVerb) -> Result<(), CliError> {
             &["id", "machines", "user", "confirm", "cancel"],
         ),
         PendingVerb::Confirm(options) => {
-            let decisions = options.decisions(&page.items, confirmation)?;
-            options.carry_out(context, &decisions, "confirmed").await
+            let disks = options.disks.with_reinstall(true);
+            let decisions = options.decisions(&page.items, |work| confirmation(work, &disks))?;
+            options.carry_out(context, decisions, "confirmed").await
         }
         PendingVerb::Cancel(options) => {
             let decisions = options.decisions(&page.items, cancellation)?;
-            options.carry_out(context, &decisions, "cancelled").await
+            options.carry_out(context, decisions, "cancelled").await
         }
     }
 }
@@ -83,7 +89,7 @@ impl DecisionOptions {
     fn decisions<'a>(
         &self,
         pending: &'a [PendingWork],
-        decide: fn(&PendingWork) -> Result<Decision<'_>, CliError>,
+        decide: impl Fn(&'a PendingWork) -> Result<Decision<'a>, CliError>,
     ) -> Result<Vec<Decision<'a>>, CliError> {
         let mut decisions = Vec::new();
         for id in BTreeSet::from_iter(&self.entries) {
@@ -101,10 +107,10 @@ impl DecisionOptions {
     async fn carry_out(
         &self,
         context: &Context,
-        decisions: &[Decision<'_>],
+        mut decisions: Vec<Decision<'_>>,
         done: &str,
     ) -> Result<(), CliError> {
-        let review = foresee(context, decisions).await?;
+        let review = foresee(context, &mut decisions).await?;
         if self.mode.dry_run {
             for effect in &review.effects {
                 context.printer.done(effect)?;
@@ -115,7 +121,7 @@ impl DecisionOptions {
             if !self.erase && decisions.iter().any(|decision| decision.erases) {
                 ask(&review)?;
             }
-            for decision in decisions {
+            for decision in &decisions {
                 for request in &decision.requests {
                     tell(&told_in(&context.client.json(request.clone()).await?)?);
                 }
@@ -133,17 +139,21 @@ impl DecisionOptions {
     }
 }
 
-/// What the dry runs of all requests show.
-async fn foresee(context: &Context, decisions: &[Decision<'_>]) -> Result<Review, CliError> {
+/// What the dry runs of all requests show. Each request is held to its plan.
+async fn foresee(context: &Context, decisions: &mut [Decision<'_>]) -> Result<Review, CliError> {
     let mut review = Review::default();
     for decision in decisions {
         review
             .effects
             .push(format!("{}: {}", decision.work.id, decision.effect));
-        for request in &decision.requests {
+        for request in &mut decision.requests {
             let answer = context.client.json(request.clone().dry_run()).await?;
             let planned: Option<Vec<PlannedMachine>> = read(&answer["plan"])?;
-            review.plan.extend(planned.unwrap_or_default());
+            let planned = planned.unwrap_or_default();
+            *request = DiskConsent::default()
+                .held_to(&planned)
+                .add_to(request.clone());
+            review.plan.extend(planned);
             review
                 .warnings
                 .extend(told_in(&answer)?.warnings.unwrap_or_default());
@@ -163,9 +173,9 @@ fn ask(review: &Review) -> Result<(), CliError> {
     )))
 }
 
-fn confirmation(work: &PendingWork) -> Result<Decision<'_>, CliError> {
+fn confirmation<'a>(work: &'a PendingWork, disks: &DiskConsent) -> Result<Decision<'a>, CliError> {
     let requests = match (&work.kind, work.job) {
-        (PendingKind::Install, _) => vec![install(work)],
+        (PendingKind::Install, _) => vec![disks.add_to(install(work))],
         (PendingKind::Release | PendingKind::Job, Some(job)) => {
             let retry = (!work.interrupted.is_empty())
                 .then(|| steer(job, Steering::Retry, &work.interrupted));
@@ -188,7 +198,7 @@ fn confirmation(work: &PendingWork) -> Result<Decision<'_>, CliError> {
                 pool: work.key.clone(),
                 machines: work.machines.clone(),
             };
-            vec![ApiCall::to(&OFFER_MACHINES, &[]).body(&offer).cast()]
+            vec![disks.add_to(ApiCall::to(&OFFER_MACHINES, &[]).body(&offer).cast())]
         }
         (PendingKind::Rule, _) => {
             return Err(CliError::Usage(format!(

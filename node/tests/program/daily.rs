@@ -1,5 +1,6 @@
 //! The views and the commands that operators use every day. curl plays the installers.
 
+mod disk_consent;
 mod faults;
 mod kept_disks;
 mod os_inputs;

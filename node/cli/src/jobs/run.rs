@@ -17,10 +17,11 @@ use super::skipped::{self, SkipFlag};
 use super::{step_name, steps, wait};
 use crate::duration::duration;
 use crate::resource::consent::{Consent, Review};
+use crate::resource::disk_consent::DiskConsent;
 use crate::resource::{Machines, Mode, plan};
 use crate::{CliError, Context, confirm, content};
 
-const YES_HELP: &str = "Do not ask before steps that destroy data or take machines out of service. Without a terminal, only steps that destroy data need this";
+const YES_HELP: &str = "Do not ask before steps that destroy data or take machines out of service. Without a terminal, only steps that destroy data need this. It does not take the place of --reinstall";
 
 /// What `run` takes.
 #[derive(Debug, Args)]
@@ -51,6 +52,8 @@ pub struct RunOptions {
     #[arg(long, value_name = "TIME", value_parser = duration, requires = "wait")]
     wait_timeout: Option<Duration>,
     #[command(flatten)]
+    disks: DiskConsent,
+    #[command(flatten)]
     consent: Consent,
 }
 
@@ -67,16 +70,15 @@ pub async fn run(context: &Context, options: RunOptions) -> Result<(), CliError>
         disks: BTreeMap::new(),
         skip_unavailable: options.skip.skip_unavailable,
     };
-    let planned = plan(context, &order, options.consent.mode).await?;
+    let mut disks = options.disks;
+    let planned = plan(context, &order, options.consent, &mut disks).await?;
     warn(&planned);
     if options.consent.mode.dry_run {
         return show_plan(context, &planned, options.consent.mode, options.skip);
     }
     hold_to_plan(&mut order, &planned);
-    options
-        .consent
-        .ask(&review(&planned, &taking_part(&order)))?;
-    let mut job = context.client.ask(call(&order)).await?;
+    disks.ask(options.consent, &review(&planned, &taking_part(&order)))?;
+    let mut job = context.client.ask(disks.add_to(call(&order))).await?;
     let told = BTreeSet::from_iter(planned.skipped.iter().map(|entry| &entry.machine));
     job.skipped.retain(|entry| !told.contains(&entry.machine));
     skipped::tell(&job.skipped);
@@ -100,11 +102,16 @@ fn call(order: &NewJob) -> ApiCall<JobAnswer, NewJob> {
 }
 
 /// The dry run of an order.
-async fn plan(context: &Context, order: &NewJob, mode: Mode) -> Result<JobAnswer, CliError> {
-    let answer = match context.client.ask(call(order).dry_run()).await {
+async fn plan(
+    context: &Context,
+    order: &NewJob,
+    consent: Consent,
+    disks: &mut DiskConsent,
+) -> Result<JobAnswer, CliError> {
+    let answer = match disks.foresee(context, consent, call(order).dry_run()).await {
         Err(error @ ClientError::Problem { status: 404, .. }) => {
-            provide(context, &order.run, mode, error).await?;
-            context.client.ask(call(order).dry_run()).await
+            provide(context, &order.run, consent.mode, error).await?;
+            disks.foresee(context, consent, call(order).dry_run()).await
         }
         other => other,
     };
@@ -185,7 +192,7 @@ async fn provide(
 
 /// A script needs --yes to destroy data. For a reboot only a person is asked.
 fn review(job: &JobAnswer, machines: &[String]) -> Review {
-    let destroys = job.steps.iter().any(|step| step.destroys);
+    let destroys = job.steps.iter().any(|step| step.destroys) || plan::erases_os(&job.plan);
     if !destroys && !job.steps.iter().any(|step| step.disrupts) {
         return Review::default();
     }

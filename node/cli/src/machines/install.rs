@@ -21,7 +21,8 @@ use crate::overview::{self, Overview};
 use crate::requests::{forced, if_allowed, warn};
 use crate::resource::Machines;
 use crate::resource::bulk::Many;
-use crate::resource::consent::Consent;
+use crate::resource::consent::{Consent, Review};
+use crate::resource::disk_consent::DiskConsent;
 use crate::resource::outcomes::Outcomes;
 use crate::{CliError, Context, media, progress};
 use follow::FollowedInstall;
@@ -62,9 +63,8 @@ pub struct InstallOptions {
     /// Request the install even if the machine cannot boot the bootenv as it is now.
     #[arg(long)]
     force: bool,
-    /// With several machines or --mac: also install those that this bootenv has installed already.
-    #[arg(long)]
-    reinstall: bool,
+    #[command(flatten)]
+    disks: DiskConsent,
     #[command(flatten)]
     pace: Pace,
     #[command(flatten)]
@@ -151,22 +151,30 @@ impl InstallOptions {
         )
     }
 
-    /// Asks if the install erases an OS, or cuts the power of a running machine.
-    async fn ask(&self, context: &Context, machine: &str) -> Result<(), CliError> {
+    /// Asks if the install erases data, or cuts the power of a running machine. Returns the request that was agreed to.
+    async fn agreed_request(
+        &self,
+        context: &Context,
+        machine: &str,
+    ) -> Result<ApiCall<Install, InstallOrder>, CliError> {
         let mut effects = Vec::new();
         if self.power && self.consent.asks() {
             effects.extend(power::effect_of_cut(context, machine).await?);
         }
-        self.consent
-            .review_write(context, self.request(machine), effects)
-            .await
+        let (mut disks, dry_run) = (self.disks.clone(), self.request(machine).rehearsed());
+        disks
+            .review(context, self.consent, dry_run, |foreseen| {
+                Review::of_write(effects, foreseen)
+            })
+            .await?;
+        Ok(disks.add_to(self.request(machine)))
     }
 
     /// Whether --mac names a machine that has this OS. A script that is run again must not erase it.
     fn has_installed(&self, known: &Overview) -> bool {
         let is_added = !self.macs.is_empty() && self.has_macs(known);
         is_added
-            && !self.reinstall
+            && !self.disks.reinstall
             && known.open_install().is_none()
             && known.installed_os() == Some(&self.bootenv)
     }
@@ -212,10 +220,10 @@ impl InstallOptions {
         if self.wait {
             return self.install_one_and_wait(context, machine, &known).await;
         }
-        self.ask(context, machine).await?;
+        let request = self.agreed_request(context, machine).await?;
         self.consent
             .mode
-            .write(context, self.request(machine), &self.requested(machine))
+            .write(context, request, &self.requested(machine))
             .await?;
         if self.waits_for_power() {
             let stays = "the install stays pending, and begins when the machine next boots from the network";
@@ -243,8 +251,8 @@ impl InstallOptions {
             self.warn_of_unused_inputs(&[machine.to_owned()]);
             install.clone()
         } else {
-            self.ask(context, machine).await?;
-            let install = context.client.ask(self.request(machine)).await?;
+            let request = self.agreed_request(context, machine).await?;
+            let install = context.client.ask(request).await?;
             warn(&install.warnings);
             context.printer.done(&self.requested(machine))?;
             install
@@ -314,7 +322,7 @@ impl InstallOptions {
         let order = InstallAll {
             bootenv: self.bootenv.clone(),
             attempts: self.attempts,
-            reinstall: self.reinstall,
+            reinstall: self.disks.reinstall,
             power: self.power,
             virtual_media: self.virtual_media,
             at_once: self.power.then_some(self.pace.at_once),
@@ -329,6 +337,8 @@ impl InstallOptions {
         };
         let many = Many {
             is_disruptive: self.power,
+            // The body has the flag, where all nodes understand it.
+            disks: self.disks.with_reinstall(false),
             ..Many::machines(&self.machines, verb, self.consent)
         };
         let mut outcomes = many
@@ -338,7 +348,7 @@ impl InstallOptions {
                 order,
             )
             .await?;
-        (outcomes.are_requests, outcomes.would_repeat) = (true, self.reinstall);
+        (outcomes.are_requests, outcomes.would_repeat) = (true, self.disks.reinstall);
         self.warn_of_unused_inputs(&outcomes.keys_with(&Outcome::Unchanged));
         if let Some(batch) = batch.filter(|_| self.waits_for_power()) {
             power::follow(context, &batch, &mut outcomes).await?;

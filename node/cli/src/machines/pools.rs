@@ -4,15 +4,17 @@ use clap::Args;
 use muster_client::{ApiCall, ClientError};
 use muster_model::MachinePool;
 use muster_types::claims::{
-    ClaimsQuery, LIST_POOL_USAGE, LIST_POOLED, OFFER_MACHINES, Offer, WITHDRAW_MACHINES, Withdrawal,
+    ClaimsQuery, LIST_POOL_USAGE, LIST_POOLED, OFFER_MACHINES, Offer, PoolState, PooledMachinePage,
+    WITHDRAW_MACHINES, Withdrawal,
 };
 use muster_types::objects::GET_OBJECT;
 use serde_json::Value;
 
 use super::changes::Targets;
-use crate::requests::{items, warn};
+use crate::requests::{if_allowed, items, warn};
 use crate::resource::consent::Review;
-use crate::resource::{Mode, stored};
+use crate::resource::disk_consent::DiskConsent;
+use crate::resource::{Machines, Mode, plan, stored};
 use crate::{CliError, Context, confirm, content};
 
 /// The built-in content that has the default workflow of a release.
@@ -34,6 +36,8 @@ pub struct OfferOptions {
     pool: String,
     #[command(flatten)]
     targets: Targets,
+    #[command(flatten)]
+    disks: DiskConsent,
 }
 
 /// What `claims` takes.
@@ -54,6 +58,7 @@ pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), CliEr
             machines: selection,
             consent,
         },
+        mut disks,
     } = options;
     let is_selected = selection.keys.is_empty();
     let mut machines = selection.find(context, "machines").await?;
@@ -65,55 +70,56 @@ pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), CliEr
         eprintln!("muster: no machine matches; nothing was done");
         return Ok(());
     }
+    let has_workflow = provide_workflow(context, &pool, &selection, consent.mode).await?;
     let offer = Offer { pool, machines };
     let call = ApiCall::to(&OFFER_MACHINES, &[]).body(&offer);
-    let effect = format!(
+    disks
+        .review(context, consent, call.clone().dry_run(), |foreseen| {
+            review_offer(&offer, foreseen, is_selected)
+        })
+        .await?;
+    let call = consent.mode.of(disks.add_to(call));
+    let (offered, answer) = context.client.ask_with_json(call).await?;
+    warn(&offered.warnings);
+    plan::tell(&offered.plan);
+    for problem in offered.release_problems.iter().filter(|_| has_workflow) {
+        eprintln!("muster: warning: a release would fail now: {problem}");
+    }
+    let releasing = offered.page.items.iter();
+    let releasing = releasing.filter(|pooled| pooled.phase == PoolState::Releasing);
+    let releasing = Vec::from_iter(releasing.map(|pooled| pooled.machine.clone()));
+    if !releasing.is_empty() && !consent.mode.dry_run {
+        eprintln!(
+            "muster: the pool's release workflow is erasing {}; they are free when it has succeeded",
+            confirm::some_of(&releasing)
+        );
+    }
+    print(context, answer, consent.mode)
+}
+
+/// Nobody is asked about named machines that the offer does not erase, and that are not in use.
+fn review_offer(offer: &Offer, foreseen: &PooledMachinePage, is_selected: bool) -> Review {
+    let erased = Vec::from_iter(foreseen.plan.iter().map(|line| line.machine.clone()));
+    if !is_selected && foreseen.warnings.is_empty() && erased.is_empty() {
+        return Review::default();
+    }
+    let mut effects = vec![format!(
         "whoever may claim from pool {} can then read and erase the disks of {}",
         offer.pool,
         confirm::some_of(&offer.machines)
-    );
-    consent
-        .review(context, call.clone().dry_run(), |foreseen| {
-            if !is_selected && foreseen.warnings.is_empty() {
-                return Review::default();
-            }
-            Review {
-                warnings: foreseen.warnings.clone(),
-                ..Review::of(effect)
-            }
-        })
-        .await?;
-    let (offered, answer) = context
-        .client
-        .ask_with_json(consent.mode.of(call.clone()))
-        .await?;
-    warn(&offered.warnings);
-    if !consent.mode.dry_run
-        && let Err(error) = provide_workflow(context, &offer.pool).await
-    {
-        eprintln!("muster: warning: the pool may lack its workflow for releases: {error}");
+    )];
+    if !erased.is_empty() {
+        effects.push(format!(
+            "first, the pool's release workflow erases {}",
+            confirm::some_of(&erased)
+        ));
     }
-    let mut problems = offered.release_problems;
-    if consent.mode.dry_run
-        && lacks_default_workflow(context, &offer.pool)
-            .await
-            .unwrap_or(false)
-    {
-        eprintln!(
-            "muster: the offer installs the workflow for releases, which can be checked only then"
-        );
-        problems.clear();
+    Review {
+        effects,
+        plan: foreseen.plan.clone(),
+        warnings: foreseen.warnings.clone(),
+        needs_yes: false,
     }
-    // The workflow may have been installed only now.
-    if !problems.is_empty()
-        && let Ok(again) = context.client.ask(call.dry_run()).await
-    {
-        problems = again.release_problems;
-    }
-    for problem in problems {
-        eprintln!("muster: warning: a release would fail now: {problem}");
-    }
-    print(context, answer, consent.mode)
 }
 
 /// Leaves out the machines that are set aside in this pool. Only an offer by name says that one was repaired.
@@ -139,12 +145,30 @@ async fn without_set_aside(
     Ok(machines)
 }
 
-/// Installs the built-in content with the default workflow, if the pool needs that and the cluster lacks it.
-async fn provide_workflow(context: &Context, pool: &str) -> Result<(), CliError> {
-    if lacks_default_workflow(context, pool).await? {
-        content::ensure(context, CONTENT).await?;
+/// Installs the built-in content with the default workflow, if the pool needs that and the cluster lacks it. An offer
+/// can start a release. Returns whether the workflow is there; without it, a node refuses an offer that must erase.
+async fn provide_workflow(
+    context: &Context,
+    pool: &str,
+    selection: &Machines,
+    mode: Mode,
+) -> Result<bool, CliError> {
+    if if_allowed(lacks_default_workflow(context, pool).await)? != Some(true) {
+        return Ok(true);
     }
-    Ok(())
+    if mode.dry_run {
+        eprintln!(
+            "muster: the workflow for releases can be checked only when it is installed; the real run installs it, and so does `muster content install {CONTENT}`"
+        );
+        return Ok(false);
+    }
+    // A mistyped name must not install content packs.
+    if_allowed(selection.resolve(context, "machines").await)?;
+    let installed = content::ensure(context, CONTENT).await;
+    if let Err(error) = &installed {
+        eprintln!("muster: warning: the pool lacks its workflow for releases: {error}");
+    }
+    Ok(installed.is_ok())
 }
 
 /// Whether a pool, which need not exist yet, uses the default workflow, and the site does not have that.

@@ -9,6 +9,7 @@ use super::claim::{self, ClaimInputs};
 use crate::duration::Timeout;
 use crate::requests::{forced, read, warn};
 use crate::resource::consent::{Consent, Review};
+use crate::resource::disk_consent::DiskConsent;
 use crate::resource::{MachinesOrAll, plan};
 use crate::{CliError, Context};
 
@@ -17,6 +18,8 @@ const GOES_ON: &str = "the cluster goes on with the installs; see `muster machin
 /// What `rebuild` takes.
 #[derive(Debug, Args)]
 #[command(arg = Timeout::flag())]
+// To replace the OS is what a rebuild is for.
+#[command(mut_arg("reinstall", |flag| flag.hide(true)))]
 pub struct RebuildOptions {
     #[command(flatten)]
     only: MachinesOrAll,
@@ -40,6 +43,8 @@ pub struct RebuildOptions {
     /// Request the installs even if the machines cannot boot the bootenv as they are now.
     #[arg(long)]
     force: bool,
+    #[command(flatten)]
+    disks: DiskConsent,
     #[command(flatten)]
     consent: Consent,
     #[command(flatten)]
@@ -75,16 +80,16 @@ pub async fn run(context: &Context, options: RebuildOptions) -> Result<(), CliEr
                 .to_owned(),
         )
     };
-    if let Some(foreseen) = options
-        .consent
-        .review(context, call(&rebuild).dry_run(), review)
+    let mut disks = options.disks;
+    if let Some(foreseen) = disks
+        .review(context, options.consent, call(&rebuild).dry_run(), review)
         .await?
     {
         (rebuild.claim, rebuild.machines) = (Some(foreseen.id), installed_by(&foreseen));
     }
     let (claim, answer) = context
         .client
-        .ask_with_json(mode.of(call(&rebuild)))
+        .ask_with_json(mode.of(disks.add_to(call(&rebuild))))
         .await?;
     if !options.consent.asks() {
         warn(&claim.warnings);

@@ -1,6 +1,6 @@
 //! Changes several objects: finds them, asks, and sends them in pieces.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use muster_client::ApiCall;
@@ -12,6 +12,7 @@ use muster_types::values::to_json;
 use serde::Serialize;
 use serde_json::json;
 
+use super::disk_consent::{DiskConsent, is_data_loss};
 use super::outcomes::Outcomes;
 use super::{Selection, impact};
 use crate::requests::{Sent, items, singular};
@@ -33,6 +34,42 @@ pub struct Many<'a> {
     pub consent: Consent,
     /// Whether a person is asked even about objects that they have named, and that nobody uses.
     pub is_disruptive: bool,
+    /// What the change may erase.
+    pub disks: DiskConsent,
+}
+
+/// The objects of one request, and what it may erase.
+struct Piece {
+    keys: Vec<String>,
+    disks: DiskConsent,
+}
+
+/// What a person is shown of the disks of many machines.
+#[derive(Default)]
+struct ShownDisks {
+    plans: BTreeMap<String, PlannedMachine>,
+    /// The machines for which a yes takes the place of `--reinstall`.
+    with_data: BTreeSet<String>,
+}
+
+impl ShownDisks {
+    /// Machines with data get requests of their own, so that the others do not get `reinstall`.
+    fn pieces(&self, keys: Vec<String>, disks: &DiskConsent) -> Vec<Piece> {
+        let (with_data, others): (Vec<_>, Vec<_>) = keys
+            .into_iter()
+            .partition(|key| self.with_data.contains(key));
+        let mut pieces = Vec::new();
+        for (keys, reinstall) in [(others, disks.reinstall), (with_data, true)] {
+            for keys in keys.chunks(PIECE_MAX) {
+                let plan = keys.iter().filter_map(|key| self.plans.get(key));
+                pieces.push(Piece {
+                    keys: keys.to_vec(),
+                    disks: disks.with_reinstall(reinstall).held_to(plan),
+                });
+            }
+        }
+        pieces
+    }
 }
 
 impl<'a> Many<'a> {
@@ -43,6 +80,7 @@ impl<'a> Many<'a> {
             verb,
             consent,
             is_disruptive: false,
+            disks: DiskConsent::default(),
         }
     }
 
@@ -72,19 +110,46 @@ impl<'a> Many<'a> {
         };
         let mut body = Bulk { select, change };
         let call = self.consent.mode.of(call.patience(PIECE_WAIT));
-        let mut foreseen = Vec::new();
+        let (mut foreseen, mut shown) = (Vec::new(), ShownDisks::default());
         if self.consent.asks() && impact::can_hurt(self.resource) {
-            foreseen = foresee(context, &call, &mut body, &keys).await?;
+            (foreseen, shown) = self.rehearse(context, &call, &mut body, &keys).await?;
         }
         let left_out = self.ask(&mut keys, foreseen)?;
-        let mut outcomes = send_pieces(context, &call, body, &keys).await?;
-        if !left_out.is_empty() {
+        let pieces = shown.pieces(keys, &self.disks);
+        let mut outcomes = send_pieces(context, &call, body, pieces).await?;
+        if !left_out.is_empty() || !shown.with_data.is_empty() {
             outcomes.items.extend(left_out);
             outcomes
                 .items
                 .sort_by(|left, right| left.key.cmp(&right.key));
         }
         Ok(outcomes)
+    }
+
+    /// The dry run before a question. Machines that are refused for their data are tried again with `reinstall`.
+    async fn rehearse<T: Clone + Serialize>(
+        &self,
+        context: &Context,
+        call: &ApiCall<BulkResult, Bulk<T>>,
+        body: &mut Bulk<T>,
+        keys: &[String],
+    ) -> Result<(Vec<BulkItem>, ShownDisks), CliError> {
+        let mut items = foresee(context, &self.disks.add_to(call.clone()), body, keys).await?;
+        let refused = items
+            .iter()
+            .filter(|item| item.code.as_ref().is_some_and(|code| is_data_loss(&code.0)));
+        let refused = Vec::from_iter(refused.map(|item| item.key.clone()));
+        let reinstalling = self.disks.with_reinstall(true).add_to(call.clone());
+        let again = foresee(context, &reinstalling, body, &refused).await?;
+        let with_data = BTreeSet::from_iter(again.iter().map(|item| item.key.clone()));
+        items.retain(|item| !with_data.contains(&item.key));
+        items.extend(again);
+        let mut plans = BTreeMap::new();
+        for item in &mut items {
+            item.reason = item.reason.take().map(|why| context.hints.with_flags(&why));
+            plans.extend(item.plan.clone().map(|plan| (item.key.clone(), plan)));
+        }
+        Ok((items, ShownDisks { plans, with_data }))
     }
 
     /// The keys of the objects. Says so if there are none.
@@ -184,16 +249,17 @@ async fn send_pieces<T: Clone + Serialize>(
     context: &Context,
     call: &ApiCall<BulkResult, Bulk<T>>,
     mut body: Bulk<T>,
-    keys: &[String],
+    pieces: Vec<Piece>,
 ) -> Result<Outcomes, CliError> {
     let (mut outcomes, mut failure) = (Vec::new(), None);
-    for piece in keys.chunks(PIECE_MAX) {
-        let left = piece
+    for Piece { keys, disks } in pieces {
+        let call = disks.add_to(call.clone());
+        let left = keys
             .iter()
             .map(|key| json!({"key": key, "outcome": Outcome::Left}));
         let mut left = Sent::all(left.collect())?;
         if failure.is_none() {
-            failure = send(context, call, &mut body, &mut left, &mut outcomes)
+            failure = send(context, &call, &mut body, &mut left, &mut outcomes)
                 .await
                 .err();
         }

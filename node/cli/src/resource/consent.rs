@@ -3,6 +3,7 @@
 use clap::Args;
 use muster_client::ApiCall;
 use muster_types::lifecycle::PlannedMachine;
+use muster_types::writes::DryRun;
 use serde::de::DeserializeOwned;
 
 use crate::requests::warn;
@@ -35,6 +36,16 @@ impl Review {
         Self {
             effects: vec![effect],
             ..Self::default()
+        }
+    }
+
+    /// For a write to one machine: whose use it harms, and what it erases.
+    pub fn of_write(effects: Vec<String>, foreseen: &DryRun) -> Self {
+        Self {
+            effects,
+            plan: foreseen.plan.clone(),
+            warnings: foreseen.hurts.clone(),
+            needs_yes: false,
         }
     }
 
@@ -89,18 +100,15 @@ impl Consent {
         Ok(Some(answer))
     }
 
-    /// As [`Consent::review`], for a write to one machine: says whose use it harms, and which OS it erases.
+    /// As [`Consent::review`], with [`Review::of_write`].
     pub async fn review_write<A, B, Q>(
         self,
         context: &Context,
         write: ApiCall<A, B, Q>,
         effects: Vec<String>,
     ) -> Result<(), CliError> {
-        let reviewed = self.review(context, write.rehearsed(), |foreseen| Review {
-            effects,
-            plan: foreseen.plan.clone(),
-            warnings: foreseen.hurts.clone(),
-            needs_yes: false,
+        let reviewed = self.review(context, write.rehearsed(), |foreseen| {
+            Review::of_write(effects, foreseen)
         });
         reviewed.await.map(drop)
     }

@@ -5,6 +5,7 @@ mod apply;
 pub mod bulk;
 pub mod consent;
 pub mod diff;
+pub mod disk_consent;
 pub mod each;
 pub mod edit;
 mod export;

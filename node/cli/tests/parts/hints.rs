@@ -23,6 +23,11 @@ fn only_flags_of_the_command_that_runs_are_named() {
             "add `force=true` or `attempts=5`",
             "add --force or --attempts 5",
         ),
+        (
+            install,
+            "add `reinstall=true` and `give_up=S1,S2`",
+            "add --reinstall and --give-up S1,S2",
+        ),
         (install, "a machine with bootenv", "a machine with bootenv"),
         (
             install,
