@@ -26,6 +26,7 @@ mod step;
 mod tags;
 pub mod trial;
 mod variables;
+mod withheld;
 mod worker;
 
 pub use crate::nodes::{NodeView, boot_address6, nodes_for, put_unreachable_last};
@@ -40,6 +41,7 @@ pub use step::{
     StepScript, kinds_shown_to, params_named_by, reads_job_machines, reads_reservations,
     script_as_template,
 };
+pub use withheld::why_unencrypted;
 pub use worker::{COMMAND as WORKER_COMMAND, isolate, work};
 
 use context::{PARAMS, Seen};
@@ -118,9 +120,11 @@ pub fn render_text(
     RenderJob::text(state, context, text).run()
 }
 
-/// The params of a machine with decrypted secrets. Secrets that cannot be decrypted are left out.
+/// The params of a machine with decrypted secrets. Those that it must not get or that cannot be decrypted are left out.
 pub fn params(state: &State, machine: &Machine, keyring: &Keyring) -> Map<String, Value> {
-    let (mut params, secrets) = context::split(state.params(Some(machine)));
+    let values = state.params(Some(machine));
+    let withheld = state.withheld_secrets(machine.uuid, &values);
+    let (mut params, secrets) = context::granted(values, &withheld);
     for secret in secrets {
         if let Some(value) = secret.open(keyring) {
             secret.put(&mut params, value);
@@ -263,7 +267,9 @@ impl RenderJob {
     /// Adds the secrets to the context, if the reader may see them. Returns the missing ones, each with the
     /// reason. A template that does not use them still renders.
     fn open_secrets(&mut self) -> BTreeMap<String, &'static str> {
-        let mut lacking = BTreeMap::new();
+        let names = self.seen.withheld.iter();
+        let mut lacking =
+            BTreeMap::from_iter(names.map(|name| (name.clone(), withheld::NOT_SHARED)));
         for secret in std::mem::take(&mut self.seen.secrets) {
             let Some(keyring) = &self.keyring else {
                 lacking.insert(
@@ -328,7 +334,7 @@ pub fn run_all(mut jobs: Vec<RenderJob>) -> Vec<Result<String, Problem>> {
         .map(|((rendered, job), lacking)| {
             rendered.map_err(|problem| {
                 let text = job.text_of(&problem);
-                problem.explained(text, lacking)
+                withheld::explain_hook(job, problem.explained(text, lacking))
             })
         })
         .collect()

@@ -329,6 +329,7 @@ pub(super) fn refused(problem: &Problem) -> Response {
         | Problem::HttpsOnly
         | Problem::RootOnly
         | Problem::ClaimInDoubt(_)
+        | Problem::InstallStopped(_)
         | Problem::Stranger(_) => StatusCode::FORBIDDEN,
         Problem::NoHostKey | Problem::Unconfirmed | Problem::Interrupted | Problem::Peers => {
             StatusCode::SERVICE_UNAVAILABLE

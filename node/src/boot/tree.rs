@@ -155,6 +155,9 @@ pub enum Problem {
     /// The claim of a diskless machine is from before a restore.
     #[error("{0}")]
     ClaimInDoubt(String),
+    /// The install of the machine is open, but must not go on.
+    #[error("this install cannot go on: {0}")]
+    InstallStopped(String),
     /// The host key of a diskless machine could not be stored.
     #[error(
         "the first diskless boot of a machine needs a quorum, which stores its SSH host key; try again"

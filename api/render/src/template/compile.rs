@@ -16,6 +16,7 @@ use tera::{Context, ErrorKind, Tera};
 use super::context::{OUTPUTS, PARAMS};
 use super::engine::{NOT_DEFINED, engine};
 use super::tags::first_field;
+use super::withheld::NOT_SHARED;
 use super::{SharedSet, What, limits, worker};
 use crate::answers::declared_format;
 
@@ -158,17 +159,25 @@ impl Problem {
             return self;
         }
         self.lacks_medium = expression.split(['.', '[']).next() == Some("medium");
+        let is_withheld = |name: &str| lacking.get(name) == Some(&NOT_SHARED);
         if let Some(name) = field_in(OUTPUTS, expression) {
-            self.message = format!(
-                "`{expression}`: no earlier step has left the output `{name}` for this machine; write it to `outputs/{name}` there, or add `| default(value=…)` here"
-            );
+            self.message = match is_withheld(name) {
+                true => format!("`{expression}`: output `{name}` {NOT_SHARED}"),
+                false => format!(
+                    "`{expression}`: no earlier step has left the output `{name}` for this machine; write it to `outputs/{name}` there, or add `| default(value=…)` here"
+                ),
+            };
             self.quotes_nothing = true;
         }
         if let Some(name) = field_in(PARAMS, expression) {
             if let Some(why) = lacking.get(name) {
                 let _ = write!(self.message, "; param `{name}` {why}");
             }
-            self.param = Some(name.to_owned());
+            // A withheld param has a value, so nobody must be told to set one.
+            match is_withheld(name) {
+                true => self.quotes_nothing = true,
+                false => self.param = Some(name.to_owned()),
+            }
         }
         self
     }

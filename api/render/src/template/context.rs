@@ -1,6 +1,6 @@
 //! What a template sees.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 
@@ -46,6 +46,8 @@ pub(super) const MEDIUM: &str = "medium";
 pub(super) struct Seen {
     pub variables: Arc<Value>,
     pub secrets: Vec<Secret>,
+    /// The names of the secrets that the machine's pool does not share. They are in neither.
+    pub withheld: BTreeSet<String>,
     pub artifacts: Artifacts,
 }
 
@@ -102,8 +104,20 @@ pub(super) fn masked(name: &str, mut secret: Value) -> Value {
     secret
 }
 
+/// As [`split`], without the withheld secrets.
+pub(super) fn granted(
+    values: BTreeMap<&str, ParamValue<'_>>,
+    withheld: &BTreeSet<String>,
+) -> (Map<String, Value>, Vec<Secret>) {
+    let (mut params, mut secrets) = split(values);
+    secrets.retain(|secret| !withheld.contains(&secret.name));
+    // Only the passwords among the BIOS settings are secret, and `split` has taken them out.
+    params.retain(|name, _| name == BIOS_PARAM || !withheld.contains(name));
+    (params, secrets)
+}
+
 /// What everybody may see of params, and the rest.
-pub(super) fn split(values: BTreeMap<&str, ParamValue<'_>>) -> (Map<String, Value>, Vec<Secret>) {
+fn split(values: BTreeMap<&str, ParamValue<'_>>) -> (Map<String, Value>, Vec<Secret>) {
     let mut params = Map::new();
     let mut secrets = Vec::new();
     for (&name, found) in &values {
@@ -181,12 +195,26 @@ impl RenderContext<'_> {
         })
     }
 
-    /// What a template sees.
+    /// What a template sees whose text the machine itself gets.
     pub(super) fn seen(
         &self,
         state: &State,
         bootenv: Option<&Bootenv>,
         values: BTreeMap<&str, ParamValue<'_>>,
+    ) -> Seen {
+        let withheld = self
+            .machine
+            .map(|machine| state.withheld_secrets(machine.uuid, &values));
+        self.seen_without(state, bootenv, values, withheld.unwrap_or_default())
+    }
+
+    /// What a template sees that must not get these secrets.
+    pub(super) fn seen_without(
+        &self,
+        state: &State,
+        bootenv: Option<&Bootenv>,
+        values: BTreeMap<&str, ParamValue<'_>>,
+        withheld: BTreeSet<String>,
     ) -> Seen {
         let mut variables = Map::new();
         let medium = bootenv.and_then(|it| state.medium_for(it.os.as_ref()?, self.machine).ok());
@@ -235,8 +263,13 @@ impl RenderContext<'_> {
         {
             variables.insert("takes_layout".to_owned(), takes_layout.into());
         }
-        let (mut params, secrets) = split(values);
-        if let Some(plan) = state.storage_plan(self.machine, |name| params.get(name), medium) {
+        let (mut params, secrets) = granted(values, &withheld);
+        let mut plan = state.storage_plan(self.machine, |name| params.get(name), medium);
+        if let Some((machine, bootenv)) = self.machine.zip(bootenv) {
+            let plan = plan.as_mut().and_then(|plan| plan.as_mut().ok());
+            state.name_disks_by_serial(machine, bootenv, &mut params, plan);
+        }
+        if let Some(plan) = plan {
             let plan = plan.and_then(StoragePlan::within_limits);
             let plan =
                 plan.map_or_else(|problems| json!({"problems": problems}), |plan| json!(plan));
@@ -254,6 +287,7 @@ impl RenderContext<'_> {
         Seen {
             variables: Arc::new(Value::Object(variables)),
             secrets,
+            withheld,
             artifacts: Artifacts::of(state),
         }
     }

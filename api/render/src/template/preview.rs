@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::context::{OUTPUTS, PARAMS};
 use super::tags::{Tag, fields_of, is_in_word, tags};
+use super::withheld::not_shared;
 use super::{Problem, RenderJob, What, run_all};
 
 /// What a dry run shows for a value that comes later.
@@ -104,6 +105,13 @@ impl Preview {
             return Err(problem);
         };
         for name in self.lacking_in(tag) {
+            if !self.is_conditional && self.job.seen.withheld.contains(&name) {
+                return Err(Problem {
+                    message: not_shared(&name),
+                    param: None,
+                    ..problem
+                });
+            }
             if !self.is_conditional {
                 return Err(Problem {
                     message: format!("param `{name}` is not defined"),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use muster_input::secrets::hide_inside;
 use muster_storage::State;
 use muster_storage::access::{AccessTarget, Permissions, Verb};
-use muster_storage::model::{HIDDEN, Machine, ObjectKind, bios_passwords};
+use muster_storage::model::{HIDDEN, INSTALL_DISK, Machine, ObjectKind, bios_passwords};
 use muster_storage::state::{GLOBAL, Owner, ParamValue};
 use serde_json::{Value, json};
 
@@ -114,9 +114,15 @@ impl RenderJob {
         self.seen
             .secrets
             .retain(|it| readable.contains_key(it.name.as_str()));
+        self.seen
+            .withheld
+            .retain(|name| readable.contains_key(name.as_str()));
+        // An installer gets the serial of its disk also if no object sets the param.
+        let is_derived =
+            |name: &str| name == INSTALL_DISK && state.plain_param(Some(machine), name).is_none();
         if let Value::Object(variables) = Arc::make_mut(&mut self.seen.variables) {
             if let Some(Value::Object(params)) = variables.get_mut(PARAMS) {
-                params.retain(|name, _| readable.contains_key(name.as_str()));
+                params.retain(|name, _| readable.contains_key(name.as_str()) || is_derived(name));
             }
             if !reads_storage_plan(permissions, state, machine) {
                 variables.remove(STORAGE_PLAN);

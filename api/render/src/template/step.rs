@@ -7,7 +7,9 @@ use std::sync::Arc;
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
 use muster_storage::access::Permissions;
-use muster_storage::model::{self, HIDDEN, Machine, ObjectKind, Output, OutputValue, Run, Task};
+use muster_storage::model::{
+    self, HIDDEN, Machine, MachinePool, ObjectKind, Output, OutputValue, Run, Task,
+};
 use muster_storage::state::{Kept, Owner, ParamValue};
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
@@ -16,10 +18,13 @@ use super::context::{OUTPUTS, PARAMS, Secret, Seen, harmless};
 use super::others::{Others, addresses_in_job, permissions_of};
 use super::preview::{LATER, Preview};
 use super::tags::{fields_of, is_in_word, tags};
-use super::{RenderContext, RenderJob, Sources, What};
+use super::{RenderContext, RenderJob, Sources, What, withheld};
 
 /// What a dry run shows for a delegate, which is chosen later.
 const DELEGATE: &str = "<delegate>";
+
+/// The param that lists the disks of an erase.
+const ERASE_DISKS: &str = "erase-disks";
 
 /// The script of one task for one machine.
 pub struct StepScript<'a> {
@@ -107,16 +112,51 @@ impl StepScript<'_> {
             texts: &texts,
             keyring,
             secrets,
+            withheld: BTreeSet::new(),
         };
-        let what = match view.add_to(Arc::make_mut(&mut seen.variables), context.machine) {
+        let added = view.add_to(Arc::make_mut(&mut seen.variables), context.machine);
+        let what = match added.and_then(|()| self.check_needs(&seen)) {
             Ok(()) => What::Text(script_as_template(&self.task.script)),
             Err(why) => What::Refusal(why),
         };
+        seen.withheld.append(&mut view.withheld);
         let rendering = RenderJob {
             masks: self.is_preview,
             ..seen.job(&sources, what).with_secrets(keyring.clone())
         };
         (rendering, view.secrets)
+    }
+
+    /// Refuses a task that needs a withheld param. An order cannot know that of a step with a condition, or of a param
+    /// that a step will keep.
+    fn check_needs(&self, seen: &Seen) -> Result<(), String> {
+        let is_conditional = self.job.conditions(self.run.step).next().is_some();
+        let is_kept = |name: &String| {
+            let mut kept = self.job.tasks.values().flat_map(|task| task.kept());
+            kept.any(|kept| kept == name)
+        };
+        for name in &self.task.needs {
+            let is_undecided = self.is_preview && (is_conditional || is_kept(name));
+            if seen.withheld.contains(name)
+                && seen.variables[PARAMS].get(name).is_none()
+                && !is_undecided
+            {
+                return Err(withheld::not_shared(name));
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether no built-in disk may be left out: no param lists the disks, or the next holder would get that disk.
+    fn takes_all_disks(&self, state: &State) -> bool {
+        let (job, machine) = (self.job, self.run.machine);
+        let stored = state.plain_param_in_job(job, state.machine_with_uuid(machine), ERASE_DISKS);
+        let released = state.pooled(machine).filter(|pooled| {
+            !pooled.is_held() && job.ordered_by == MachinePool::actor(&pooled.pool)
+        });
+        let pool = released.and_then(|pooled| state.get::<MachinePool>(&pooled.pool));
+        job.params.get(ERASE_DISKS).or(stored).is_none()
+            || pool.is_some_and(|pool| !pool.allow_unerased_disks)
     }
 
     /// What every template sees. The first of these decides a param: the step, the order, the task's profile, the machine.
@@ -148,7 +188,8 @@ impl StepScript<'_> {
         for name in given.keys().copied().chain(job.sealed.keys()) {
             values.remove(name.as_str());
         }
-        let mut seen = context.seen(state, context.bootenv(state), values);
+        let withheld = withheld::params_of_script(state, (job, run), &values);
+        let mut seen = context.seen_without(state, context.bootenv(state), values, withheld);
         let sealed = job
             .sealed
             .iter()
@@ -281,6 +322,8 @@ struct JobView<'a> {
     keyring: &'a Keyring,
     /// The secret texts that were opened.
     secrets: Vec<String>,
+    /// The names of the outputs that were left out for a machine in a pool.
+    withheld: BTreeSet<String>,
 }
 
 impl JobView<'_> {
@@ -298,6 +341,7 @@ impl JobView<'_> {
             "id": job.id,
             "name": job.name,
             "disks": harmless(json!(run.disks)),
+            "all_disks": self.script.takes_all_disks(state),
             "repeats": run.repeats,
             "failed": run.failure.is_some() || is_cancelled,
         });
@@ -325,7 +369,14 @@ impl JobView<'_> {
             let made_up = named.iter().map(|name| ((*name).to_owned(), LATER.into()));
             return made_up.collect();
         }
-        all.into_iter()
+        let (state, step) = (self.others.state, (self.script.job, self.script.run));
+        let (kept_back, given): (Vec<&Output>, Vec<&Output>) = all
+            .into_iter()
+            .partition(|output| withheld::is_output_withheld(state, step, output));
+        self.withheld
+            .extend(kept_back.into_iter().map(|output| output.name.clone()));
+        given
+            .into_iter()
             .filter(|it| {
                 matches!(it.value, OutputValue::Plain(_)) || named.contains(it.name.as_str())
             })

@@ -6,7 +6,9 @@ use muster_input::params::ssh_keys;
 use muster_raft::Keyring;
 use muster_render::machine_token;
 use muster_render::template::{self, NodeView, RenderContext, RenderJob};
-use muster_storage::model::{self, BIOS_PARAM, Machine, RenderedFile, bios_passwords};
+use muster_storage::model::{
+    self, BIOS_PARAM, InstallPhase, Machine, RenderedFile, bios_passwords,
+};
 use muster_storage::state::Kept;
 use muster_storage::{State, Timestamp};
 use serde_json::{Map, Value};
@@ -50,7 +52,10 @@ impl Tree {
         let mut found = found_now();
         let is_unknown = matches!(
             found,
-            None | Some((FoundBootFile::Refused(Problem::Stranger(_)), _))
+            None | Some((
+                FoundBootFile::Refused(Problem::Stranger(_) | Problem::InstallStopped(_)),
+                _
+            ))
         );
         // This node may be behind.
         if !confirmed && (is_unknown || !token.is_none_or(is_good)) {
@@ -120,6 +125,9 @@ impl Tree {
             if let Some(why) = token.and_then(|_| state.why_diskless_waits(machine)) {
                 return refused(Problem::ClaimInDoubt(why));
             }
+            if let Some(why) = why_installer_stops(state, machine, now) {
+                return refused(Problem::InstallStopped(why));
+            }
             let is_diskless = token.is_some() && state.is_diskless(&machine.bootenv);
             // This node was behind when it looked for the key.
             if is_diskless && state.lacks_host_key(machine) {
@@ -132,15 +140,12 @@ impl Tree {
                     params.remove(name);
                 }
                 let has_all = path.ends_with(metadata::PARAMS);
-                if has_all {
-                    withhold_from_tenant(state, machine, &mut params);
-                }
                 if has_all && !is_https {
                     withhold_secrets(state, machine, &mut params);
                 }
                 let text = metadata::text(state, machine, &params, path, client.address)?;
                 let given = params.keys().filter(|it| has_all || *it == ssh_keys::PARAM);
-                let mut secrets = Vec::from_iter(given.filter(|it| state.is_secure(it)).cloned());
+                let mut secrets = Vec::from_iter(given.filter(|it| state.is_secret(it)).cloned());
                 if has_all && has_decrypted_bios_password(state, machine, &params) {
                     secrets.push(BIOS_PARAM.to_owned());
                 }
@@ -152,7 +157,10 @@ impl Tree {
                     if !is_https && own.is_some_and(|(_, file)| file.https_only) {
                         return refused(Problem::HttpsOnly);
                     }
-                    secrets.push(model::MachineClaim::USER_DATA.to_owned());
+                    // The list of `params.json` has it already.
+                    if !has_all {
+                        secrets.push(model::MachineClaim::USER_DATA.to_owned());
+                    }
                 }
                 return Some((
                     FoundBootFile::Metadata(text, secrets),
@@ -192,6 +200,22 @@ impl Tree {
     }
 }
 
+/// Why an installer that already runs gets no more files, and no confirmation. It would take other disks than were
+/// granted, or leave them unencrypted.
+pub(super) fn why_installer_stops(
+    state: &State,
+    machine: &Machine,
+    now: Timestamp,
+) -> Option<String> {
+    let install = state
+        .active_install(machine.uuid)
+        .filter(|install| install.phase == InstallPhase::Open)?;
+    let lapse = state.lapse_of_install(install, now);
+    lapse
+        .map(|lapse| lapse.to_string())
+        .or_else(|| template::why_unencrypted(state, machine))
+}
+
 /// Whether the client's address may read this path of a machine. What only HTTPS gives out needs an address that the
 /// machine could boot from. For the rest, one that its OS has set up is enough.
 fn is_from_machine(
@@ -225,19 +249,6 @@ fn withhold(params: &mut Map<String, Value>, secret: &str) {
     params.remove(secret);
     if let Some(setting) = bios_passwords::setting_of(secret) {
         bios_passwords::remove(params.get_mut(BIOS_PARAM), setting);
-    }
-}
-
-/// Removes the site-wide secrets for a machine in a pool. A free one counts too, because its last holder may still have
-/// a token of its boot. Those that an install uses are in the files of its bootenv.
-fn withhold_from_tenant(state: &State, machine: &Machine, params: &mut Map<String, Value>) {
-    if state.pooled(machine.uuid).is_none() {
-        return;
-    }
-    for (name, found) in state.params(Some(machine)) {
-        if found.from.is_site_wide() && (found.value.plain().is_none() || state.is_secure(name)) {
-            withhold(params, name);
-        }
     }
 }
 

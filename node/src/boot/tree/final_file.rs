@@ -9,6 +9,7 @@ use muster_render::template::{self, RenderContext, RenderJob};
 use muster_storage::model::{Attempt, Machine};
 use uuid::Uuid;
 
+use super::file::why_installer_stops;
 use super::{Content, Problem, Requester, Tree, addressee};
 use crate::boot::fence;
 use crate::boot::provenance::Provenance;
@@ -50,6 +51,9 @@ impl Tree {
             }
             if file.https_only && client.visit.protocol != Protocol::Https {
                 return Some(Err(Problem::HttpsOnly));
+            }
+            if let Some(why) = why_installer_stops(state, &machine, now) {
+                return Some(Err(Problem::InstallStopped(why)));
             }
             let context = RenderContext {
                 machine: Some(&machine),

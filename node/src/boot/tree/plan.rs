@@ -338,6 +338,12 @@ fn plan(
         BootTarget::Install { install, bootenv } => (bootenv, Some(install)),
         BootTarget::Bootenv(bootenv) => (bootenv, None),
     };
+    let installed = machine.filter(|_| install.is_some());
+    if let Some(why) = installed.and_then(|machine| template::why_unencrypted(state, machine)) {
+        return Ok(hold(&format!(
+            "the install would not encrypt the disks: {why}"
+        )));
+    }
     let medium = bootenv
         .os
         .as_ref()

@@ -74,9 +74,10 @@ fn hash_seen(seen: &Seen, hasher: &mut impl Hasher) {
     let Seen {
         variables,
         secrets,
+        withheld,
         artifacts,
     } = seen;
-    variables.hash(hasher);
+    (variables, withheld).hash(hasher);
     Vec::from_iter(artifacts.revisions()).hash(hasher);
     for secret in secrets {
         (&secret.place, secret.sealed.key, &secret.sealed.octets).hash(hasher);
