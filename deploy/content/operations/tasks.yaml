@@ -176,7 +176,7 @@ script: |
   # Only the release of a machine whose inventory has no disk lists none. One may have been added since.
   if [ $# = 0 ]; then
       for disk in $(muster_all_disks); do
-          muster_is_removable "$disk" || refuse "The order lists no disk; set param erase-disks"
+          muster_is_removable "$disk" || refuse "The order lists no disk; discover the machine again, or set param erase-disks"
       done
       echo "This machine has no disk" | tee "$MUSTER_STEP/message"
       exit 0
@@ -212,6 +212,19 @@ script: |
       printf '%s\n' "$serial" >"$work/$disk.serial"
   done
 
+  {% if job.all_disks -%}
+  # As in discovery: Fibre Channel and iSCSI show in the path, and NVMe names the transport of each controller.
+  is_remote() {
+      readlink -f "/sys/block/$1" | grep -q -e /rport- -e /session ||
+          cat "/sys/block/$1/device/transport" "/sys/block/$1"/device/*/transport 2>/dev/null | grep -qx -e tcp -e rdma -e fc
+  }
+  # A disk that was added after discovery would keep its data, while the machine counts as erased.
+  for disk in $(muster_all_disks); do
+      if [ -e "$work/$disk.serial" ] || muster_is_removable "$disk" || is_remote "$disk"; then continue; fi
+      refuse "The order does not list the built-in disk $disk ($(muster_serials "$disk" | sed -n 1p)); discover the machine again"
+  done
+
+  {% endif -%}
   for disk in $disks; do
       ata_is locked || continue
       ata unlock && ata disable || refuse "The disk $(cat "$work/$disk.serial") is locked with an unknown ATA password"

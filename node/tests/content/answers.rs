@@ -90,6 +90,36 @@ fn a_hook_that_cannot_work_is_refused_with_its_param_and_line() {
             "part / --ondisk=sdb",
             " names the disk",
         ),
+        (
+            "rocky-9",
+            "answers-hook",
+            "ignoredisk --drives=hush",
+            " has `ignoredisk`",
+        ),
+        (
+            "rocky-9",
+            "install-layout-hook",
+            "ignoredisk --only-use=MUSTER_DISK1,hush",
+            " has `ignoredisk`",
+        ),
+        (
+            "rocky-9",
+            "answers-hook",
+            "clearpart --all",
+            " has `clearpart`",
+        ),
+        (
+            "ubuntu-24.04",
+            "answers-hook",
+            "storage: {layout: {name: hush} }",
+            " has `storage`",
+        ),
+        (
+            "proxmox-ve",
+            "install-layout-hook",
+            "disk-list = [\"hush\"]",
+            " chooses disks itself",
+        ),
     ] {
         let refusal = install(
             &site,

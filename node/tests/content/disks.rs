@@ -155,6 +155,9 @@ fn a_disk_is_taken_only_if_there_is_no_doubt() {
         assert_eq!(chosen.as_deref().ok(), expected, "{wanted}: {chosen:?}");
     }
 
+    let report = choose(&site, ONE, "serial: GONE").unwrap_err();
+    assert!(report.contains("needs a new discovery"), "{report}");
+
     let report = choose(&site, SEVERAL, "null").unwrap_err();
     for part in [
         "has 5 disks",

@@ -22,11 +22,14 @@ fn operations() -> &'static Content {
 
 /// The script of a task, as the machine would get it in a job with these disks.
 fn script(site: &ContentTestSite, task: &str, params: &Value, disks: &[&str]) -> String {
+    script_in(site, task, params, &json!({"disks": disks}))
+}
+
+fn script_in(site: &ContentTestSite, task: &str, params: &Value, job: &Value) -> String {
     site.replace(machine(params));
     let mut tasks = operations().tasks.iter();
     let text = &tasks.find(|it| it.name == task).expect(task).script;
-    let disks = json!(disks);
-    site.evaluate(&format!("{{% set job = {{\"disks\": {disks} }} %}}{text}"))
+    site.evaluate(&format!("{{% set job = {job} %}}{text}"))
 }
 
 /// A script that has run on a made-up machine.
@@ -83,7 +86,12 @@ fn all_tasks_pass_shellcheck_with_examples_and_odd_texts() {
     let mut scripts = BTreeMap::new();
     for params in [&needed, &examples].into_iter().chain(&odd) {
         for task in &operations().tasks {
-            let text = script(&site, &task.name, params, &["it's"]);
+            let text = script_in(
+                &site,
+                &task.name,
+                params,
+                &json!({"disks": ["it's"], "all_disks": true}),
+            );
             assert!(text.starts_with("#!/bin/sh\n"), "{text}");
             let output = Command::new("sh")
                 .args(["-n", "-c", &text])
@@ -146,6 +154,36 @@ fn an_erase_without_disks_succeeds_only_if_the_machine_has_none() {
         with_disk.log
     );
     assert_eq!([with_stick.left, with_disk.left], ["sda=3", "sda=3"]);
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn an_erase_of_all_disks_fails_if_a_built_in_one_is_not_listed() {
+    let (params, job) = (
+        json!({"erase-method": "purge"}),
+        json!({"disks": ["A"], "all_disks": true}),
+    );
+    let script = script_in(&ContentTestSite::start(), "erase", &params, &job);
+    for (other, is_done) in [
+        ("used sdb 12 serial=B", false),
+        ("used sdb 12 serial=B removable=1", true),
+        ("used sdb 12 serial=B device/transport=tcp", true),
+        ("bus=pci0/host1/session1 used sdb 12 serial=B", true),
+    ] {
+        let ran = Ran::on(&format!("used sda 12 serial=A; {other}"), &script);
+        assert_eq!(ran.is_done, is_done, "{other}: {}", ran.log);
+        assert_eq!(
+            ran.log.contains("discover the machine again"),
+            !is_done,
+            "{other}"
+        );
+        let left = if is_done {
+            "sda=0 sdb=3"
+        } else {
+            "sda=3 sdb=3"
+        };
+        assert_eq!(ran.left, left, "{other}");
+    }
 }
 
 #[test]

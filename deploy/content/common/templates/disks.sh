@@ -65,7 +65,7 @@ muster_disks() (
 {%- for it in (wanted[:1] if count == 2 else wanted) %}
     set -- $(muster_disks_with {% include "common/disk-selector" %})
     if [ $# -ne {{ count }} ]; then
-        muster_no_disk {% if it %}"$# disks fit "{{ it | json | shell }}" of param install-disk, but exactly {{ count }} must"
+        muster_no_disk {% if it %}"$# disks fit "{{ it | json | shell }}" of param install-disk, but exactly {{ count }} must{% if it.serial %}; a replaced disk needs a new discovery{% endif %}"
         {%- else %}"The machine has $# disks, and param install-disk names none"{% endif %}
         exit 1
     fi

@@ -19,9 +19,10 @@ muster_remaining_disks() (
 muster_add_members() {
     wanted=$1 described=$2
     shift 2
+    if [ "$1" = serial ]; then advice='; a replaced disk needs a new discovery'; else advice=''; fi
     # shellcheck disable=SC2046 # They print lists.
     if [ "$1" = remaining ]; then set -- $(muster_remaining_disks); else set -- $(muster_disks_with "$@"); fi
-    [ $# = "$wanted" ] || muster_storage_fault "$described must fit $wanted of the disks, but fits $#" || return
+    [ $# = "$wanted" ] || muster_storage_fault "$described must fit $wanted of the disks, but fits $#$advice" || return
     for disk; do
         identity="<$(muster_identity "$disk")>" reason=$(muster_why_unusable "$disk")
         case $named in *"$identity"*) reason="The storage layout names /dev/$disk twice, or by two paths" ;; esac
