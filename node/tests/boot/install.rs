@@ -1,6 +1,7 @@
 //! Installing a machine through the boot service, on a cluster of one.
 
 mod final_file;
+mod grants;
 mod named_initrds;
 
 use crate::support::{BootTestSite, MAC, UUID, propose_as, until};

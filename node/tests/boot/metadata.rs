@@ -565,7 +565,11 @@ async fn a_lease_under_a_client_identifier_counts_in_scripts_and_metadata() {
 #[tokio::test]
 async fn the_user_data_of_a_claim_is_served_and_the_keys_become_vendor_data() {
     let site = site().await;
-    site.apply(r#"{"machine_pool": {"name": "ci"}}"#).await;
+    site.apply(r#"{"machine_pool": {"name": "ci", "shared_secrets": ["pw"]}}"#)
+        .await;
+    let keys = site
+        .cluster
+        .read(|state| state.machine("m1").unwrap().params[MachineClaim::SSH_KEYS].clone());
     let offer = ClaimCommand::Offer {
         pool: "ci".to_owned(),
         machines: vec![UUID.parse().unwrap()],
@@ -579,6 +583,7 @@ async fn the_user_data_of_a_claim_is_served_and_the_keys_become_vendor_data() {
         pool: "ci".to_owned(),
         holder: "db".to_owned(),
         count: 1,
+        params: [(MachineClaim::SSH_KEYS.to_owned(), keys)].into(),
         sealed: [(MachineClaim::USER_DATA.to_owned(), sealed.unwrap())].into(),
         ..ClaimOrder::default()
     });
@@ -594,19 +599,37 @@ async fn the_user_data_of_a_claim_is_served_and_the_keys_become_vendor_data() {
 }
 
 #[tokio::test]
-async fn a_machine_in_a_pool_gets_a_secret_of_global_only_in_a_file_that_uses_it() {
+async fn a_machine_in_a_pool_gets_only_the_secrets_that_the_pool_shares() {
     let site = site().await;
     let keyring = site.cluster.keyring().unwrap();
-    let sealed = keyring.seal(
-        Purpose::Params,
-        br#""classified""#,
-        "profile global param vault",
-    );
+    let seal = |profile: &str, name: &str, value: &str| {
+        let (value, place) = (
+            json!(value).to_string(),
+            format!("profile {profile} param {name}"),
+        );
+        keyring
+            .seal(Purpose::Params, value.as_bytes(), &place)
+            .unwrap()
+    };
+    let mut m1 = site
+        .cluster
+        .read(|state| state.machine("m1").unwrap().clone());
+    m1.profiles.push("compute".to_owned());
     for object in [
-        json!({"machine_pool": {"name": "ci"}}),
-        json!({"param": {"name": "vault", "secure": true}}),
-        json!({"profile": {"name": "global", "sealed": {"vault": sealed.unwrap()}}}),
-        json!({"template": {"name": "secret", "contents": "{{ params.vault }}"}}),
+        json!({"machine_pool": {"name": "ci", "shared_secrets": ["licence"]}}),
+        json!({"profile": {"name": "global", "sealed": {
+            "root-password-hash": seal("global", "root-password-hash", "site-hash"),
+            "install-passphrase": seal("global", "install-passphrase", "site-passphrase"),
+            "licence": seal("global", "licence", "for-all"),
+        }}}),
+        json!({"profile": {"name": "compute",
+        "params": {"bios-settings": {"BootMode": "Uefi", "Password": "<secure>"}},
+        "sealed": {
+            "munge-key": seal("compute", "munge-key", "site-key"),
+            "bios-settings Password": seal("compute", "bios-settings Password", "site-bios"),
+        }}}),
+        json!({"machine": m1}),
+        json!({"template": {"name": "secret", "contents": "{{ params | json }}"}}),
     ] {
         site.apply(&object.to_string()).await;
     }
@@ -637,10 +660,32 @@ async fn a_machine_in_a_pool_gets_a_secret_of_global_only_in_a_file_that_uses_it
     ] {
         site.propose(command.into()).await.result.unwrap();
         let token = token(&site).await.unwrap();
-        let params = site.get(&path(&token, "params.json")).await.ok_text();
-        assert_eq!(params.contains("classified"), is_listed, "{params}");
-        assert!(params.contains("hunter2"), "{params}");
-        let file = site.get(&path(&token, "secret")).await.ok_text();
-        assert_eq!(file, "classified");
+        for file in ["params.json", "secret"] {
+            let text = site.get(&path(&token, file)).await.ok_text();
+            for secret in [
+                "site-hash",
+                "site-passphrase",
+                "site-key",
+                "site-bios",
+                "hunter2",
+            ] {
+                assert_eq!(
+                    text.contains(secret),
+                    is_listed,
+                    "{secret} in {file}: {text}"
+                );
+            }
+            assert!(
+                text.contains("for-all") && text.contains("Uefi"),
+                "{file}: {text}"
+            );
+        }
     }
+
+    let token = token(&site).await.unwrap();
+    let needs_key =
+        json!({"template": {"name": "secret", "contents": "{{ params['munge-key'] }}"}});
+    site.apply(&needs_key.to_string()).await;
+    let refusal = site.get(&path(&token, "secret")).await.text();
+    assert!(refusal.contains("shared_secrets"), "{refusal}");
 }

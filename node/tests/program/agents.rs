@@ -10,8 +10,8 @@ use std::process::Command;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Value, json};
 
-use crate::process::Operator;
 use crate::process::workstation::{Workstation, WorkstationSite, until};
+use crate::process::{Operator, said};
 
 const ID: &str = "000102030405060708090a0b0c0d0e0f";
 const MAC_OF_WEB6: &str = "52:54:00:00:00:06";
@@ -222,6 +222,40 @@ fn a_secret_is_kept_in_the_profile_of_its_task() {
     assert_eq!(agent.script()["text"], "echo nine-grey-cranes");
     let params = lab.desk.done("machines params web3 -o json");
     assert!(!params.contains("\"key\""), "{params}");
+}
+
+#[test]
+fn a_script_on_a_claimed_machine_gets_only_the_secrets_that_its_pool_shares() {
+    let lab = Lab::new();
+    let operator = Operator::of(&lab.site.dir);
+    operator.apply(
+        r#"
+- {kind: profile, name: cluster, params: {key: nine-grey-cranes}}
+- {kind: task, name: print, script: "echo {{ params.pin }}"}
+- {kind: task, name: need, needs: [pin], script: "true"}
+- {kind: workflow, name: ask, steps: [{approve: Clean}]}
+- {kind: pool, name: ci, release_workflow: ask}
+"#,
+    );
+    lab.desk.done("machines offer web3 --pool ci");
+    lab.desk.done("machines claim --pool ci --holder db");
+    let agent = lab.enrolled("web3");
+    for task in ["print", "need", "use"] {
+        let output = lab
+            .desk
+            .command(&format!("run {task} web3"))
+            .output()
+            .unwrap();
+        let text = said(&output);
+        assert!(
+            !output.status.success() && text.contains("shared_secrets"),
+            "{task}: {text}"
+        );
+    }
+
+    operator.apply("{kind: pool, name: ci, release_workflow: ask, shared_secrets: [key]}");
+    lab.desk.done("run use web3");
+    assert_eq!(agent.script()["text"], "echo nine-grey-cranes");
 }
 
 #[test]

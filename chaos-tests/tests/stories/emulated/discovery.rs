@@ -1,6 +1,7 @@
 //! A machine that nobody knows is switched on. It says what it is, and one rule makes it a running server.
 
 mod arm64;
+mod grants;
 mod jobs;
 
 use std::fs;

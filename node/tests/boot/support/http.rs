@@ -20,6 +20,11 @@ impl BootHttpAnswer {
         found.map_or("", |(_, value)| value)
     }
 
+    /// The body, whatever the status.
+    pub fn text(&self) -> String {
+        String::from_utf8_lossy(&self.body).into_owned()
+    }
+
     /// The body of a success.
     pub fn ok_text(self) -> String {
         let text = String::from_utf8(self.body).unwrap();
