@@ -4,6 +4,7 @@ pub mod conditions;
 mod disk_consent;
 pub mod dry_run;
 pub mod in_use;
+mod job_values;
 pub mod passwords;
 pub mod permit;
 pub mod rejected;
@@ -13,6 +14,7 @@ pub mod trial;
 pub mod unreadable;
 mod zones;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use axum::extract::FromRequestParts;
@@ -59,6 +61,8 @@ pub struct Caller {
     pub accepts_single_copy: bool,
     /// Whether it brings back a version of an object whose static addresses a tenant has set.
     pub restores_tenant_network: bool,
+    /// The params that it removes by name.
+    pub unset_params: BTreeSet<String>,
     /// The machines in use that its writes have harmed.
     pub use_warnings: UseWarnings,
 }
@@ -193,6 +197,9 @@ pub async fn write(
             }
             checked => checked.map(|()| command)?,
         };
+        if !state.remembers(request) {
+            job_values::check(&caller, state, &command)?;
+        }
         let assessment = Assessment::of(&caller, &permissions, state, &command);
         let has_grants = state.supports(Feature::DiskGrants);
         // Until the cluster is finalized, its rules would let these through.
@@ -288,6 +295,7 @@ impl<S: Send + Sync> FromRequestParts<S> for AuthenticatedCaller {
             consent: disk_consent::of_parameters(&protection),
             override_in_use: protection.override_in_use,
             restores_tenant_network: false,
+            unset_params: BTreeSet::new(),
             use_warnings: parts.extensions.get().cloned().unwrap_or_default(),
         }))
     }

@@ -174,7 +174,40 @@ async fn a_prune_keeps_a_member_and_a_profile_with_what_jobs_have_stored() {
     assert!(item("found").contains("kept"), "{pruned}");
     assert!(item("m4").contains(MEMBER), "{pruned}");
     assert!(item("m5").contains("deleted"), "{pruned}");
-    assert!(warnings(api.delete("/api/v1/dry-run/profiles/prod").await).contains("only copy"));
+    let deletion = "/api/v1/dry-run/profiles/prod?override_in_use=m1,m4";
+    assert!(warnings(api.delete(deletion).await).contains("only copy"));
+}
+
+#[tokio::test]
+async fn what_jobs_have_stored_for_a_member_is_removed_only_by_name() {
+    let api = site().await;
+    let objects = json!([
+        {"kind": "param", "name": "keys", "secure": true},
+        {"kind": "task", "name": "found", "script": "true", "profile": "of-{{ machine.labels.cluster }}", "keeps": ["keys"]},
+        {"kind": "profile", "name": "of-prod", "params": {"keys": "hush"}},
+        {"kind": "profile", "name": "of-former", "params": {"keys": "hush"}},
+    ]);
+    api.apply(&objects).await.expect(200);
+    let token = api.token("admin").await;
+    for (method, body) in [
+        ("PUT", json!({"params": {"size": 3}})),
+        ("PATCH", json!({"params": null})),
+        ("DELETE", Value::Null),
+    ] {
+        let refused = format!("{method} /profiles/of-prod");
+        let (code, detail) = api.by(&token, &refused, body.clone()).await.problem(409);
+        assert_eq!(code, "protected", "{method}");
+        assert!(detail.contains("override_in_use=m1"), "{detail}");
+        for allowed in ["of-prod?override_in_use=m1", "of-former"] {
+            let request = format!("{method} /dry-run/profiles/{allowed}");
+            let answer = api.by(&token, &request, body.clone()).await;
+            assert!(answer.status.is_success(), "{request}: {}", answer.text);
+        }
+    }
+    let unset = json!({"params": {"keys": null}});
+    api.patch("/api/v1/profiles/of-prod", &unset)
+        .await
+        .expect(200);
 }
 
 #[tokio::test]

@@ -1,5 +1,7 @@
 //! Changes some fields of an object, by a merge patch (RFC 7396) or by a list of operations (RFC 6902).
 
+use std::collections::BTreeSet;
+
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use json_patch::{PatchErrorKind, PatchOperation};
@@ -41,7 +43,7 @@ pub enum Patch {
 #[allow(clippy::too_many_arguments)] // They are the parts of the request.
 pub async fn patch(
     State(app): State<SharedApp>,
-    AuthenticatedCaller(caller): AuthenticatedCaller,
+    AuthenticatedCaller(mut caller): AuthenticatedCaller,
     KindInPath(kind): KindInPath,
     KeyInPath(key): KeyInPath,
     Forced(force): Forced,
@@ -49,8 +51,7 @@ pub async fn patch(
     headers: HeaderMap,
     Document { node: body, .. }: Document<PatchBody>,
 ) -> Result<Encoded<Item>, Problem> {
-    let permissions = caller.permissions();
-    let key = name(permissions, &app, kind, &key);
+    let key = name(caller.permissions(), &app, kind, &key);
     let patch = match body.content {
         // The cluster answers with the first outcome, whatever is proposed.
         _ if caller.repeats(&app) => Patch::Operations(Vec::new()),
@@ -65,6 +66,8 @@ pub async fn patch(
         }
         _ => Patch::Merge(Draft::changes(Some(kind), body)?),
     };
+    caller.unset_params = patch.unset_params();
+    let permissions = caller.permissions();
     let prepare = || patch.applied_to(&app, permissions, kind, &key, force);
     let (meant, mode) = (conditions.revision, PutMode::Replace);
     let (written, report) = put_over(&app, &caller, meant, mode, force, prepare).await?;
@@ -74,6 +77,23 @@ pub async fn patch(
 }
 
 impl Patch {
+    /// The params that it removes by name, as `params unset` does.
+    fn unset_params(&self) -> BTreeSet<String> {
+        match self {
+            Self::Merge(changes) => {
+                let params = changes.fields.get("params").and_then(Value::as_object);
+                let unset = params.into_iter().flatten().filter(|(_, it)| it.is_null());
+                unset.map(|(name, _)| name.clone()).collect()
+            }
+            Self::Operations(operations) => operations
+                .iter()
+                .filter(|it| matches!(it, PatchOperation::Remove(_)))
+                .filter_map(|it| it.path().as_str().strip_prefix("/params/"))
+                .map(str::to_owned)
+                .collect(),
+        }
+    }
+
     /// The stored object with these changes.
     pub async fn applied_to(
         &self,

@@ -42,6 +42,20 @@ impl UseWarnings {
     }
 }
 
+/// The machines that a request names in `override_in_use`.
+pub(super) struct Overrides<'a>(BTreeSet<&'a str>);
+
+impl<'a> Overrides<'a> {
+    pub(super) fn of(caller: &'a Caller) -> Self {
+        let named = caller.override_in_use.as_deref().unwrap_or_default();
+        Self(named.split(',').map(str::trim).collect())
+    }
+
+    pub(super) fn has(&self, name: &str, uuid: Uuid) -> bool {
+        self.0.contains(ALL) || self.0.contains(name) || self.0.contains(uuid.to_string().as_str())
+    }
+}
+
 /// What a command would do to machines in use.
 #[derive(Default)]
 pub struct Assessment {
@@ -79,13 +93,8 @@ impl Assessment {
                 ..Self::default()
             };
         }
-        let named = caller.override_in_use.as_deref().unwrap_or_default();
-        let named = BTreeSet::from_iter(named.split(',').map(str::trim));
-        let is_named = |risk: &&Risk| {
-            [ALL, &risk.name, &risk.machine.to_string()]
-                .iter()
-                .any(|name| named.contains(name))
-        };
+        let named = Overrides::of(caller);
+        let is_named = |risk: &&Risk| named.has(&risk.name, risk.machine);
         let protected = Vec::from_iter(risks.iter().filter(|risk| risk.is_protected));
         let (overridden, refused): (Vec<&Risk>, Vec<&Risk>) =
             protected.iter().copied().partition(is_named);
@@ -93,8 +102,10 @@ impl Assessment {
         Self {
             warnings: risks.iter().map(describe).chain(others).collect(),
             overridden: overridden.iter().map(|risk| risk.machine).collect(),
-            refusal: (!refused.is_empty())
-                .then(|| refusal(refused.into_iter().map(describe).collect(), &protected)),
+            refusal: (!refused.is_empty()).then(|| {
+                let names = protected.iter().map(|risk| risk.name.as_str());
+                refusal(refused.into_iter().map(describe).collect(), names.collect())
+            }),
         }
     }
 }
@@ -247,10 +258,9 @@ fn describe(permissions: &Permissions, state: &State, risk: &Risk) -> String {
     }
 }
 
-fn refusal(reasons: Vec<String>, protected: &[&Risk]) -> Problem {
-    let names = Vec::from_iter(BTreeSet::from_iter(
-        protected.iter().map(|risk| risk.name.as_str()),
-    ));
+/// The answer to a request that does not name all `protected` machines.
+pub(super) fn refusal(reasons: Vec<String>, protected: BTreeSet<&str>) -> Problem {
+    let names = Vec::from_iter(protected);
     let value = match names.len() > TOLD_MAX {
         true => "NAME,NAME,…".to_owned(),
         false => names.join(","),

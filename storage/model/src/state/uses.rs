@@ -16,6 +16,7 @@ use std::fmt;
 use serde_json::Value;
 
 use super::table::State;
+use crate::expression::{self, KnownVariable, Variable};
 use crate::{Job, Machine, Object, PoolPhase, Pooled, Purpose, Task, Workflow};
 
 /// The most characters of the value of a purpose that messages show.
@@ -210,6 +211,33 @@ impl State {
         };
         let names = profile.params.keys().chain(profile.sealed.keys());
         names.filter(is_stored).collect()
+    }
+
+    /// The machines in use that have this profile, or for which a task would store values in it.
+    pub fn machines_relying_on(&self, profile: &str) -> Vec<&Machine> {
+        let storing = self
+            .all::<Task>()
+            .filter(|task| task.kept().next().is_some());
+        let patterns = BTreeSet::from_iter(storing.filter_map(|task| task.profile.as_deref()));
+        let relies = |machine: &Machine| {
+            let lookup = |variable: &Variable| {
+                let value = match variable {
+                    Variable::Param(name) => self.plain_param(Some(machine), name).cloned(),
+                    Variable::Label(name) => machine.labels.get(name).cloned().map(Value::from),
+                    Variable::MachineName => Some(Value::from(machine.name.as_str())),
+                    // No name of a profile can have the others.
+                    _ => None,
+                };
+                value.map_or(KnownVariable::Undefined, KnownVariable::Value)
+            };
+            machine.profiles.iter().any(|name| name == profile)
+                || patterns.iter().any(|pattern| {
+                    expression::fill_in(pattern, &lookup).is_ok_and(|name| name == profile)
+                })
+        };
+        self.all::<Machine>()
+            .filter(|machine| relies(machine) && !self.uses_of(machine).is_empty())
+            .collect()
     }
 }
 

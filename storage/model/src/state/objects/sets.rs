@@ -50,7 +50,7 @@ impl State {
     }
 
     /// The params that jobs have stored in a profile, and that no file can bring back. An export has no secrets.
-    fn only_copies_in<'a>(&self, profile: &'a Object) -> Vec<&'a str> {
+    pub fn only_copies_in<'a>(&self, profile: &'a Object) -> Vec<&'a str> {
         let key = profile.key();
         let is_in_file = |name: &String| {
             self.sets_of(ObjectKind::Profile, &key).any(|applied| {
