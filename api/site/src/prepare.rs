@@ -4,6 +4,7 @@
 //! when it applies the write.
 
 mod applying;
+mod bios_passwords;
 mod bootenv;
 mod check;
 mod content;

@@ -166,12 +166,47 @@ async fn a_password_of_an_older_version_is_encrypted_only_when_the_settings_chan
 }
 
 #[tokio::test]
-async fn an_unencrypted_password_gets_a_warning_and_no_problem_quotes_it() {
+async fn a_new_password_that_cannot_be_encrypted_is_refused() {
     let api = site().await;
-    let machine = json!([{"kind": "machine", "name": "m1", "macs": [mac(1)],
-        "params": {"bios-settings": {"AdminPassword": "a", "UserPass": "hush", "Sriov": "Enabled"}}}]);
-    let answer = api.apply(&machine).await.expect(200).text;
+    let profile =
+        |settings| json!({"kind": "profile", "name": "p", "params": {"bios-settings": settings}});
+    for object in [
+        profile(json!({"UserPass": "hush"})),
+        profile(json!({"Security": {"SysPwd": "hush"}})),
+        profile(json!("SysPwd=hush")),
+        json!({"kind": "param", "name": "bios-settings", "default": {"SysPwd": "hush"}}),
+    ] {
+        let refusal = api.apply(&json!([object])).await.expect(422).text;
+        assert!(
+            refusal.contains("stored unencrypted") && !refusal.contains("hush"),
+            "{object}: {refusal}"
+        );
+    }
+    let harmless =
+        profile(json!({"MemTestPass": "Auto", "Security": {"PasswordStatus": "Locked"}}));
+    api.apply(&json!([harmless])).await.expect(200);
+}
+
+#[tokio::test]
+async fn a_stored_unencrypted_password_may_stay_and_is_hidden_from_readers() {
+    let api = site().await;
+    let machine = json!({"name": "m1", "macs": [mac(1)],
+        "params": {"bios-settings": {"UserPass": "hush", "Sriov": "Enabled"}}});
+    api.propose(Command::Put {
+        object: Object::Machine(serde_json::from_value(machine).unwrap()),
+        mode: PutMode::Replace,
+    })
+    .await;
+    let patched = api.patch(MACHINE, &params(json!({"Cores": "On"}))).await;
+    let answer = patched.expect(200).text;
     assert!(answer.contains("stored unencrypted"), "{answer}");
+    let rules = json!([{"verbs": ["read"], "kinds": ["machines"]}]);
+    let reader = api.service_account("reader", rules).await;
+    let shown = api
+        .by(&reader, "GET /machines/m1", Value::Null)
+        .await
+        .json();
+    assert_eq!(shown["params"]["bios-settings"]["UserPass"], "<secure>");
 
     let schema = json!({"additionalProperties": {"enum": ["On", "Off"]}});
     let param = json!({"name": "bios-settings", "schema": schema});

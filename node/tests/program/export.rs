@@ -86,14 +86,11 @@ impl Generator {
             ObjectKind::Param => json!([
                 {"name": "pin", "secure": true, "default": self.secret()},
                 {"name": "proxy", "default": [self.text()]},
-                {"name": "bios-settings", "default": {"AdminPass": MARK, "Security": {"SysPwd": MARK}}},
             ]),
             ObjectKind::Profile => {
                 let texts = FORMS.map(|form| form.replace("SECRET", &self.secret()));
                 json!([{"name": "p", "params": {"pin": self.secret(), "deep": {"a": texts},
-                    "bios-settings": {"AdminPassword": self.secret(), "SysPwd": self.secret(), "BootMode": "Uefi",
-                        "AdminPass": MARK, "Security": {"SysPwd": MARK}}}},
-                    {"name": "text", "params": {"bios-settings": format!("AdminPass={MARK}")}}])
+                    "bios-settings": {"AdminPassword": self.secret(), "SysPwd": self.secret(), "BootMode": "Uefi"}}}])
             }
             ObjectKind::Template => {
                 json!([{"name": "t", "contents": format!("a\n{}\nb\n", self.text())}])

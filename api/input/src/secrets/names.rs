@@ -31,7 +31,8 @@ const POSSIBLE_PARTS: [&str; 8] = [
 ];
 
 /// The values of BIOS settings that are only about passwords.
-const CHOICES: &str = "enabled disabled enable disable locked unlocked on off yes no setup always";
+const CHOICES: &str =
+    "enabled disabled enable disable locked unlocked on off yes no setup always auto";
 
 /// Whether a BIOS setting has a password, unlike `PasswordStatus: Locked` or `MinimumPasswordLength: 8`.
 pub fn is_password_setting(name: &str, value: &Value) -> bool {
@@ -47,7 +48,7 @@ pub fn is_password_setting(name: &str, value: &Value) -> bool {
 }
 
 /// The same for settings that were stored as one text.
-pub(super) fn has_password_setting(text: &str) -> bool {
+pub fn has_password_setting(text: &str) -> bool {
     let mut words = text.split(|sign: char| !sign.is_alphanumeric());
     text.contains([':', '=']) && words.any(is_password_name)
 }

@@ -44,7 +44,7 @@ impl fmt::Display for Warning {
 /// Returns warnings about an object in `state`.
 type WarningRule = fn(&State, &Object) -> Vec<String>;
 
-/// It is not refused, because a task of the site may read it.
+/// A password that is encrypted, or was stored before, is not refused: a task of the site may read it.
 fn bios_passwords(state: &State, object: &Object) -> Vec<String> {
     let settings = match object {
         Object::Param(param) if param.name == BIOS_PARAM => param.default.as_ref(),
