@@ -141,6 +141,31 @@ async fn a_misspelt_secret_is_refused_unless_something_declares_or_uses_the_name
 }
 
 #[tokio::test]
+async fn a_misspelt_secret_in_a_step_and_a_misspelt_choice_of_disks_are_refused() {
+    let api = Api::new().await;
+    let task = json!({"kind": "task", "name": "t", "script": "true"});
+    let step = json!({"task": "t", "params": {"install_passphrase": "hush"}});
+    for (object, meant) in [
+        (
+            json!({"kind": "workflow", "name": "w", "steps": [step]}),
+            "install-passphrase",
+        ),
+        (
+            json!({"kind": "profile", "name": "p", "params": {"install_disk": "/dev/sdb"}}),
+            "install-disk",
+        ),
+        (
+            json!({"kind": "machine", "name": "m1", "macs": ["52:54:00:00:00:01"], "params": {"instal-storage": []}}),
+            "install-storage",
+        ),
+    ] {
+        let refusal = api.apply(&json!([task, object])).await.expect(422).text;
+        let advice = format!("did you mean `{meant}`?");
+        assert!(refusal.contains(&advice), "{refusal}");
+    }
+}
+
+#[tokio::test]
 async fn a_misspelt_secret_that_is_stored_may_stay_but_gets_no_new_value() {
     let api = Api::new().await;
     let profile = |value: &str| json!({"name": "p", "params": {"install_passphrase": value}});

@@ -9,9 +9,10 @@ use muster_storage::State;
 use muster_storage::model::layout::INSTALL_STORAGE;
 use muster_storage::model::{Content, Listed as _, Object, Param};
 use muster_types::Problem;
+use serde_json::Value;
 
-use super::check::FoundProblem;
-use super::param_typos::check_near_secret;
+use super::check::{FoundProblem, step_params};
+use super::param_typos::check_near_miss;
 
 /// Each such param, with the name and the version of the built-in pack that declares it.
 static GUARDED: LazyLock<BTreeMap<String, Content>> = LazyLock::new(|| {
@@ -49,7 +50,7 @@ fn advice(pack: &Content) -> String {
     )
 }
 
-/// Refuses a new value of such a param, or of a misspelt secret.
+/// Refuses a new value of such a param, or of a name that is dangerously misspelt.
 pub fn check_param_name(state: &State, name: &str) -> Result<(), Problem> {
     check_name(state, &[], name)
 }
@@ -60,7 +61,7 @@ fn check_name(state: &State, written: &[Object], name: &str) -> Result<(), Probl
         Some(pack) if name != INSTALL_STORAGE || state.holders(name).next().is_none() => {
             Err(Problem::invalid(&format!("params.{name}"), advice(pack)))
         }
-        _ => check_near_secret(state, written, name),
+        _ => check_near_miss(state, written, name),
     }
 }
 
@@ -85,8 +86,27 @@ pub(super) fn check(state: &State, objects: &[Object]) -> Vec<FoundProblem> {
             let new = problem.as_ref().filter(|_| stored(name) != Some(value));
             found.extend(new.map(|problem| (index, problem.clone())));
         }
+        let of_steps = check_steps(state, objects, object).into_iter();
+        found.extend(of_steps.map(|problem| (index, problem)));
     }
     found
+}
+
+/// Refuses new near misses in the steps of a workflow. A stored value may move to another step.
+fn check_steps(state: &State, written: &[Object], object: &Object) -> Vec<Problem> {
+    let is_stored = |name: &String, value: &Value| {
+        let record = state.object(object.kind(), &object.key());
+        let known = record.map_or_else(Vec::new, |record| step_params(&record.object));
+        known
+            .into_iter()
+            .any(|(_, known, old)| known == name && old == value)
+    };
+    let params = step_params(object).into_iter();
+    let problems = params.filter_map(|(field, name, value)| {
+        let problem = check_near_miss(state, written, name).err()?;
+        (!is_stored(name, value)).then(|| problem.with("field", field))
+    });
+    problems.collect()
 }
 
 /// Warns of the values that are stored all the same.

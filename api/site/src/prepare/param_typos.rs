@@ -1,5 +1,6 @@
 //! Finds a param that nothing declares or uses, and whose name is almost that of a known one. Its value would be ignored.
 //! The near miss of a secret is refused: `install_passphrase` would be stored in plain text, and encrypt no disk.
+//! So is that of a param which chooses disks: with `install_disk`, an install would erase the default one.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -7,9 +8,10 @@ use std::sync::LazyLock;
 use muster_content::Catalog;
 use muster_storage::State;
 use muster_storage::access::{AccessTarget, Permissions};
+use muster_storage::model::layout::INSTALL_STORAGE;
 use muster_storage::model::{
-    BIOS_PARAM, Bootenv, Listed, MachinePool, Object, ObjectKind, Param, RAID_PARAM, Task,
-    Template, Workflow,
+    BIOS_PARAM, Bootenv, INSTALL_DISK, Listed, MachinePool, Object, ObjectKind, Param, RAID_PARAM,
+    Task, Template, Workflow,
 };
 use muster_types::Problem;
 use muster_types::nearest::is_misspelling;
@@ -32,8 +34,9 @@ fn is_built_in(name: &str) -> bool {
     BUILT_IN.iter().any(|(known, _)| known == name)
 }
 
-/// Refuses a value for the near miss of a secure param. The objects that are `written` with it may declare or use the name.
-pub(super) fn check_near_secret(
+/// Refuses a value for the near miss of a secure param, or of one that chooses disks. The objects that are `written` with it
+/// may declare or use the name.
+pub(super) fn check_near_miss(
     state: &State,
     written: &[Object],
     name: &str,
@@ -41,26 +44,39 @@ pub(super) fn check_near_secret(
     if state.param(name).is_some() || is_built_in(name) {
         return Ok(());
     }
+    let Some(harm) = harm_of_near_miss(state, written, name) else {
+        return Ok(());
+    };
+    if all::<Param>(state, written).any(|param| param.name == name) || is_used(state, written, name)
+    {
+        return Ok(());
+    }
+    let why = format!("nothing declares or uses this param, so {harm} If not, declare the param");
+    Err(Problem::invalid(&format!("params.{name}"), why))
+}
+
+/// What follows if the name is a slip, and which one was meant. None if that is harmless.
+fn harm_of_near_miss(state: &State, written: &[Object], name: &str) -> Option<String> {
+    const LEAK: &str = "its value would be stored unencrypted";
     let is_near = |known: &str| is_misspelling(name, known);
-    let params = || all::<Param>(state, written);
-    let advice = match BUILT_IN
+    if let Some(meant) = [INSTALL_DISK, INSTALL_STORAGE]
+        .into_iter()
+        .find(|it| is_near(it))
+    {
+        return Some(format!(
+            "an install would ignore it, and could erase another disk; did you mean `{meant}`?"
+        ));
+    }
+    if let Some((meant, _)) = BUILT_IN
         .iter()
         .find(|(known, secure)| *secure && is_near(known))
     {
-        Some((meant, _)) => format!("did you mean `{meant}`?"),
-        // The user may have no permission to read its name.
-        None if params().any(|param| param.secure && is_near(&param.name)) => {
-            "did you mean a secure param with almost this name?".to_owned()
-        }
-        None => return Ok(()),
-    };
-    if params().any(|param| param.name == name) || is_used(state, written, name) {
-        return Ok(());
+        return Some(format!("{LEAK}; did you mean `{meant}`?"));
     }
-    let why = format!(
-        "nothing declares or uses this param, so its value would be stored unencrypted; {advice} If not, declare the param"
-    );
-    Err(Problem::invalid(&format!("params.{name}"), why))
+    // The user may have no permission to read its name.
+    all::<Param>(state, written)
+        .any(|param| param.secure && is_near(&param.name))
+        .then(|| format!("{LEAK}; did you mean a secure param with almost this name?"))
 }
 
 /// Finds misspelt names. It remembers them, because many machines have the same params.
