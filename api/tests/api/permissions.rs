@@ -256,3 +256,18 @@ async fn a_user_looks_after_itself() {
         );
     }
 }
+
+#[tokio::test]
+async fn nobody_becomes_an_administrator_by_the_default_roles() {
+    let api = Api::new().await;
+    let settings = json!({"default_roles": ["admin"]});
+    api.patch("/api/v1/settings/cluster", &settings)
+        .await
+        .expect(200);
+    let mut user = json!({"kind": "user", "name": "bob", "password": "correct horse battery"});
+    api.post("/api/v1/users", &user).await.problem(422);
+    let refusal = api.apply(&json!([user])).await.expect(422).text;
+    assert!(refusal.contains("default_roles"), "{refusal}");
+    user["roles"] = json!(["admin"]);
+    api.post("/api/v1/users", &user).await.expect(201);
+}

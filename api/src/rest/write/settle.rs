@@ -6,7 +6,7 @@ use muster_journal::webhooks;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare::{self, Digests};
 use muster_site::{certificates, param_schemas};
-use muster_storage::access::{AccessTarget, Denied, Permissions, Verb};
+use muster_storage::access::{ADMIN, AccessTarget, Denied, Permissions, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind};
 use muster_storage::{Command, Revision, State};
@@ -44,7 +44,25 @@ pub async fn admitted(
 ) -> Result<Draft, Problem> {
     draft.keep_spellings(|name| app.cluster.read(|state| state.param(name)?.schema.clone()));
     permit::draft(app, permissions, key, &draft, mode)?;
+    app.cluster
+        .read(|state| check_roles_are_named(state, key, &draft))?;
     hashed(app, permissions, key, draft).await
+}
+
+/// Nobody becomes an administrator by a forgotten field. The upgrade to roles has put `admin` into `default_roles` unasked.
+fn check_roles_are_named(state: &State, key: &str, draft: &Draft) -> Result<(), Problem> {
+    let has = |field: &str| draft.fields.get(field).is_some_and(|it| !it.is_null());
+    let mut defaults = state.settings().default_roles.iter().flatten();
+    if draft.kind == ObjectKind::User
+        && state.user(key).is_none()
+        && (has(muster_input::PASSWORD) || has(muster_input::PASSWORD_HASH))
+        && !has("roles")
+        && defaults.any(|role| role == ADMIN)
+    {
+        let why = "is missing, and `default_roles` in the settings would make this user an administrator; name its roles, such as `roles: [viewer]`";
+        return Err(Problem::invalid("roles", why));
+    }
+    Ok(())
 }
 
 /// Prepares one object. It depends on the revision from which hidden values were put back, or on the one that the

@@ -38,7 +38,7 @@ fn settings(access: &Access) -> Vec<Finding> {
             Severity::Warning,
             "roles",
             "`default_roles` in the settings has `admin`",
-            "a user that is created with a password and without `roles` becomes an administrator",
+            "a user that is created with a password and without `roles` is refused, because it would become an administrator",
             "let your scripts give `roles`, then run `muster settings patch cluster -p 'default_roles: []'`",
         ));
     }

@@ -73,7 +73,7 @@ pub struct Settings {
     #[schemars(extend("examples" = [["https://portal.example.org"]]))]
     pub browser_origins: Vec<String>,
     /// The roles of a user that is created with a password and without `roles`. None in a new cluster, `admin` in one
-    /// that was upgraded. If you leave this out, it stays as it is.
+    /// that was upgraded. With `admin`, such a user is refused. If you leave this out, it stays as it is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [["viewer"]]))]
     pub default_roles: Option<Vec<String>>,
