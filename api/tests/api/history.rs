@@ -436,9 +436,10 @@ async fn the_record_tells_who_had_an_address_and_when_it_does_not_know() {
         .read(|it| it.journal_files(Stream::Leases).next().cloned());
     api.cluster.blobs().remove(&file.unwrap().sha256).unwrap();
     api.get(&format!("/api/v1/{first}")).await.problem(410);
-    pass(&api, 400 * 86_400).await;
-    // Nothing is deleted right after such a jump.
-    pass(&api, 8 * 86_400).await;
+    // A longer step is a jump, which makes no file older.
+    for _ in 0..15 {
+        pass(&api, 28 * 86_400).await;
+    }
     bind("fourth").await;
     release().await;
     api.propose(Command::TrimJournal).await;

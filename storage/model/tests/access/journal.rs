@@ -96,11 +96,12 @@ fn the_chain_outlasts_sealing_a_restart_and_trimming() {
 }
 
 #[test]
-fn a_jump_of_the_time_deletes_nothing_for_a_week() {
+fn after_a_jump_of_the_time_the_files_are_kept_for_their_whole_period() {
     let mut site = racks();
+    site.run(put("settings", json!({"journal": {"audit_days": 40}})));
     site.run(Command::SealJournal(file(&site)));
     site.run(delete("machine", "m1"));
-    for (days, files) in [(400, 1), (6, 1), (2, 0)] {
+    for (days, files) in [(400, 1), (25, 1), (14, 1), (2, 0)] {
         // An entry comes each second.
         site.index += days * 86_400;
         site.run(Command::TrimJournal);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::journal::{Act, Body, Delivery, JournalEntry, JournalFile, Receiver, Stream, TailEntry};
 use crate::state::row::{Digest, RowKey, StateRow};
 use crate::state::table::{Context, Meta, State};
-use crate::{Effect, Octets, Rejection, Revision, Sha256, Timestamp};
+use crate::{Effect, Feature, Octets, Rejection, Revision, Sha256, Timestamp};
 
 /// The most bytes in the tail of a stream. It grows so large only if no files can be written for a long time. Then users
 /// can write nothing more into the audit record, and the other streams lose their oldest entries.
@@ -18,7 +18,7 @@ const ALERT_OCTETS: u64 = 16 << 20;
 /// If more time than this passes between two log entries, the clocks may be wrong, or an old backup was restored.
 const JUMP_SECS: u64 = 30 * 86_400;
 
-/// For so long after such a jump no file is deleted for its age, so that people can raise the limits. It is shorter than
+/// Without [`Feature::AgeSinceJump`], for so long after such a jump no file is deleted for its age, so that people can raise the limits. It is shorter than
 /// a jump, or an idle cluster would wait for ever.
 const RESPITE_SECS: u64 = 7 * 86_400;
 
@@ -166,7 +166,7 @@ impl State {
     /// Until when no file is deleted for its age, if the time has jumped lately.
     pub fn journal_respite(&self, now: Timestamp) -> Option<Timestamp> {
         let end = self.meta.jumped_at?.plus_secs(RESPITE_SECS);
-        (now < end).then_some(end)
+        (now < end && !self.supports(Feature::AgeSinceJump)).then_some(end)
     }
 
     /// The files that the settings no longer keep at this time. The file with the newest entry stays, because the next
@@ -174,6 +174,14 @@ impl State {
     pub fn outdated_journal_files(&self, now: Timestamp) -> Vec<JournalFile> {
         let limits = &self.settings().journal;
         let counts_age = self.journal_respite(now).is_none();
+        // Nobody knows how much time has really passed in a jump, so the files from before it begin to age anew.
+        let jumped_at = self
+            .meta
+            .jumped_at
+            .filter(|_| self.supports(Feature::AgeSinceJump));
+        let age = |file: &JournalFile| {
+            now.secs_since(jumped_at.map_or(file.last_at, |at| at.max(file.last_at)))
+        };
         let mut outdated = Vec::new();
         for stream in Stream::ALL {
             let (days, entries, octets) = match stream {
@@ -191,7 +199,7 @@ impl State {
             let old = self.journal_files(stream).take_while(|file| {
                 let is_beyond = kept > octets
                     || newest.saturating_sub(file.last) >= entries
-                    || counts_age && now.secs_since(file.last_at) > u64::from(days) * 86_400;
+                    || counts_age && age(file) > u64::from(days) * 86_400;
                 kept = kept.saturating_sub(file.size);
                 is_beyond && file.last < newest
             });
