@@ -24,7 +24,7 @@ use muster_client::{guard, outbound};
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::journal::Receiver;
-use muster_storage::model::{HIDDEN, Object, Webhook};
+use muster_storage::model::{HIDDEN, Object};
 use muster_types::Problem;
 use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
@@ -45,7 +45,7 @@ pub async fn run(cluster: &Cluster) {
             continue;
         }
         couriers.retain(|_, task| !task.is_finished());
-        let (now, receivers) = cluster.read(|state| (state.revision(), receivers(state)));
+        let (now, receivers) = cluster.read(|state| (state.revision(), state.active_receivers()));
         for receiver in receivers {
             couriers.entry(receiver).or_insert_with_key(|receiver| {
                 let courier = worker::serve(cluster.clone(), receiver.clone(), changes.clone());
@@ -54,16 +54,6 @@ pub async fn run(cluster: &Cluster) {
         }
         revision.send_if_modified(|known| std::mem::replace(known, now) != now);
     }
-}
-
-fn receivers(state: &State) -> Vec<Receiver> {
-    let webhooks = state
-        .all::<Webhook>()
-        .map(|it| Receiver::Webhook(it.name.clone()));
-    webhooks
-        .chain([Receiver::Syslog])
-        .filter(|it| state.delivery(it).is_some())
-        .collect()
 }
 
 /// Checks a webhook, or the syslog server in the settings, before it is written. Contacts nobody.

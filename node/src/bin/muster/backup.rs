@@ -43,7 +43,7 @@ pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result
     if has_receivers && !options.without_receivers {
         muster_cli::tell(
             format_args!(
-                "muster: once started, this cluster sends to the webhooks and the syslog server of the old one, and after `cluster resume` to its DNS servers; for a test, restore with --without-receivers"
+                "muster: after `cluster resume`, this cluster sends to the webhooks, the syslog server and the DNS servers of the old one; for a test, restore with --without-receivers"
             ),
             "\n",
         );

@@ -316,6 +316,19 @@ fn a_restored_cluster_switches_nothing_until_it_is_resumed() {
 }
 
 #[test]
+fn a_restored_cluster_tells_no_receiver_until_it_is_resumed() {
+    let (mut world, _) = world();
+    world.put(
+        "settings",
+        json!({"syslog": {"address": "logs.example.org:6514"}}),
+    );
+    world.restore();
+    assert!(world.state.active_receivers().is_empty());
+    world.run(PowerCommand::Resume);
+    assert_eq!(world.state.active_receivers().len(), 1);
+}
+
+#[test]
 fn an_install_that_stalls_is_cycled_again_within_its_attempts() {
     let (mut world, m1) = world();
     world.install(m1, 3);

@@ -152,6 +152,14 @@ impl State {
         self.journal.deliveries.get(receiver)
     }
 
+    /// The receivers to which the journal is sent now. A paused cluster may be the test of a backup, so its entries wait.
+    pub fn active_receivers(&self) -> Vec<Receiver> {
+        match self.is_paused() {
+            true => Vec::new(),
+            false => self.journal.deliveries.keys().cloned().collect(),
+        }
+    }
+
     /// The meta row at a later time.
     pub(in crate::state) fn meta_at(&self, time: Timestamp) -> Meta {
         // Before the founding there is no time from which it could jump.
