@@ -214,3 +214,16 @@ async fn always_send_takes_only_options_that_need_no_request() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_note_names_the_host_of_a_url_without_its_credentials() {
+    let api = migrating().await;
+    let file = json!({"options": {"67": "http://hush@10.77.0.8/old.efi"}});
+    change_lab(&api, file).await;
+    api.install("m1").await;
+    let notes = explain(&api).await["dhcp_notes"].to_string();
+    assert!(
+        notes.contains("names 10.77.0.8") && !notes.contains("hush"),
+        "{notes}"
+    );
+}

@@ -113,3 +113,18 @@ async fn a_script_sees_the_reservations_of_the_addresses_in_its_params() {
     let script = job["preview"][0]["steps"][0]["script"].as_str();
     assert_eq!(script.map(str::trim), Some("10.77.0.9=m2;"), "{job}");
 }
+
+#[tokio::test]
+async fn a_preview_hides_the_credentials_in_a_script() {
+    let api = site().await;
+    let objects = json!([
+        {"kind": "task", "name": "t", "script": "curl {{ params.repo }}"},
+        {"kind": "profile", "name": "global", "params": {"repo": "https://ana:hush@git.example.org/"}},
+    ]);
+    api.apply(&objects).await.expect(200);
+    let job = json!({"run": "t", "machines": ["m1"]});
+    let job = api.post("/api/v1/dry-run/jobs", &job).await.json();
+    let script = job["preview"][0]["steps"][0]["script"].as_str();
+    let expected = "curl https://ana:<secure>@git.example.org/";
+    assert_eq!(script.map(str::trim), Some(expected), "{job}");
+}

@@ -134,6 +134,24 @@ fn formats() -> Vec<Vec<u8>> {
 }
 
 #[test]
+fn only_readers_of_secrets_see_the_credentials_in_options() {
+    let desk = Workstation::new();
+    let site = desk.site("a");
+    desk.done(&site.login);
+    Operator::of(&site.dir).apply(
+        "[{kind: subnet, name: lab, cidr: 10.77.0.0/16, mode: 'off', pools: [10.77.1.0-10.77.9.0], \
+           options: {'114': 'https://ana:hush@portal.example.org/'}}, \
+          {kind: role, name: reader, rules: [{verbs: [read], kinds: ['*']}]}, \
+          {kind: user, name: reader, roles: [reader]}]",
+    );
+    let packets = [packet(1, None, &[53, 1, 1, 55, 1, 114]), offer(1, 1, 2)];
+    fs::write(desk.path("old"), pcap(ETHERNET, 1500, &packets)).unwrap();
+    desk.check("dhcp compare old", 1, "ana:hush@");
+    let reader = crate::roles::by(&desk, &site, "reader");
+    desk.check(&format!("{reader} dhcp compare old"), 1, "ana:<secure>@");
+}
+
+#[test]
 fn differences_are_grouped_by_cause() {
     let (desk, _site) = lab();
     // More than one request takes.

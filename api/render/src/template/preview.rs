@@ -6,6 +6,8 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use muster_input::secrets::hidden_code;
+
 use super::context::{OUTPUTS, PARAMS};
 use super::tags::{Tag, fields_of, is_in_word, tags};
 use super::withheld::not_shared;
@@ -68,7 +70,8 @@ pub fn preview_all(previews: Vec<Preview>) -> Vec<Result<Previewed, Problem>> {
         let has_time = began.elapsed() < BUDGET;
         for ((number, mut preview), text) in std::mem::take(&mut open).into_iter().zip(texts) {
             let script = match text {
-                Ok(script) => Ok(Some(script)),
+                // As with secure params, nobody is shown the credentials.
+                Ok(script) => Ok(Some(hidden_code(&script))),
                 Err(problem) => match preview.mend(problem) {
                     Ok(true) if has_time => {
                         open.push((number, preview));

@@ -110,7 +110,11 @@ impl BootData<'_> {
     fn cause(&self, state: &State) -> Option<Setting> {
         let of_file = match self.site.file.as_deref() {
             Some("") => Some(""),
-            Some(url) if url.contains("://") => url.split('/').nth(2)?.split(':').next(),
+            // A user name before the host may be a token.
+            Some(url) if url.contains("://") => {
+                let server = url.split('/').nth(2)?.rsplit('@').next()?;
+                server.split(':').next()
+            }
             _ => None,
         };
         let (value, (field, source)) = match of_file {

@@ -2,8 +2,9 @@
 
 use axum::Json;
 use axum::extract::State;
+use muster_input::secrets::hidden_text;
 use muster_storage::access::{AccessTarget, Scope, Verb};
-use muster_storage::model::ObjectKind::{Machine, Reservation, Settings, Subnet};
+use muster_storage::model::ObjectKind::{Machine, Param, Profile, Reservation, Settings, Subnet};
 use muster_types::Problem;
 use muster_types::dhcp::{Comparison, Exchanges};
 
@@ -30,7 +31,19 @@ pub(super) async fn with_old_server(
     }
     let Exchanges { exchanges } = body.read()?;
     Problem::if_too_many("exchanges", exchanges.len(), Exchanges::MAX)?;
-    Ok(Json(Comparison {
-        items: app.node.compare(&exchanges).await,
-    }))
+    let mut items = app.node.compare(&exchanges).await;
+    // An option can come from each of these, because it may be a template.
+    let reads_credentials = [Subnet, Reservation, Machine, Settings, Profile, Param]
+        .into_iter()
+        .all(|kind| {
+            access
+                .permissions
+                .may(Verb::Secrets, &AccessTarget::all(kind))
+        });
+    if !reads_credentials {
+        for difference in items.iter_mut().flat_map(|it| &mut it.differences) {
+            difference.new = difference.new.as_deref().map(hidden_text);
+        }
+    }
+    Ok(Json(Comparison { items }))
 }
