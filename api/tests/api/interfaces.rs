@@ -143,6 +143,25 @@ async fn a_static_address_that_something_else_has_gets_a_warning() {
 }
 
 #[tokio::test]
+async fn no_install_configures_the_address_of_another_host() {
+    let api = Api::with_machines(3).await;
+    api.lease(3, 93).await;
+    api.change("m1", with_network(fixed(5))).await;
+    let order = json!({"bootenv": "deb"});
+    for (host, words) in [
+        (5, "also that of machine `m1`"),
+        (93, "is leased to 52:54:00:00:00:03"),
+    ] {
+        api.change("m2", with_network(fixed(host))).await;
+        let refusal = api.post("/api/v1/machines/m2/install", &order).await;
+        let refusal = refusal.expect(422).text;
+        assert!(refusal.contains(words), "{refusal}");
+    }
+    api.change("m2", with_network(fixed(6))).await;
+    api.install("m2").await;
+}
+
+#[tokio::test]
 async fn a_claim_reports_its_static_address_and_takes_none_from_others() {
     let api = Api::with_machines(4).await;
     let workflow =
@@ -160,7 +179,12 @@ async fn a_claim_reports_its_static_address_and_takes_none_from_others() {
         ("pooled", 100, "10.77.0.100", Some("is in a DHCP pool")),
     ] {
         let order = json!({"pool": "ci", "holder": holder, "bootenv": "deb", "params": {"network": fixed(host)}});
-        let claim = api.post("/api/v1/claims", &order).await.expect(200).json();
+        if let Some(words) = words {
+            let refusal = api.post("/api/v1/claims", &order).await.expect(422).text;
+            assert!(refusal.contains(words), "{refusal}");
+        }
+        let claim = api.post("/api/v1/claims?force=true", &order).await;
+        let claim = claim.expect(200).json();
         assert_eq!(claim["machines"][0]["address"], reported, "{claim}");
         let warnings = claim["warnings"].to_string();
         assert_eq!(

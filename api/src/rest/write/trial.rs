@@ -294,6 +294,12 @@ pub async fn try_bootenv(
         if bootenv.kernel.is_none() && bootenv.os.is_none() {
             missing.push("the bootenv has no kernel".to_owned());
         }
+        if bootenv.provides_os() {
+            let new_claim = matches!(claim_params, ClaimParams::Ignored).then_some(params);
+            let conflicts = state.address_conflicts_of_install(&machine, new_claim);
+            let conflicts = conflicts.iter();
+            missing.extend(conflicts.map(|it| visible::address_conflict(permissions, it)));
+        }
         // Who reads the site sees the same reasons in the problems of a machine.
         let explains =
             visible::site(permissions) || insight::sees_texts(permissions, state, &machine);

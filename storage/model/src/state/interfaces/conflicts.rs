@@ -1,8 +1,12 @@
-//! Finds the static addresses that something else has too. People are warned of them, and a tenant's address yields.
+//! Finds the static addresses that something else has too. No install is requested with one, and a tenant's address yields.
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
+use serde_json::Value;
+
 use super::NetworkSource;
+use crate::netplan::DeclaredNetwork;
 use crate::state::dhcp::fixed::Fixed;
 use crate::state::table::State;
 use crate::{Mac, Machine, Object, Reservation, SubnetMode, Timestamp};
@@ -59,26 +63,56 @@ impl State {
         }
     }
 
+    /// The conflicts that a new OS on a machine would cause. The params of `new_claim` replace those of its present claim.
+    pub fn address_conflicts_of_install(
+        &self,
+        machine: &Machine,
+        new_claim: Option<&BTreeMap<String, Value>>,
+    ) -> Vec<AddressConflict<'_>> {
+        let requested = new_claim.and_then(|params| self.networks.declared_in(params));
+        let (network, is_of_tenant) = match (&requested, self.network_of(machine)) {
+            (Some(network), _) => (network, true),
+            (None, Some((NetworkSource::Claim(..), _))) if new_claim.is_some() => {
+                return Vec::new();
+            }
+            (None, Some((source, network))) => (network, self.networks.is_of_tenant(source)),
+            (None, None) => return Vec::new(),
+        };
+        // A tenant must not be able to block the installs of an operator.
+        let counts = |other: &NetworkSource| is_of_tenant || !self.networks.is_of_tenant(other);
+        self.conflicts_of_network(network, Some(machine), is_of_tenant, counts)
+    }
+
     fn conflicts_in(
         &self,
         source: &NetworkSource,
         machine: Option<&Machine>,
     ) -> Vec<AddressConflict<'_>> {
+        let Some((_, network)) = self.networks.get(source) else {
+            return Vec::new();
+        };
         let is_of_tenant = self.networks.is_of_tenant(source);
-        let network = self.networks.get(source).into_iter();
+        self.conflicts_of_network(network, machine, is_of_tenant, |_| true)
+    }
+
+    /// `counts` says whose static addresses are rivals.
+    fn conflicts_of_network(
+        &self,
+        network: &DeclaredNetwork,
+        machine: Option<&Machine>,
+        is_of_tenant: bool,
+        counts: impl Fn(&NetworkSource) -> bool,
+    ) -> Vec<AddressConflict<'_>> {
         let conflict_at = |address: IpAddr| {
             let in_pool =
                 || (is_of_tenant && self.is_for_any_client(address)).then_some(AddressRival::Pool);
             let rival = self
                 .dynamic_rival(machine, address, self.time())
-                .or_else(|| self.static_rival(machine, address, |_| true))
+                .or_else(|| self.static_rival(machine, address, &counts))
                 .or_else(in_pool)?;
             Some(AddressConflict { address, rival })
         };
-        network
-            .flat_map(|(_, network)| network.addresses())
-            .filter_map(conflict_at)
-            .collect()
+        network.addresses().filter_map(conflict_at).collect()
     }
 
     fn conflict_of_reservation(&self, reservation: &Reservation) -> Option<AddressConflict<'_>> {

@@ -101,6 +101,11 @@ impl NetworkIndex {
         Some((source, network))
     }
 
+    /// The network in params that are not stored yet.
+    pub(super) fn declared_in(&self, params: &BTreeMap<String, Value>) -> Option<DeclaredNetwork> {
+        params.get(self.param.as_ref()?).map(DeclaredNetwork::of)
+    }
+
     pub(super) fn sources_of(&self, address: IpAddr) -> impl Iterator<Item = &NetworkSource> {
         self.by_address.get(&address).into_iter().flatten()
     }
