@@ -55,7 +55,7 @@ async fn hosts_come_in_pages_with_what_their_reader_may_read() {
 }
 
 #[tokio::test]
-async fn the_params_of_a_tenant_are_told_apart_from_those_of_the_site() {
+async fn only_its_user_gets_the_params_of_a_claim() {
     let api = Api::new().await;
     let objects = json!([
         {"kind": "machine", "name": "a", "macs": [mac(1)], "params": {"port": 80}},
@@ -69,15 +69,12 @@ async fn the_params_of_a_tenant_are_told_apart_from_those_of_the_site() {
     let other = api
         .service_account("ops", json!([{"verbs": ["read"], "kinds": ["machines"]}]))
         .await;
-    for (token, foreign) in [
-        (api.token("admin").await, Value::Null),
-        (other, json!(["port"])),
-    ] {
+    for (token, port) in [(api.token("admin").await, 81), (other, 80)] {
         let page = api.by(&token, "GET /hosts", Value::Null).await.json();
         let host = &page["items"][0];
-        assert_eq!(host["params"]["port"], 81);
+        assert_eq!(host["params"]["port"], port);
         assert_eq!(host["site_params"], json!({"port": 80}));
-        assert_eq!(host["tenant_params"], foreign);
+        assert_eq!(host["tenant_params"], Value::Null);
         assert!(host["status"].is_string(), "{host}");
     }
 }

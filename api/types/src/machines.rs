@@ -283,11 +283,11 @@ answers! {
         pub profiles: Vec<String> = ["web"],
         /// Its labels.
         pub labels: BTreeMap<String, String> = json!({"rack": "r1"}),
-        /// Its params, also those from profiles, defaults and its claim.
+        /// Its params, also those from profiles and defaults. Only the user of its claim gets those of the claim.
         pub params: OpenFields = json!({"timezone": "Europe/Paris"}),
         /// Its params without those of its claim.
         pub site_params?: Option<OpenFields> = json!({"timezone": "Europe/Paris"}),
-        /// The names of the `params` that the claim of another user has replaced or added.
+        /// Absent, because `params` has no values of another user's claim.
         pub tenant_params?: Vec<String> = ["timezone"],
         /// Its status.
         pub status?: Option<String> = "installed",

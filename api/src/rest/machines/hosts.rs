@@ -54,7 +54,7 @@ fn with_claim(host: InventoryHost, claim: &Value) -> InventoryHost {
     }
 }
 
-/// Adds the params that the reader may see, with and without those of a claim.
+/// Adds the params that the reader may see. A playbook trusts them, so only the user of a claim gets those of the claim.
 fn with_params(
     host: InventoryHost,
     permissions: &Permissions,
@@ -62,7 +62,7 @@ fn with_params(
     machine: &Machine,
 ) -> InventoryHost {
     let of_site = resolve(Some(machine), |name| state.profile(name), state.declared());
-    let [params, site_params] = [state.params(Some(machine)), of_site].map(|all| {
+    let [of_tenant, site_params] = [state.params(Some(machine)), of_site].map(|all| {
         let readable = only_readable(permissions, machine, all).into_iter();
         let public = readable.filter(|(name, _)| !state.is_secret(name));
         // A tool would take a placeholder for the value, so such a param is left out.
@@ -76,11 +76,11 @@ fn with_params(
     let is_tenant = state
         .claim_of(machine.uuid)
         .is_some_and(|claim| claim.user.0 == permissions.user());
-    let foreign = params
-        .iter()
-        .filter(|(name, value)| !is_tenant && site_params.get(*name) != Some(*value));
+    let params = match is_tenant {
+        true => of_tenant,
+        false => site_params.clone(),
+    };
     InventoryHost {
-        tenant_params: foreign.map(|(name, _)| name.clone()).collect(),
         params: params.into(),
         site_params: Some(site_params.into()),
         ..host
