@@ -35,6 +35,6 @@ pub use seal::{
     seal_bmc_password, seal_secret, seal_user_data, sealed_for_key, sealing,
 };
 pub use size::weight;
-pub use steps::step_warnings;
+pub use steps::{check_outputs, step_warnings};
 pub use user_data::user_data_text;
 pub use warnings::{Warning, told, warnings, warnings_for};

@@ -1,4 +1,4 @@
-//! Warnings about steps of workflows that are accepted, but probably not what somebody meant.
+//! Finds steps of workflows that are probably not what somebody meant.
 
 use std::collections::BTreeSet;
 
@@ -6,6 +6,8 @@ use muster_render::template::Sources;
 use muster_storage::State;
 use muster_storage::model::{Job, Object, Template, Workflow, outputs_in};
 use muster_storage::state::JobPlan;
+use muster_types::Problem;
+use muster_types::nearest::is_misspelling;
 
 /// Warnings about a workflow that is written.
 pub fn warnings(_: &State, object: &Object) -> Vec<String> {
@@ -15,9 +17,28 @@ pub fn warnings(_: &State, object: &Object) -> Vec<String> {
     }
 }
 
+/// Refuses a job with a misspelt output in a condition. It would skip or run the wrong steps, and succeed.
+pub fn check_outputs(state: &State, job: &Job) -> Result<(), Problem> {
+    let mut unwritten = unwritten_outputs(state, job).into_iter();
+    let Some((name, meant)) = unwritten.find_map(|(name, meant)| Some((name, meant?))) else {
+        return Ok(());
+    };
+    let why = format!(
+        "a `when` asks for output `{name}`, which no script of the job names; did you mean `{meant}`? If a script computes \
+         that name, write it into a comment there"
+    );
+    Err(Problem::invalid("run", why))
+}
+
 /// Warnings about the steps of an order.
 pub fn step_warnings(state: &State, plan: &JobPlan) -> Vec<String> {
-    let mut all = unwritten_outputs(state, &plan.job);
+    let warning = |(name, _): (String, Option<String>)| {
+        format!(
+            "a `when` asks for output `{name}`, which no script of the job names; check its spelling"
+        )
+    };
+    let unwritten = unwritten_outputs(state, &plan.job).into_iter();
+    let mut all = Vec::from_iter(unwritten.map(warning));
     for name in &plan.workflows {
         let texts = state.get::<Workflow>(name).map(unfilled_params);
         all.extend(
@@ -56,14 +77,14 @@ fn is_in_name(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_' || c == '-'
 }
 
-/// A misspelled output is undefined, so `outputs.NAME != "x"` holds and its step runs.
-fn unwritten_outputs(state: &State, job: &Job) -> Vec<String> {
+/// The outputs that conditions ask for and no script names, each with the word of a script that it nearly is.
+fn unwritten_outputs(state: &State, job: &Job) -> Vec<(String, Option<String>)> {
     let of_steps = job.blocks.iter().filter_map(|it| it.when.as_deref());
     let of_delegates = job
         .steps
         .iter()
         .filter_map(|it| it.delegate.as_ref()?.when.as_deref());
-    let mut asked = BTreeSet::from_iter(of_steps.chain(of_delegates).flat_map(outputs_in));
+    let asked = BTreeSet::from_iter(of_steps.chain(of_delegates).flat_map(outputs_in));
     if asked.is_empty() {
         return Vec::new();
     }
@@ -74,13 +95,11 @@ fn unwritten_outputs(state: &State, job: &Job) -> Vec<String> {
         .into_iter()
         .filter_map(|it| state.get::<Template>(it));
     texts.extend(included.map(|it| it.contents.as_str()));
-    for word in texts.iter().flat_map(|it| it.split(|c| !is_in_name(c))) {
-        asked.remove(word);
-    }
-    let warning = |name: String| {
-        format!(
-            "a `when` asks for output `{name}`, which no script of the job names; check its spelling"
-        )
+    let words = BTreeSet::from_iter(texts.iter().flat_map(|it| it.split(|c| !is_in_name(c))));
+    let with_meant = |name: String| {
+        let meant = words.iter().find(|word| is_misspelling(&name, word));
+        (name, meant.map(|word| (*word).to_owned()))
     };
-    asked.into_iter().map(warning).collect()
+    let unwritten = asked.into_iter().filter(|it| !words.contains(it.as_str()));
+    unwritten.map(with_meant).collect()
 }

@@ -7,7 +7,7 @@ use axum::extract::State;
 use muster_raft::Keyring;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::param_schemas::Declared;
-use muster_site::prepare::{seal_secret, user_data_text};
+use muster_site::prepare::{check_outputs, seal_secret, user_data_text};
 use muster_site::view;
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::model;
@@ -174,6 +174,7 @@ async fn submit(
         let mut plan = permitted_plan(app, caller, &order)?;
         order.hides_reservations = plan.job.hides_reservations;
         warnings = app.cluster.read(|state| param_use::check(state, &plan))?;
+        app.cluster.read(|state| check_outputs(state, &plan.job))?;
         let mut doubts = Doubts::new();
         let errors;
         (preview, errors) = trial::try_scripts(app, caller, keyring, &plan, &mut doubts).await?;
