@@ -120,6 +120,8 @@ async fn a_repeated_import_does_not_undo_a_later_change() {
     import().await.expect(200);
     assert_eq!(api.names("labels.rack=a").await, "m1 m2");
     api.change("m2", json!({"labels": {"rack": "b"}})).await;
-    import().await.expect(200);
+    let rows = import().await.expect(200).json();
+    assert_eq!(rows["items"][0]["result"], "unchanged", "{rows}");
+    assert_eq!(rows["items"][1]["result"], "skipped", "{rows}");
     assert_eq!(api.names("labels.rack=a").await, "m1");
 }

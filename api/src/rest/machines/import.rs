@@ -39,6 +39,9 @@ use wanted::{Unanswered, WantedObject, Wish};
 /// How many faults and notes an answer lists.
 const TOLD_MAX: usize = 100;
 
+/// The part of an import whose idempotency key stands for all of it.
+const LAST_PART: &str = "last part";
+
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::IMPORT_MACHINES, import);
 }
@@ -81,8 +84,13 @@ async fn import(
     } = plan_that_fits(&app, permissions, &request, force).await?;
     let report = trial::before_write(&app, permissions, &objects, &[], force).await?;
     let hurts = caller.hurts(&app, &objects, &[]).await;
+    let is_finished = caller.for_object(LAST_PART).repeats(&app);
     write_steps(&app, &caller, &steps).await?;
-    let items = steps.into_iter().map(|step| step.item).collect();
+    let rows = steps.into_iter().map(|step| match is_finished {
+        true => not_written_again(step.item),
+        false => step.item,
+    });
+    let items = rows.collect();
     let warnings = match &caller.dry_run {
         Some(dry_run) => dry_run.result(permissions, &objects).0,
         None => app
@@ -110,6 +118,19 @@ async fn import(
     }))
 }
 
+/// A row in the answer to the retry of a finished import, which writes nothing.
+fn not_written_again(row: ImportedRow) -> ImportedRow {
+    if row.result == RowResult::Unchanged || row.result == RowResult::Skipped {
+        return row;
+    }
+    ImportedRow {
+        result: RowResult::Skipped,
+        fields: Vec::new(),
+        detail: "an earlier try of this request has imported it, and later changes stay".to_owned(),
+        ..row
+    }
+}
+
 /// Writes the steps in parts. Only the last part has an idempotency key, so the key stands for the whole import. The
 /// retry of an interrupted import writes what is still missing, and its parts are not those of the first try.
 async fn write_steps(app: &App, caller: &Caller, steps: &[ImportWrites]) -> Result<(), Problem> {
@@ -119,7 +140,7 @@ async fn write_steps(app: &App, caller: &Caller, steps: &[ImportWrites]) -> Resu
     };
     let parts = steps.chunks(Command::MANY_MAX / 2).filter_map(commands_of);
     let mut parts = parts.peekable();
-    let of_last = caller.for_object("last part");
+    let of_last = caller.for_object(LAST_PART);
     while let Some(part) = parts.next() {
         if parts.peek().is_none() {
             write(app, of_last.clone(), None, part).await?;
