@@ -262,7 +262,7 @@ async fn carry_out(app: &App, caller: &Caller, plan: BulkPlan) -> Result<BulkIte
     let dry_run = caller.dry_run.as_ref();
     Ok(BulkItem {
         changes: dry_run.map(|it| it.differences(app, caller.permissions(), &outcome)),
-        plan: erased.into_iter().next().or(plan.overwritten),
+        plan: erased.into_iter().next(),
         told: Told {
             warnings: Some(warnings).filter(|texts| !texts.is_empty()),
             trial: plan.report.map(|it| it.trial()),

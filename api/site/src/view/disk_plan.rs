@@ -101,7 +101,7 @@ fn lost_with_os(state: &State, taking: &DiskTaking) -> String {
     }
 }
 
-/// A machine whose OS disk a release or a RAID change overwrites.
+/// A machine whose OS disk a release or a rebuild overwrites.
 pub fn overwritten(state: &State, machine: Uuid) -> PlannedMachine {
     let (effect, detail) = on_os_disk(state, machine);
     line_without_disks(state, machine, effect, detail)

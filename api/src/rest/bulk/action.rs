@@ -90,8 +90,6 @@ pub struct BulkPlan {
     pub warnings: Vec<Warning>,
     /// Warnings about the whole request.
     pub notes: Vec<String>,
-    /// The machine, if a RAID change erases it.
-    pub overwritten: Option<PlannedMachine>,
 }
 
 /// What becomes of one object.
@@ -120,7 +118,6 @@ impl BulkPlan {
             report: None,
             warnings: Vec::new(),
             notes: Vec::new(),
-            overwritten: None,
         }
     }
 
@@ -389,12 +386,7 @@ impl BulkAction {
             Self::Patch(_) | Self::Delete | Self::Install(..) => return Ok(Decision::Unchanged),
         };
         permit::command(app, permissions, &command)?;
-        let may_erase = matches!(self, Self::Power(PowerRequest::Raid { may_erase: true }, _));
-        let plan = BulkPlan {
-            overwritten: may_erase.then(|| cluster.read(|state| view::overwritten(state, machine))),
-            ..BulkPlan::new(record, vec![command])
-        };
-        Ok(plan.write_if(is_needed))
+        Ok(BulkPlan::new(record, vec![command]).write_if(is_needed))
     }
 }
 

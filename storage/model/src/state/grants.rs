@@ -14,15 +14,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 use super::DISCOVERY;
 use super::objects::mac_swaps::written_machine;
 use super::table::{Context, State};
-use crate::command::{ClaimCommand, JobCommand, JobOrder, Rejection};
+use crate::command::{ClaimCommand, JobCommand, JobOrder, PowerCommand, Rejection};
 use crate::journal::Act;
 use crate::{
-    Actor, Bootenv, Command, DiskConsent, DiskGrant, GrantedDisks, INSTALL_DISK, Job, Machine, Run,
-    Sha256, StepWork,
+    Actor, BmcChange, Bootenv, Command, DiskConsent, DiskGrant, GrantedDisks, INSTALL_DISK, Job,
+    Machine, RaidChange, Run, Sha256, StepWork,
 };
 
 /// How many characters the digest of a plan has. A request for 256 machines has as many digests in its URL.
@@ -85,7 +86,7 @@ impl DiskPlan {
 impl State {
     /// What a command of this actor would do to disks. All parts of it are compared with the present state.
     ///
-    /// Claims, releases, discovery rules and RAID changes are not in it: each of these says by itself what it erases, and
+    /// Claims, releases and discovery rules are not in it: each of these says by itself what it erases, and
     /// passes over or refuses a machine that would lose more.
     pub fn disk_plan(&self, command: &Command, by: &Actor) -> DiskPlan {
         let parts = match command {
@@ -128,6 +129,14 @@ impl State {
                     .collect(),
                 _ => Vec::new(),
             },
+            Command::Power(command) => {
+                let taking = erasing_raid_change(command).and_then(|(uuid, change)| {
+                    let machine = self.machine_with_uuid(uuid)?;
+                    let disks = self.disks_open_to(machine, change);
+                    Some(self.taking(machine, disks, None, by).of_reinstall())
+                });
+                Vec::from_iter(taking)
+            }
             _ => Vec::new(),
         }
     }
@@ -325,6 +334,7 @@ impl Command {
         match self {
             Self::Many(parts) => parts.iter().any(Self::may_take_disks),
             Self::OrderInstall { .. } => true,
+            Self::Power(command) => erasing_raid_change(command).is_some(),
             Self::Job(command) => matches!(**command, JobCommand::Order(_)),
             Self::Claim(command) => {
                 matches!(
@@ -337,8 +347,20 @@ impl Command {
     }
 }
 
+/// The machine and the change, if a command may delete RAID volumes.
+fn erasing_raid_change(command: &PowerCommand) -> Option<(Uuid, &RaidChange)> {
+    match command {
+        PowerCommand::Change {
+            machine,
+            change: BmcChange::Raid(raid),
+            ..
+        } if raid.may_erase => Some((*machine, raid)),
+        _ => None,
+    }
+}
+
 impl DiskTaking {
-    /// The same for a request whose purpose is to replace the OS, as that of a rebuild is.
+    /// The same for a request that says by itself that it erases, such as a rebuild.
     fn of_reinstall(mut self) -> Self {
         self.losses.retain(|loss| !loss.is_data());
         self

@@ -1,10 +1,15 @@
 //! The rules for RAID volumes: which ones a machine should have, and what their deletion does to its disks.
 
+use std::collections::BTreeSet;
+
 use crate::command::Rejection;
 use crate::rules::invalid;
 use crate::state::table::State;
-use crate::{Disk, Machine, PoolPhase, PowerOrder, RAID_PARAM, RaidChange, RaidVolume};
+use crate::{
+    Disk, GrantedDisks, Machine, PoolPhase, PowerOrder, RAID_PARAM, RaidChange, RaidVolume, Sha256,
+};
 
+use serde_json::json;
 use uuid::Uuid;
 
 impl State {
@@ -33,6 +38,34 @@ impl State {
             disks_with_data: self.disks_with_data(machine.uuid),
             has_unnamed_data: self.has_unnamed_data(machine.uuid),
         })
+    }
+
+    /// The disks that a change with `may_erase` may delete. Only the BMC can tell which of them it does.
+    ///
+    /// A kept disk is not among them if the inventory has it, because `start_volume_loss` then refuses its deletion.
+    pub(in crate::state) fn disks_open_to(
+        &self,
+        machine: &Machine,
+        change: &RaidChange,
+    ) -> GrantedDisks {
+        let lifecycle = self.lifecycle(machine.uuid);
+        let kept = lifecycle.disks.iter().filter(|(_, disk)| disk.is_kept);
+        let kept = BTreeSet::from_iter(kept.map(|(serial, _)| serial.clone()));
+        let built_in = self.hardware(machine.uuid).map(|hardware| {
+            let disks = hardware.disks.iter().filter(|disk| disk.is_built_in());
+            BTreeSet::from_iter(disks.map(|disk| disk.serial.clone()))
+        });
+        match built_in {
+            Some(all)
+                if !lifecycle.has_changed_volumes && !all.contains("") && kept.is_subset(&all) =>
+            {
+                GrantedDisks::Serials(&all - &kept)
+            }
+            _ => {
+                let volumes = json!(change.volumes).to_string();
+                GrantedDisks::ChosenByInstaller(Sha256::of(volumes.as_bytes()))
+            }
+        }
     }
 
     fn has_unnamed_data(&self, machine: Uuid) -> bool {

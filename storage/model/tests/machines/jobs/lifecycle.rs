@@ -7,6 +7,7 @@ pub(super) mod diskless;
 mod former_holders;
 mod handover;
 mod passphrases;
+mod raid_plans;
 mod rebuild;
 mod service;
 mod single_disks;
