@@ -278,28 +278,24 @@ async fn narrow_token(api: &Api) -> String {
 }
 
 #[tokio::test]
-async fn a_narrow_token_runs_a_task_without_the_reservations_that_it_may_not_read() {
+async fn the_task_of_a_narrow_token_learns_that_an_address_is_reserved_but_not_for_whom() {
     let api = site().await;
     let token = narrow_token(&api).await;
     api.apply(&json!([{"kind": "reservation", "address": "10.77.0.50", "machine": "m2"}]))
         .await
         .expect(200);
-    let task = json!({"script": "{{ params.vip }} {{ reservations | length }}"});
+    let task = json!({"script": "{{ params.vip }} {% for it in reservations %}[{{ it.machine }}]{% endfor %}"});
     let order = write(&api, task, vec![json!({"params": {"vip": "10.77.0.50"}})]).await;
     let job = api.post(DRY_RUN, &order).await.expect(200).json();
-    assert_eq!(script_of(&job, 0), "10.77.0.50 1");
+    assert_eq!(script_of(&job, 0), "10.77.0.50 [m2]");
 
     let job = api
         .by(&token, "POST /dry-run/jobs", order.clone())
         .await
         .expect(200)
         .json();
-    assert_eq!(script_of(&job, 0), "10.77.0.50 0");
-    let job = api.by(&token, "POST /jobs", order).await.expect(200).text;
-    assert!(
-        job.contains("task `t` cannot check whether an address"),
-        "{job}"
-    );
+    assert_eq!(script_of(&job, 0), "10.77.0.50 []");
+    api.by(&token, "POST /jobs", order).await.expect(200);
     assert!(
         api.cluster
             .read(|state| state.all_jobs().all(|(job, _)| job.hides_reservations))

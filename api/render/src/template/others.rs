@@ -124,9 +124,6 @@ impl<'a> Others<'a> {
 
     /// The readable reservations of the addresses that are values of these params. All of a site would be too many.
     pub fn reservations(&self, params: &Value) -> Vec<Value> {
-        if self.job.hides_reservations {
-            return Vec::new();
-        }
         let values = params.as_object().into_iter().flat_map(Map::values);
         let texts = BTreeSet::from_iter(values.filter_map(Value::as_str));
         let found = texts.into_iter().filter_map(|text| self.reservation(text));
@@ -136,10 +133,13 @@ impl<'a> Others<'a> {
     fn reservation(&self, address: &str) -> Option<Value> {
         let state = self.state;
         let record = state.object(ObjectKind::Reservation, address)?;
-        if !self
-            .permissions?
-            .may(Verb::Read, &AccessTarget::object(state, &record.object))
-        {
+        let target = AccessTarget::object(state, &record.object);
+        // A script must learn that its address is taken, also in the trial of a narrow token, but not by whom.
+        if self.job.hides_reservations {
+            let is_readable = permissions_of(state, self.job)?.may(Verb::Read, &target);
+            return is_readable.then(|| json!({"address": address, "machine": ""}));
+        }
+        if !self.permissions?.may(Verb::Read, &target) {
             return None;
         }
         let reservation = state.get::<Reservation>(address)?;

@@ -156,7 +156,5 @@ fn of_token(state: &State, token: &Token, order: &JobOrder) -> Vec<String> {
     let refusal = permitted
         .and_then(|()| tokens::check(&permissions, state, &job))
         .err();
-    let mut problems = tokens::warnings(state, &job);
-    problems.extend(refusal.map(|problem| format!("it is refused: {}", problem.detail)));
-    problems
+    Vec::from_iter(refusal.map(|problem| format!("it is refused: {}", problem.detail)))
 }

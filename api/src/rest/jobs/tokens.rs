@@ -12,18 +12,9 @@ use muster_types::{Code, Problem};
 /// What the variable `reservations` tells of.
 const OF_RESERVATIONS: [ObjectKind; 2] = [ObjectKind::Reservation, ObjectKind::Machine];
 
-/// Keeps reservations from the scripts of a new job, if the token may not read them all. They serve only checks.
+/// Keeps from the scripts of a new job whom an address is reserved for, if the token may not read all reservations.
 pub fn narrow(permissions: &Permissions, state: &State, job: &mut Job) {
     job.hides_reservations = reveals_reservations(permissions, state, job);
-}
-
-/// The checks that the job cannot make because of that.
-pub fn warnings(state: &State, job: &Job) -> Vec<String> {
-    let tasks = job
-        .tasks
-        .values()
-        .filter(|task| job.hides_reservations && reads_reservations(state, task));
-    tasks.map(|task| format!("task `{}` cannot check whether an address in its params, such as a virtual IP, is reserved, because the token may not read all reservations and machines", task.name)).collect()
 }
 
 /// Refuses a token that would read more through this job than it may itself.

@@ -292,7 +292,6 @@ pub fn warnings(
     all.extend(installs_with_claim(state, plan));
     all.extend(waits_for_passphrase(state, plan));
     all.extend(super::claim_params::warnings(permissions, state, plan));
-    all.extend(super::tokens::warnings(state, &plan.job));
     all.extend(muster_site::prepare::step_warnings(state, plan));
     all.extend(
         doubts

@@ -55,7 +55,7 @@ pub struct Job {
     /// Whether its only task came with the order, and is no object.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_inline: bool,
-    /// Whether its scripts get no reservations, because the token of its request may not read them.
+    /// Whether its scripts get reservations without their machines, because the token of its request may not read them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hides_reservations: bool,
     /// The schema at its order. None for a job from before schema 7, which every claim steers.
