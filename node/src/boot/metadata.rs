@@ -118,9 +118,12 @@ fn document(value: &Value) -> String {
 /// The first label of a machine's name, which may be a full domain name. None if it is not a valid host name.
 fn host_name(state: &State, machine: &Machine) -> Option<String> {
     let label = machine.name.split('.').next()?;
-    let is_other =
-        |object: &Object| matches!(object, Object::Machine(other) if other.uuid != machine.uuid);
-    // `gpu_01` must not call itself like the machine `gpu-01`. A name that is fine as it is keeps its letter case.
+    let is_other = |object: &Object| match object {
+        Object::Machine(other) => other.uuid != machine.uuid,
+        Object::Reservation(named) => state.kept_for(machine).all(|own| own != named.address),
+        _ => false,
+    };
+    // `gpu_01` must not call itself like another host `gpu-01`. A name that is fine as it is keeps its letter case.
     let takes_hyphens =
         label.contains('_') && !state.namesakes(&machine.name).into_iter().any(is_other);
     options::is_host_name(&machine.name).then(|| match takes_hyphens {

@@ -99,6 +99,26 @@ async fn a_machine_gets_no_name_of_another_and_keeps_the_params_of_the_site() {
 }
 
 #[tokio::test]
+async fn a_machine_gets_the_name_of_a_reservation_only_if_that_is_its_own() {
+    for (mac, name) in [(MAC, "gpu-01"), ("52:54:00:00:07:07", "gpu_01")] {
+        let site = BootTestSite::new().await;
+        site.artifact("live/vmlinuz", b"kernel").await;
+        for object in [
+            json!({"bootenv": {"name": "plain", "kernel": "live/vmlinuz", "kernel_args": "token={{ machine.token }}"}}),
+            json!({"machine": {"name": "gpu_01", "macs": [MAC], "uuid": UUID, "bootenv": "plain"}}),
+        ] {
+            site.apply(&object.to_string()).await;
+        }
+        let token = token(&site).await.unwrap();
+        let reservation =
+            json!({"reservation": {"address": "10.77.0.50", "mac": mac, "name": "gpu-01"}});
+        site.apply(&reservation.to_string()).await;
+        let text = site.get(&path(&token, "meta-data")).await.ok_text();
+        assert!(text.contains(name), "{mac}: {text}");
+    }
+}
+
+#[tokio::test]
 async fn machine_reads_what_it_is_told_with_its_token_only() {
     let site = site().await;
     let token = token(&site).await.unwrap();
