@@ -41,7 +41,6 @@ pub use step::{
     StepScript, kinds_shown_to, params_named_by, reads_job_machines, reads_reservations,
     script_as_template,
 };
-pub use withheld::why_unencrypted;
 pub use worker::{COMMAND as WORKER_COMMAND, isolate, work};
 
 use context::{PARAMS, Seen};

@@ -55,9 +55,6 @@ pub async fn run(context: &Context, options: &InventoryOptions) -> Result<(), Cl
         .fold(call, |call, it| call.query("where", it));
     let items = pages(context, call, None).await?;
     let hosts: Vec<InventoryHost> = items.iter().map(read).collect::<Result<_, _>>()?;
-    if let Some(warning) = tenant_warning(&hosts) {
-        eprintln!("muster: warning: {warning}");
-    }
     let answer = match &options.host {
         None => {
             if hosts.is_empty() {
@@ -75,18 +72,6 @@ pub async fn run(context: &Context, options: &InventoryOptions) -> Result<(), Cl
         })?,
     };
     context.printer.text(&format!("{answer}\n"))
-}
-
-/// Says where a playbook would get values that another user has chosen.
-pub fn tenant_warning(hosts: &[InventoryHost]) -> Option<String> {
-    let affected = hosts.iter().filter(|host| !host.tenant_params.is_empty());
-    let machines = Vec::from_iter(affected.map(|host| host.name.clone()));
-    let params = BTreeSet::from_iter(hosts.iter().flat_map(|host| &host.tenant_params));
-    let params = Vec::from_iter(params.iter().map(|name| name.escape_debug().to_string()));
-    (!machines.is_empty()).then(|| format!(
-        "claims of other users set {} in `muster_params` of {}; `muster_site_params` has only the site's values",
-        confirm::some_of(&params), confirm::some_of(&machines)
-    ))
 }
 
 /// A host with the name of a group would give its variables to the whole group, and `localhost` would get the tasks that

@@ -118,7 +118,8 @@ impl DecisionOptions {
             plan::tell(&review.plan);
             warn(&review.warnings);
         } else {
-            if !self.erase && decisions.iter().any(|decision| decision.erases) {
+            let erases = decisions.iter().any(|decision| decision.erases);
+            if !self.erase && (erases || !review.plan.is_empty()) {
                 ask(&review)?;
             }
             for decision in &decisions {

@@ -138,6 +138,20 @@ fn a_hook_that_cannot_work_is_refused_with_its_param_and_line() {
 
 #[test]
 #[ignore = "needs the lab"]
+fn proxmox_keeps_no_address_from_dhcp_that_is_not_reserved() {
+    let site = ContentTestSite::start();
+    let subnet = json!({"kind": "subnet", "name": "lab", "cidr": "10.77.0.0/24", "pools": ["10.77.0.100-10.77.0.199"]});
+    site.operator().apply(&subnet.to_string());
+    let refusal = install(&site, "proxmox-ve", json!({}), "unused").unwrap();
+    assert!(refusal.contains("reserve an address"), "{refusal}");
+    let reservation =
+        json!({"kind": "reservation", "address": "10.77.0.50", "mac": crate::site::MAC});
+    site.operator().apply(&reservation.to_string());
+    assert_eq!(install(&site, "proxmox-ve", json!({}), "unused"), None);
+}
+
+#[test]
+#[ignore = "needs the lab"]
 fn cloud_init_reads_both_what_a_hook_adds_and_what_muster_sets() {
     let site = ContentTestSite::start();
     let params = json!({"packages-hook": "hook", "mirror": {"ubuntu-24.04": "http://mirror.example.org/linux"}});

@@ -229,6 +229,12 @@ impl RenderContext<'_> {
             value["arch"] = json!(arch.unwrap_or_default());
             if bootenv.is_some_and(|bootenv| bootenv.installs) {
                 value["address_is_checked"] = crate::addressee::is_checked(state, machine).into();
+                // A reservation by port or client identifier shows only in the lease.
+                let has_reservation = state.kept_for(machine).next().is_some()
+                    || state
+                        .leases_on_nics(machine)
+                        .any(|lease| state.is_reserved(lease.address));
+                value["has_reservation"] = has_reservation.into();
             }
             variables.insert("machine".to_owned(), value);
             let token = self

@@ -10,7 +10,7 @@ use muster_storage::access::Permissions;
 use muster_storage::model::{
     self, HIDDEN, Machine, MachinePool, ObjectKind, Output, OutputValue, Run, Task,
 };
-use muster_storage::state::{Kept, Owner, ParamValue};
+use muster_storage::state::{ERASE_DISKS, Kept, Owner, ParamValue};
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
@@ -22,9 +22,6 @@ use super::{RenderContext, RenderJob, Sources, What, withheld};
 
 /// What a dry run shows for a delegate, which is chosen later.
 const DELEGATE: &str = "<delegate>";
-
-/// The param that lists the disks of an erase.
-const ERASE_DISKS: &str = "erase-disks";
 
 /// The script of one task for one machine.
 pub struct StepScript<'a> {

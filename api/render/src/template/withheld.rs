@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_storage::State;
-use muster_storage::model::{Job, Machine, ObjectKind, Output, OutputValue, Run};
+use muster_storage::model::{Job, ObjectKind, Output, OutputValue, Run};
 use muster_storage::state::{Kept, Owner, ParamValue};
 use uuid::Uuid;
 
@@ -24,18 +24,6 @@ const ANOTHER: Owner<'static> = Owner {
 /// The sentence for one param.
 pub(super) fn not_shared(param: &str) -> String {
     format!("param `{param}` {NOT_SHARED}")
-}
-
-/// Why an installer must not run: it would not get the site's passphrase, and so would not encrypt.
-pub fn why_unencrypted(state: &State, machine: &Machine) -> Option<String> {
-    state.pooled(machine.uuid)?;
-    let name = state.install_param("install-passphrase");
-    let mut params = state.params(Some(machine));
-    params.retain(|param, found| {
-        *param == name && matches!(found.value, Kept::Sealed(sealed) if !sealed.is_empty_text())
-    });
-    let withheld = state.withheld_secrets(machine.uuid, &params);
-    (!withheld.is_empty()).then(|| not_shared(name))
 }
 
 /// The names of those params of a step's machine that its script does not get.
@@ -83,19 +71,15 @@ fn of_others<'a>(
     state.withheld_secrets(receiver, &BTreeMap::from_iter(values))
 }
 
-/// Adds the reason if a hook lacks a withheld param. The failure of a template that `render` names comes as a message.
+/// Adds the reason if a hook, which is a template that a param names, reads a withheld param. Its failure has no place.
 pub(super) fn explain_hook(job: &RenderJob, mut problem: Problem) -> Problem {
-    if !problem.message.contains("defined") || problem.message.contains(NOT_SHARED) {
-        return problem;
-    }
-    let quoted = problem.message.split("template `").skip(1);
-    let lacking = quoted
-        .filter_map(|rest| job.sources.text(rest.split('`').next()?))
+    let params = job.seen.variables[PARAMS].as_object().into_iter().flatten();
+    let lacking = params
+        .filter_map(|(_, value)| job.sources.text(value.as_str()?))
         .flat_map(|text| fields_of(PARAMS, text))
-        .find(|name| job.seen.withheld.contains(*name))
-        .map(not_shared);
-    if let Some(why) = lacking {
-        problem.message = format!("{}; {why}", problem.message);
+        .find(|name| job.seen.withheld.contains(*name));
+    if let Some(name) = lacking.filter(|_| !problem.quotes_nothing) {
+        problem.message = format!("{}; {}", problem.message, not_shared(name));
     }
     problem
 }

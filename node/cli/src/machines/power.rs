@@ -20,6 +20,7 @@ use super::changes::Targets;
 use crate::output::{friendly, shown};
 use crate::requests::{pages, read, tell, told_in};
 use crate::resource::bulk::Many;
+use crate::resource::disk_consent::DiskConsent;
 use crate::resource::consent::{Consent, Review};
 use crate::resource::list::search;
 use crate::resource::outcomes::Outcomes;
@@ -95,9 +96,16 @@ pub struct PowerTargets {
     targets: Targets,
     #[command(flatten)]
     pace: Pace,
+    #[arg(skip)]
+    disks: DiskConsent,
 }
 
 impl PowerTargets {
+    /// The same for an action that may erase these disks.
+    pub fn erasing(self, disks: DiskConsent) -> Self {
+        Self { disks, ..self }
+    }
+
     /// An action that destroys data needs a terminal or --yes, also for named machines.
     pub fn require_yes(&self, verb: &str) -> Result<(), CliError> {
         let Targets { machines, consent } = &self.targets;
@@ -121,8 +129,12 @@ impl PowerTargets {
     ) -> Result<(), CliError> {
         let Targets { machines, consent } = &self.targets;
         if machines.keys.is_empty() {
+            let many = Many {
+                disks: self.disks.clone(),
+                ..self.targets.many(verb)
+            };
             return self
-                .request_batch(context, &self.targets.many(verb), for_all)
+                .request_batch(context, &many, for_all)
                 .await?
                 .report(context, consent.mode);
         }
@@ -131,21 +143,19 @@ impl PowerTargets {
             confirm::some_of(&machines.keys)
         ));
         for machine in machines.keys.iter().filter(|_| consent.asks()) {
-            review.warnings.extend(
-                context
-                    .client
-                    .ask(for_one(machine).rehearsed())
-                    .await?
-                    .hurts,
-            );
+            let dry_run = self.disks.add_to(for_one(machine)).rehearsed();
+            let foreseen = context.client.ask(dry_run).await?;
+            review.warnings.extend(foreseen.hurts);
+            review.plan.extend(foreseen.plan);
         }
-        consent.ask(&review)?;
+        let mut disks = self.disks.clone();
+        disks.ask(*consent, &review)?;
         let mut rest = machines.keys.iter();
         while let Some(machine) = rest.next() {
             let requested = format!("{machine}: the power action is requested");
             let result = request_one(
                 context,
-                for_one(machine),
+                disks.add_to(for_one(machine)),
                 &self.pace,
                 consent.mode,
                 &requested,

@@ -9,6 +9,7 @@ use muster_types::values::to_json;
 use serde_json::Value;
 
 use super::power::{ASK_WAIT, PowerTargets, with_bmc};
+use crate::resource::disk_consent::DiskConsent;
 use crate::resource::{Machines, MachinesOrAll, each};
 use crate::{CliError, Context};
 
@@ -50,12 +51,15 @@ pub enum RaidCommand {
     /// Give machines the volumes of their param `raid-volumes`.
     ///
     /// Volumes that match stay. A machine is powered on, and restarted if its controller needs that.
+    #[command(mut_arg("reinstall", |flag| flag.hide(true)))]
     Apply {
         #[command(flatten)]
         targets: PowerTargets,
         /// Also delete volumes that do not match, and take drives that may have data. This destroys that data.
         #[arg(long)]
         erase: bool,
+        #[command(flatten)]
+        disks: DiskConsent,
     },
 }
 
@@ -86,7 +90,7 @@ pub async fn run(context: &Context, command: RaidCommand) -> Result<(), CliError
         RaidCommand::Diff(selection) => {
             diff(context, &with_bmc(context, selection.machines).await?).await
         }
-        RaidCommand::Apply { targets, erase } => apply(context, &targets, erase).await,
+        RaidCommand::Apply { targets, erase, disks } => apply(context, &targets.erasing(disks), erase).await,
     }
 }
 

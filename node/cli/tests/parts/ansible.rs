@@ -2,7 +2,7 @@
 
 use clap::Args as _;
 use muster_cli::test_support::ansible::{
-    InventoryOptions, inventory, tenant_warning, variables_of,
+    InventoryOptions, inventory, variables_of,
 };
 use muster_types::machines::InventoryHost;
 use serde_json::json;
@@ -39,7 +39,6 @@ fn the_status_and_the_params_of_the_site_have_names_of_their_own() {
         status: Some("failed".to_owned()),
         status_reason: Some("{{ 6*7 }}".to_owned()),
         site_params: Some(muster_types::values::OpenFields(json!({"port": 80}))),
-        tenant_params: vec!["port".to_owned()],
         ..InventoryHost::default()
     }];
     let found = inventory(&hosts, false);
@@ -52,11 +51,6 @@ fn the_status_and_the_params_of_the_site_have_names_of_their_own() {
         "{{ 6*7 }}"
     );
     assert_eq!(variables["muster_site_params"]["port"], 80);
-    assert!(
-        tenant_warning(&hosts)
-            .unwrap()
-            .contains("port in `muster_params` of m1")
-    );
 }
 
 #[test]

@@ -213,7 +213,7 @@ pub(super) fn why_installer_stops(
     let lapse = state.lapse_of_install(install, now);
     lapse
         .map(|lapse| lapse.to_string())
-        .or_else(|| template::why_unencrypted(state, machine))
+        .or_else(|| state.why_passphrase_is_withheld(machine, |_| false))
 }
 
 /// Whether the client's address may read this path of a machine. What only HTTPS gives out needs an address that the

@@ -339,7 +339,9 @@ fn plan(
         BootTarget::Bootenv(bootenv) => (bootenv, None),
     };
     let installed = machine.filter(|_| install.is_some());
-    if let Some(why) = installed.and_then(|machine| template::why_unencrypted(state, machine)) {
+    if let Some(why) =
+        installed.and_then(|machine| state.why_passphrase_is_withheld(machine, |_| false))
+    {
         return Ok(hold(&format!(
             "the install would not encrypt the disks: {why}"
         )));

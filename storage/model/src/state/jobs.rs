@@ -41,7 +41,8 @@ mod table;
 mod variables;
 
 pub use agent::AgentAction;
-pub(super) use plan::{ERASE_DISKS, serials_to_erase};
+pub use plan::ERASE_DISKS;
+pub(super) use plan::serials_to_erase;
 pub use plan::{JobPlan, Unavailable};
 pub use secrets::JobSecret;
 pub(super) use table::JobTables;

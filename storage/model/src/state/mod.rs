@@ -54,7 +54,7 @@ pub use grants::{DiskLoss, DiskPlan, DiskTaking, GrantLapse, KnownData, LossKind
 pub use interfaces::{
     AddressConflict, AddressRival, AddressSource, MachineAddress, MachineInterface, NetworkSource,
 };
-pub use jobs::{AgentAction, JobPlan, JobSecret, Unavailable};
+pub use jobs::{AgentAction, ERASE_DISKS, JobPlan, JobSecret, Unavailable};
 pub use lifecycle::MachineStatus;
 pub use load::{DecodedRow, PartialState};
 pub use objects::mac_takeovers::MacTakeover;

@@ -75,7 +75,7 @@ impl State {
 
     /// Why an install would leave disks unencrypted that the site encrypts. `has_own` says whether the request brings a
     /// passphrase.
-    pub(in crate::state) fn why_passphrase_is_withheld(
+    pub fn why_passphrase_is_withheld(
         &self,
         machine: &Machine,
         has_own: impl Fn(&str) -> bool,

@@ -24,7 +24,7 @@ use crate::{Feature, Hardware, Job, Machine, MachinePool, Run, Timestamp, Workfl
 pub(super) const BOOT_SECS: u32 = 1800;
 
 /// The param with the serials of the disks that tasks may erase.
-pub(in crate::state) const ERASE_DISKS: &str = "erase-disks";
+pub const ERASE_DISKS: &str = "erase-disks";
 
 /// A job that is not stored yet.
 #[derive(Clone, Debug, PartialEq)]
