@@ -7,6 +7,7 @@ mod claims;
 mod conditions;
 mod delegates;
 mod fence;
+mod grants;
 mod histories;
 mod holders;
 mod kept;

@@ -1,0 +1,370 @@
+//! A machine loses only the disks, and gets only the secrets, that were granted.
+
+use muster_model::command::{ClaimCommand, DiscoveryCommand};
+use muster_model::journal::JournalEntry;
+use muster_model::journal::Stream::Audit;
+use muster_model::state::{BootClient, BootTarget, GrantLapse, MachineStatus};
+use muster_model::{
+    Actor, Command, DiskConsent, Effect, GrantedDisks, InstallPhase, InstallStatus, MachineClaim,
+    PoolPhase, Rejection, Revision, Task, schema,
+};
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use super::claims::{claim, claim_with, offer, secret};
+use super::{enroll, site_with_schema};
+use crate::machines::{DAY, World, disk, has, mac, nic, server_with};
+use crate::site::{entry, member};
+
+pub(super) fn propose(
+    world: &mut World,
+    user: &str,
+    command: Command,
+    overridden: &[Uuid],
+    consent: &DiskConsent,
+) -> Result<Effect, Rejection> {
+    let mut entry = entry(world.now, command);
+    entry.proposals[0].actor = Actor(user.to_owned());
+    entry.proposals[0].overridden = overridden.to_vec();
+    entry.proposals[0].consent = consent.clone();
+    world.index += 1;
+    let mut outcomes = world.state.apply(Revision::new(world.index, 0), &entry);
+    outcomes.remove(0).0.result
+}
+
+/// The answer to an administrator who overrides the protection of `m1`: `ok`, or the code of the refusal.
+fn answer(world: &mut World, command: impl Into<Command>, consent: Value) -> &'static str {
+    let (machine, consent): (_, DiskConsent) =
+        (world.uuid("m1"), serde_json::from_value(consent).unwrap());
+    match propose(world, "admin", command.into(), &[machine], &consent) {
+        Ok(_) => "ok",
+        Err(rejection) => rejection.code(),
+    }
+}
+
+fn ask_install(world: &mut World, consent: Value) -> &'static str {
+    let order = world.install_order("m1");
+    answer(world, order, consent)
+}
+
+/// `m1` has two NICs, and the blank disks `OS` and `DATA`. It is in no pool.
+fn site_in(schema: u16) -> World {
+    let mut world = site_with_schema(schema, 1);
+    world.put(
+        "param",
+        json!({"name": "install-storage", "schema": {"format": "storage-layout"}}),
+    );
+    world.put(
+        "bootenv",
+        json!({"name": "deb", "kernel": "k", "installs": true, "takes_layout": true, "takes_install_disk": true}),
+    );
+    world.put(
+        "task",
+        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true, "erases_disks": true, "needs": ["erase-method"]}),
+    );
+    world.workflow("release", json!([{"task": "purge"}]));
+    world.put("pool", json!({"name": "lab"}));
+    world.run(world.changed("m1", json!({"params": {}})));
+    set_profile(&mut world, on_disk("OS"));
+    let sighting = server_with(1, |hardware| {
+        hardware.disks = vec![disk("sda", 480, "OS"), disk("sdb", 960, "DATA")];
+        hardware.nics.push(nic(2));
+    });
+    let machine = world.uuid("m1");
+    world.run(DiscoveryCommand::Inventory { machine, sighting });
+    world.pass(60);
+    world
+}
+
+fn blank_site() -> World {
+    site_in(schema::CURRENT)
+}
+
+fn installed_site() -> World {
+    let mut world = blank_site();
+    assert_eq!(ask_install(&mut world, json!({})), "ok");
+    finish_install(&mut world);
+    world
+}
+
+fn on_disk(serial: &str) -> Value {
+    json!({"install-disk": {"serial": serial}, "erase-method": "purge"})
+}
+
+fn with_layout(keep: bool) -> Value {
+    json!({"install-storage": [
+        {"disks": {"serial": "OS"}, "volumes": [{"mount": "/"}]},
+        {"disks": {"serial": "DATA"}, "keep": keep, "volumes": [{"mount": "/data"}]},
+    ]})
+}
+
+fn set_profile(world: &mut World, params: Value) {
+    world.put("profile", json!({"name": "global", "params": params}));
+}
+
+/// The pending install of `m1` succeeds, and the new OS has an agent.
+fn finish_install(world: &mut World) {
+    let machine = world.uuid("m1");
+    let attempt = world.begin_install(machine);
+    world.run(world.kernel_sent(machine));
+    world.end_install(machine, attempt, InstallStatus::Done);
+    assert_eq!(status(world), MachineStatus::Installed);
+    let by = world.invite(machine, 1);
+    world.run(enroll(machine, by, 1));
+    world.pass(60);
+}
+
+fn status(world: &World) -> MachineStatus {
+    world
+        .state
+        .machine_status(world.state.machine("m1").unwrap())
+        .0
+}
+
+/// `m1` asks for its installer, and gets its disk. Returns why.
+fn lapse_at_boot(world: &mut World) -> String {
+    let machine = world.uuid("m1");
+    world.begin_install(machine);
+    let install = world.state.install(machine).unwrap();
+    assert_eq!(install.phase, InstallPhase::Cancelled);
+    assert_eq!(
+        world.state.boot_plan(&BootClient { mac: mac(1) }).target,
+        BootTarget::Local
+    );
+    install.ended.clone().unwrap().why
+}
+
+/// The entries of the audit log about disks that were given up.
+fn audit_of_given_up(world: &World) -> Vec<String> {
+    let entries = world
+        .state
+        .tail(Audit, 0)
+        .map(|entry| format!("{:?}", JournalEntry::decode(&entry.stored.0).unwrap()));
+    entries.filter(|entry| entry.contains("gave_up")).collect()
+}
+
+/// `ann` holds `m1` by this claim.
+fn claimed_site(order: ClaimCommand) -> World {
+    let mut world = blank_site();
+    world.put(
+        "role",
+        json!({"name": "tenant", "rules": [{"verbs": ["claim"], "kinds": ["pools"]}]}),
+    );
+    for name in ["ann", "bob"] {
+        world.put("user", json!({"name": name, "roles": ["tenant"]}));
+    }
+    world.run(offer(vec![world.uuid("m1")]));
+    world.try_as("ann", order).unwrap();
+    world
+}
+
+#[test]
+fn an_os_is_erased_only_with_reinstall() {
+    let mut world = installed_site();
+    assert_eq!(ask_install(&mut world, json!({})), "data_loss");
+    assert!(!world.installs(mac(1)));
+    assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
+    finish_install(&mut world);
+}
+
+#[test]
+fn a_kept_disk_is_erased_only_if_it_is_given_up_by_its_serial() {
+    let mut world = blank_site();
+    set_profile(&mut world, with_layout(true));
+    assert_eq!(ask_install(&mut world, json!({})), "ok");
+    finish_install(&mut world);
+    set_profile(&mut world, with_layout(false));
+    for give_up in [json!([]), json!(["OS", "m1"])] {
+        assert_eq!(
+            ask_install(&mut world, json!({"reinstall": true, "give_up": give_up})),
+            "data_loss"
+        );
+    }
+    assert!(audit_of_given_up(&world).is_empty());
+    assert_eq!(
+        ask_install(&mut world, json!({"reinstall": true, "give_up": ["DATA"]})),
+        "ok"
+    );
+    has(audit_of_given_up(&world).concat(), "DATA");
+}
+
+#[test]
+fn the_disk_of_another_users_claim_is_erased_only_if_it_is_given_up() {
+    let mut world = claimed_site(claim("a", 1));
+    assert_eq!(
+        ask_install(&mut world, json!({"reinstall": true})),
+        "data_loss"
+    );
+    let order = world.install_order("m1");
+    let consent = DiskConsent {
+        give_up: ["OS".to_owned()].into(),
+        ..DiskConsent::default()
+    };
+    let unnamed = propose(&mut world, "admin", order, &[], &consent);
+    assert_eq!(unnamed.unwrap_err().code(), "protected");
+    assert_eq!(ask_install(&mut world, json!(consent)), "ok");
+    has(audit_of_given_up(&world).concat(), "\"OS\"");
+}
+
+#[test]
+fn an_install_is_cancelled_if_its_params_choose_another_disk_at_the_boot() {
+    let mut world = blank_site();
+    assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
+    set_profile(&mut world, on_disk("DATA"));
+    assert_eq!(
+        lapse_at_boot(&mut world),
+        GrantLapse::OtherDisks.to_string()
+    );
+}
+
+#[test]
+fn an_install_is_cancelled_if_its_machine_has_got_a_purpose() {
+    let mut world = blank_site();
+    world.declare_purpose();
+    assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
+    world.run(world.changed("m1", json!({"params": {"member": "prod"}})));
+    has(lapse_at_boot(&mut world), "is now a member of `prod`");
+}
+
+#[test]
+fn only_an_install_that_may_erase_data_expires() {
+    let mut world = blank_site();
+    assert_eq!(ask_install(&mut world, json!({})), "ok");
+    world.pass(8 * DAY);
+    finish_install(&mut world);
+    assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
+    world.pass(8 * DAY);
+    assert_eq!(lapse_at_boot(&mut world), GrantLapse::Expired.to_string());
+}
+
+#[test]
+fn a_request_that_names_a_reviewed_plan_gets_that_or_none() {
+    let mut world = blank_site();
+    let plan = world
+        .state
+        .disk_plan(&world.install_order("m1"), &Actor("admin".to_owned()));
+    let consent = json!({"reviewed": [plan.digest()]});
+    set_profile(&mut world, on_disk("DATA"));
+    assert_eq!(ask_install(&mut world, consent.clone()), "plan_changed");
+    set_profile(&mut world, on_disk("OS"));
+    assert_eq!(ask_install(&mut world, consent), "ok");
+}
+
+#[test]
+fn nothing_installs_a_locked_machine_through_its_second_nic() {
+    let mut world = installed_site();
+    let (machine, reason) = (world.uuid("m1"), String::new());
+    world.run(Command::LockMachine { machine, reason });
+    world.put("machine", json!({"name": "new", "macs": [mac(2)]}));
+    let order = world.install_order("new");
+    let consent = json!({"reinstall": true, "give_up": ["OS", "DATA", "m1", "new"]});
+    assert_eq!(
+        answer(&mut world, order.clone(), consent.clone()),
+        "data_loss"
+    );
+    world.run(Command::UnlockMachine { machine });
+    assert_eq!(
+        answer(&mut world, order.clone(), json!({"reinstall": true})),
+        "data_loss"
+    );
+    assert_eq!(answer(&mut world, order, consent), "ok");
+}
+
+#[test]
+fn a_machine_that_is_deleted_and_added_again_still_has_its_os() {
+    let mut world = installed_site();
+    world.delete_machine("m1");
+    world.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
+    assert_eq!(ask_install(&mut world, json!({})), "data_loss");
+    assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
+}
+
+#[test]
+fn the_offer_of_a_used_machine_is_a_release_and_drops_its_keys() {
+    let mut world = installed_site();
+    let own = json!({"params": {MachineClaim::SSH_KEYS: ["ssh-ed25519 SITE"]}, "sealed": {"install-passphrase": secret(1)}});
+    world.run(world.changed("m1", own));
+    let machine = world.uuid("m1");
+    assert_eq!(
+        answer(&mut world, offer(vec![machine]), json!({})),
+        "data_loss"
+    );
+    assert_eq!(
+        answer(&mut world, offer(vec![machine]), json!({"reinstall": true})),
+        "ok"
+    );
+    world.refuses(claim("a", 1), "1 being released");
+    assert_eq!(world.run_of("m1").disks, ["OS", "DATA"]);
+    world.succeed("m1");
+    assert_eq!(world.state.pooled(machine).unwrap().phase, PoolPhase::Free);
+    let offered = world.state.machine("m1").unwrap();
+    assert!(!offered.params.contains_key(MachineClaim::SSH_KEYS) && offered.sealed.is_empty());
+}
+
+#[test]
+fn a_machine_whose_data_is_still_readable_is_cleared_and_not_erased() {
+    for (method, expected) in [
+        ("clear", MachineStatus::Cleared),
+        ("purge", MachineStatus::Erased),
+    ] {
+        let mut world = installed_site();
+        set_profile(&mut world, json!({"erase-method": method}));
+        let order = world.order_with("purge", |_| {});
+        assert_eq!(answer(&mut world, order, json!({"reinstall": true})), "ok");
+        world.succeed("m1");
+        assert_eq!(status(&world), expected);
+    }
+}
+
+#[test]
+fn a_transfer_drops_the_keys_and_secrets_of_the_former_user() {
+    let mut world = claimed_site(claim_with("a", 1, |order| {
+        order.params.insert(
+            MachineClaim::SSH_KEYS.to_owned(),
+            json!(["ssh-ed25519 ANN"]),
+        );
+        order.params.insert("timezone".to_owned(), json!("UTC"));
+        for name in [MachineClaim::USER_DATA, "install-passphrase"] {
+            order.sealed.insert(name.to_owned(), secret(1));
+        }
+    }));
+    let transfer = ClaimCommand::Transfer {
+        holder: "a".to_owned(),
+        user: "bob".to_owned(),
+        ssh_keys: Vec::new(),
+    };
+    assert_eq!(answer(&mut world, transfer, json!({})), "ok");
+    let claim = world.state.claim("a", "lab").unwrap();
+    assert_eq!(Vec::from_iter(claim.params.keys()), ["timezone"]);
+    assert_eq!(Vec::from_iter(claim.sealed.keys()), ["install-passphrase"]);
+}
+
+#[test]
+fn the_step_from_schema_9_grants_pending_installs_their_disks_and_declares_erasing_tasks() {
+    let mut world = site_in(9);
+    world.run(Command::UpdateMember(Box::new(member(1, schema::CURRENT))));
+    world.put(
+        "task",
+        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true}),
+    );
+    world.put(
+        "task",
+        json!({"name": "flash", "script": "true", "destroys": true, "runs_in": "memory"}),
+    );
+    let machine = world.uuid("m1");
+    assert_eq!(ask_install(&mut world, json!({})), "ok");
+    assert_eq!(world.state.install(machine).unwrap().grant, None);
+
+    world.run(Command::RaiseSchema { to: 10 });
+    world.reload();
+    let declared = ["purge", "erase", "flash", "once"]
+        .map(|name| world.state.get::<Task>(name).unwrap().erases_disks);
+    assert_eq!(declared, [Some(true), Some(true), Some(false), None]);
+    let grant = world.state.install(machine).unwrap().grant.clone().unwrap();
+    assert_eq!(grant.disks, GrantedDisks::Serials(["OS".to_owned()].into()));
+    set_profile(&mut world, on_disk("DATA"));
+    assert_eq!(
+        lapse_at_boot(&mut world),
+        GrantLapse::OtherDisks.to_string()
+    );
+}
