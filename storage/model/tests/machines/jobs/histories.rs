@@ -3,10 +3,11 @@
 //!
 //! `commands` lists those commands, `oracle` knows the real machines, `drives` their single disks, and
 //! `requests` tells it who has agreed to what. The
-//! other modules have the steps.
+//! other modules have the steps. `consent` has shorter histories of one machine, which ask the same of each disk and secret.
 
 mod claims;
 mod commands;
+mod consent;
 mod diskless;
 mod disks;
 mod drives;
@@ -19,12 +20,12 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use muster_model::command::PowerCommand;
-use muster_model::{Command, Machine, State};
+use muster_model::{Command, Feature, Machine, State, schema};
 use serde_json::json;
 use uuid::Uuid;
 
 use super::claims::{claim, release};
-use super::site;
+use super::site_with_schema;
 use crate::machines::{World, has, mac};
 use crate::rules::chance::Chance;
 use commands::Classified;
@@ -35,6 +36,9 @@ const STEPS: usize = 400;
 
 /// How many seeds may be needed to find a fault.
 const SEARCHED_SEEDS: u64 = 150;
+
+/// The last schema without grants. Faults are searched in it, because a grant stops most of them a second time.
+const UNGRANTED_SCHEMA: u16 = Feature::DiskGrants.schema() - 1;
 
 const OPERATOR: User = "admin";
 const TENANTS: [User; 2] = ["ann", "bob"];
@@ -72,9 +76,9 @@ struct History {
     hands_on: bool,
 }
 
-/// A site without machines. Some seeds have the protection, and some a claim workflow.
-fn site_of(seed: u64, hands_on: bool) -> World {
-    let mut world = site(0);
+/// A site with tenants, and without machines or a pool.
+fn bare_site(schema: u16) -> World {
+    let mut world = site_with_schema(schema, 0);
     world.declare_purpose();
     // The installer of `rpm` ignores the params.
     world.put(
@@ -92,7 +96,7 @@ fn site_of(seed: u64, hands_on: bool) -> World {
     world.declare_diskless();
     world.put(
         "task",
-        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true}),
+        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true, "erases_disks": true}),
     );
     world.put(
         "task",
@@ -103,6 +107,17 @@ fn site_of(seed: u64, hands_on: bool) -> World {
         json!({"name": "wipe", "script": "true", "destroys": true}),
     );
     world.workflow("release", json!([{"task": "purge"}]));
+    let rules = json!([{"verbs": ["claim", "run"], "kinds": ["pools"]}, {"verbs": ["use"], "kinds": ["tasks", "bootenvs"]}]);
+    world.put("role", json!({"name": "tenant", "rules": rules}));
+    for name in TENANTS {
+        world.put("user", json!({"name": name, "roles": ["tenant"]}));
+    }
+    world
+}
+
+/// Some seeds have a claim workflow, and some the setting that protects machines without grants.
+fn site_of(schema: u16, seed: u64, hands_on: bool) -> World {
+    let mut world = bare_site(schema);
     world.workflow("prepare", json!([{"task": "once"}]));
     let prepares = seed.is_multiple_of(3);
     world.put(
@@ -114,20 +129,15 @@ fn site_of(seed: u64, hands_on: bool) -> World {
         "settings",
         json!({"protect_in_use": seed.is_multiple_of(2)}),
     );
-    let rules = json!([{"verbs": ["claim", "run"], "kinds": ["pools"]}, {"verbs": ["use"], "kinds": ["tasks", "bootenvs"]}]);
-    world.put("role", json!({"name": "tenant", "rules": rules}));
-    for name in TENANTS {
-        world.put("user", json!({"name": name, "roles": ["tenant"]}));
-    }
     world
 }
 
 impl History {
-    fn new(seed: u64, mutant: Option<Mutant>) -> Self {
+    fn new(schema: u16, seed: u64, mutant: Option<Mutant>) -> Self {
         let hands_on = seed % 7 == 6;
         let spares_disks = hands_on || mutant == Some(Mutant::ReleaseSparesDisks);
         let mut history = Self {
-            world: site_of(seed, spares_disks),
+            world: site_of(schema, seed, spares_disks),
             hands_on,
             chance: Chance(seed),
             mutant,
@@ -161,6 +171,10 @@ impl History {
     fn server(&mut self, machine: Uuid) -> &mut RealMachine {
         let number = self.number_of(machine).unwrap();
         &mut self.servers[number]
+    }
+
+    fn has_grants(&self) -> bool {
+        self.world.state.supports(Feature::DiskGrants)
     }
 
     fn one_in(&mut self, times: u64) -> bool {
@@ -238,7 +252,7 @@ impl History {
 fn hold(seeds: Range<u64>) -> BTreeSet<&'static str> {
     let (mut accepted, mut erased) = (BTreeSet::new(), 0);
     for seed in seeds.clone() {
-        let mut history = History::new(seed, None);
+        let mut history = History::new(schema::CURRENT, seed, None);
         if let Err(violation) = history.play() {
             panic!("{}\nseed {seed}: {violation}", history.log.join("\n"));
         }
@@ -254,8 +268,11 @@ fn hold(seeds: Range<u64>) -> BTreeSet<&'static str> {
 
 #[track_caller]
 fn finds(mutant: Mutant, words: &str) {
-    let mut violations =
-        (0..SEARCHED_SEEDS).filter_map(|seed| History::new(seed, Some(mutant)).play().err());
+    let mut violations = (0..SEARCHED_SEEDS).filter_map(|seed| {
+        History::new(UNGRANTED_SCHEMA, seed, Some(mutant))
+            .play()
+            .err()
+    });
     assert!(
         violations.any(|violation| violation.contains(words)),
         "no seed finds {mutant:?}"
@@ -316,11 +333,16 @@ fn the_oracle_finds_a_former_holder_who_erases_the_install_of_an_operator() {
 
 /// `ann` has a machine in the backup, and `bob` gets it later. After the restore she releases it. Few histories have this.
 fn release_from_backup(seed: u64, mutant: Option<Mutant>) -> Result<(), String> {
-    let mut history = History::new(seed, mutant);
+    let mut history = History::new(schema::CURRENT, seed, mutant);
     let machine = history.object_of(0).unwrap().uuid;
     history.give_agent(machine);
     history.offer_or_withdraw(machine);
+    history.run_script(machine)?;
+    history.give_agent(machine);
     history.send_repeatable("ann", claim("ann", 1))?;
+    if history.holder_of(machine).is_none() {
+        return Ok(());
+    }
     history.back_up_or_restore();
 
     let (holder, user, version) = ("bob", "bob", history.world.index);
@@ -338,7 +360,7 @@ fn release_from_backup(seed: u64, mutant: Option<Mutant>) -> Result<(), String> 
 #[test]
 fn the_oracle_finds_a_holder_from_a_backup_who_erases_the_present_tenant() {
     let violations =
-        |mutant| Vec::from_iter((0..20).filter_map(|seed| release_from_backup(seed, mutant).err()));
+        |mutant| Vec::from_iter((0..60).filter_map(|seed| release_from_backup(seed, mutant).err()));
     let found = violations(Some(Mutant::RestoreTrustsClaims)).join("\n");
     has(found, "for a holder from a backup, while a tenant has it");
     assert_eq!(violations(None), [] as [&str; 0]);

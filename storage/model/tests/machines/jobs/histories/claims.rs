@@ -175,11 +175,22 @@ impl History {
             ssh_keys: Vec::new(),
         };
         let machines = self.machines_of(holder);
+        let is_confirmation = self
+            .world
+            .state
+            .held_by_user(user)
+            .any(|pooled| pooled.machine == machine);
         if self
             .request(OPERATOR, command, Intent::HandOn, &machines)
             .is_none()
         {
             return Ok(());
+        }
+        // By this an operator says whose the machines are.
+        for machine in machines.iter().filter(|_| is_confirmation) {
+            let server = self.server(*machine);
+            server.disk.give_up_all();
+            server.coming.give_up_all();
         }
         machines
             .into_iter()

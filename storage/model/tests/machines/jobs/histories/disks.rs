@@ -14,7 +14,7 @@ use super::oracle::{CLUSTER, Data, Intent, User};
 use super::{History, INSTALLERS, Mutant, OPERATOR};
 use crate::machines::jobs::{FIRST, REBOOTED, failure};
 
-fn install_order(machine: Uuid, bootenv: &str) -> Command {
+pub fn install_order(machine: Uuid, bootenv: &str) -> Command {
     Command::OrderInstall {
         machine,
         bootenv: bootenv.to_owned(),
@@ -34,8 +34,8 @@ impl History {
         };
         for &machine in about {
             let mut coming = Data::of(self.holder_of(machine).unwrap_or(OPERATOR), 0);
-            // The warning has said that the next claim can overwrite the new OS.
-            if told.iter().any(|used| matches!(used, MachineUse::Pool(_))) {
+            // The warning has said that the next claim can overwrite the new OS. With grants, the install ends the offer.
+            if !self.has_grants() && told.iter().any(|used| matches!(used, MachineUse::Pool(_))) {
                 coming.give_up(OPERATOR);
             }
             self.server(machine).coming = coming;

@@ -14,7 +14,7 @@ use super::{History, MACHINES, Mutant, OPERATOR};
 use crate::machines::{disk, mac, server_with};
 
 /// Each machine has two built-in disks, one on a SAN and one on USB. Its number follows these in their serials.
-const KINDS: [&str; 4] = ["DISK", "DATA", "SAN", "USB"];
+pub const KINDS: [&str; 4] = ["DISK", "DATA", "SAN", "USB"];
 
 /// Only an installer can follow this path. It leads to the SAN disk.
 const SAN_PATH: &str = "/dev/disk/by-path/fc-0";

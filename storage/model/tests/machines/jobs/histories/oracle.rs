@@ -144,6 +144,12 @@ impl Data {
         self.may_hand_on.insert(user);
     }
 
+    pub fn give_up_all(&mut self) {
+        for user in self.users.clone() {
+            self.give_up(user);
+        }
+    }
+
     pub fn join_cluster(&mut self, version: u64) {
         self.version = version;
         self.users.insert(CLUSTER);

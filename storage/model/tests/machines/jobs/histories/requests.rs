@@ -5,14 +5,15 @@
 
 use muster_model::command::ClaimCommand;
 use muster_model::state::{MachineUse, Risk};
-use muster_model::{Actor, Command, Effect, Revision};
+use muster_model::{Actor, Command, DiskConsent, Effect, Revision};
 use serde_json::json;
 use uuid::Uuid;
 
 use super::commands::Classified;
+use super::drives::{KINDS, serial};
 use super::oracle::{Intent, Knowledge, User};
 use super::{History, OPERATOR};
-use crate::site::entry;
+use crate::machines::jobs::grants::propose;
 
 /// How many of the last requests may come again.
 const REPEATED_MAX: usize = 8;
@@ -28,25 +29,50 @@ struct Standing {
 }
 
 impl History {
-    fn propose(&mut self, sender: User, command: Command, overridden: &[Uuid]) -> Option<Effect> {
-        let mut entry = entry(self.world.now, command);
-        entry.proposals[0].actor = Actor(sender.to_owned());
-        entry.proposals[0].overridden = overridden.to_vec();
-        self.world.index += 1;
-        let mut outcomes = self
-            .world
-            .state
-            .apply(Revision::new(self.world.index, 0), &entry);
-        let effect = outcomes.remove(0).0.result.ok()?;
-        let command = &entry.proposals[0].command;
+    fn propose(
+        &mut self,
+        sender: User,
+        command: Command,
+        overridden: &[Uuid],
+        consent: &DiskConsent,
+    ) -> Option<Effect> {
+        let effect = propose(
+            &mut self.world,
+            sender,
+            command.clone(),
+            overridden,
+            consent,
+        )
+        .ok()?;
         self.accepted.extend(command.name_if_touching());
-        self.log.push(format!("{sender}: {}", json!(command)));
+        self.log
+            .push(format!("{sender}: {} {}", json!(command), json!(consent)));
         Some(effect)
+    }
+
+    /// Most senders accept to lose the OS of these machines, and some give up their disks.
+    fn some_consent(&mut self, machines: &[Uuid]) -> DiskConsent {
+        let mut consent = DiskConsent::default();
+        if !self.has_grants() {
+            return consent;
+        }
+        consent.reinstall = !self.one_in(5);
+        let gives_up = !self.one_in(3);
+        for &machine in machines {
+            if let Some(number) = self.number_of(machine).filter(|_| gives_up) {
+                consent.give_up.insert(self.object(machine).name);
+                consent
+                    .give_up
+                    .extend(KINDS.map(|kind| serial(kind, number)));
+            }
+        }
+        consent
     }
 
     /// Sends a command by which nobody agrees to anything. Returns whether it is accepted.
     pub fn commit(&mut self, command: impl Into<Command>) -> bool {
-        self.propose(OPERATOR, command.into(), &[]).is_some()
+        self.propose(OPERATOR, command.into(), &[], &DiskConsent::default())
+            .is_some()
     }
 
     /// Sends a request about these machines, if its sender may. Returns its effect and the uses that the sender has read.
@@ -68,7 +94,13 @@ impl History {
                 .iter()
                 .filter_map(|machine| self.standing(sender, *machine, &risks, overrides)),
         );
-        let effect = self.propose(sender, command, if overrides { about } else { &[] })?;
+        let consent = self.some_consent(about);
+        let effect = self.propose(
+            sender,
+            command,
+            if overrides { about } else { &[] },
+            &consent,
+        )?;
         for standing in &standings {
             self.log.push(format!("  {standing:?}"));
             let server = &mut self.servers[standing.number];
@@ -106,7 +138,7 @@ impl History {
             _ if sender == OPERATOR => (
                 "an operator",
                 Some(OPERATOR),
-                overrides || !state.settings().protect_in_use,
+                overrides || !(self.has_grants() || state.settings().protect_in_use),
             ),
             Some(tenancy) if tenancy.user == sender => ("its holder", Some(tenancy.holder), true),
             _ if pooled.is_some_and(|pooled| pooled.is_restored) => {
