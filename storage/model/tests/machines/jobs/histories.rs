@@ -35,7 +35,7 @@ const MACHINES: usize = 3;
 const STEPS: usize = 400;
 
 /// How many seeds may be needed to find a fault.
-const SEARCHED_SEEDS: u64 = 150;
+const SEARCHED_SEEDS: u64 = 600;
 
 /// The last schema without grants. Faults are searched in it, because a grant stops most of them a second time.
 const UNGRANTED_SCHEMA: u16 = Feature::DiskGrants.schema() - 1;

@@ -3,8 +3,8 @@
 use muster_model::command::{JobCommand, Steering};
 use muster_model::state::{AgentAction, BootClient, BootTarget, MachineUse};
 use muster_model::{
-    AgentProcess, CONFIRM_INSTALL, Command, InstallPhase, InstallStatus, InstallVerdict, Machine,
-    NodeId, Seen, TimelineStep,
+    Actor, AgentProcess, CONFIRM_INSTALL, Command, InstallPhase, InstallStatus, InstallVerdict,
+    Machine, NodeId, Seen, TimelineStep,
 };
 use serde_json::json;
 use uuid::Uuid;
@@ -70,10 +70,17 @@ impl History {
         Ok(())
     }
 
+    /// Whether the API skips a machine, or refuses it for lack of `reinstall`.
     fn bulk_skips(&self, machine: Uuid, bootenv: &str) -> bool {
         let state = &self.world.state;
         if self.mutant != Some(Mutant::BulkInstallAsksLastRequest) {
-            return state.why_install_skips(machine, bootenv, false).is_some();
+            let plan = state.disk_plan(
+                &install_order(machine, bootenv),
+                &Actor(OPERATOR.to_owned()),
+            );
+            let mut losses = plan.takings.iter().flat_map(|taking| &taking.losses);
+            return state.why_install_skips(machine, bootenv, false).is_some()
+                || losses.any(|loss| loss.is_data());
         }
         state.install(machine).is_some_and(|last| {
             last.bootenv == bootenv
