@@ -18,7 +18,6 @@ use muster_types::bulk::{self as api, Bulk, BulkItem, BulkResult, Outcome, Selec
 use muster_types::lifecycle::{self, PlannedMachine};
 use muster_types::limits::PIECE_MAX;
 use muster_types::query::Force;
-use muster_types::resource::Resource;
 use muster_types::routes::ROOT;
 use muster_types::writes::{ProblemCode, Told};
 use muster_types::{Code, Problem};

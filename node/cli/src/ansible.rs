@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 
 use crate::requests::{pages, read};
 use crate::resource::Selector;
-use crate::{CliError, Context, confirm};
+use crate::{CliError, Context};
 
 /// The labels of which Cobbler's plugin makes groups.
 const COBBLER_LABELS: [&str; 3] = ["mgmt_classes", "owners", "status"];

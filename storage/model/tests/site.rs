@@ -5,7 +5,7 @@ use muster_model::{
     Actor, Command, CommandEntry, Effect, NodeId, Proposal, Rejection, RequestId, Revision, State,
     Timestamp, schema,
 };
-use muster_model::{Member, Octets, Sha256};
+use muster_model::{Feature, Machine, Member, Octets, Sha256};
 use uuid::Uuid;
 
 /// See the module.
@@ -70,6 +70,17 @@ pub fn entry(at: Timestamp, command: Command) -> CommandEntry {
             command,
         )],
     }
+}
+
+/// Lets an entry erase known data and harm machines in use, as a test of another subject needs it.
+pub fn with_consent(mut entry: CommandEntry, state: &State) -> CommandEntry {
+    for proposal in &mut entry.proposals {
+        if state.supports(Feature::DiskGrants) {
+            proposal.consent.reinstall = true;
+            proposal.overridden = state.all::<Machine>().map(|it| it.uuid).collect();
+        }
+    }
+    entry
 }
 
 /// A member whose binary supports schemas up to this; `last` is its number, and ends its address.

@@ -23,6 +23,7 @@ pub fn warnings(permissions: &Permissions, state: &State, now: Timestamp) -> Vec
         [
             failing_release(state, pool, &machines),
             withheld_secrets(state, pool, &machines),
+            unerased_machines(state, pool),
         ]
     });
     of_pools
@@ -52,6 +53,21 @@ fn withheld_secrets(state: &State, pool: &MachinePool, machines: &[&Machine]) ->
              holders may read in the pool's `shared_secrets`",
             pool.name,
             names.join("`, `")
+        )
+    })
+}
+
+fn unerased_machines(state: &State, pool: &MachinePool) -> Option<String> {
+    let pooled = state.pooled_in(&pool.name);
+    let used = pooled.filter(|pooled| state.is_free_with_site_os(pooled));
+    let names = used.filter_map(|pooled| Some(&state.machine_with_uuid(pooled.machine)?.name));
+    let names = Vec::from_iter(names);
+    (!names.is_empty()).then(|| {
+        format!(
+            "pool `{}` has free machines with an OS of the site: {}; a finalized cluster gives them to no claim until \
+             `muster machines release NAME` has erased them",
+            pool.name,
+            listing::some_of(&names, NAMED_MAX)
         )
     })
 }

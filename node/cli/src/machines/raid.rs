@@ -90,7 +90,11 @@ pub async fn run(context: &Context, command: RaidCommand) -> Result<(), CliError
         RaidCommand::Diff(selection) => {
             diff(context, &with_bmc(context, selection.machines).await?).await
         }
-        RaidCommand::Apply { targets, erase, disks } => apply(context, &targets.erasing(disks), erase).await,
+        RaidCommand::Apply {
+            targets,
+            erase,
+            disks,
+        } => apply(context, &targets.erasing(disks), erase).await,
     }
 }
 

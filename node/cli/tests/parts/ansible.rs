@@ -1,9 +1,7 @@
 //! Tests of `ansible.rs`.
 
 use clap::Args as _;
-use muster_cli::test_support::ansible::{
-    InventoryOptions, inventory, variables_of,
-};
+use muster_cli::test_support::ansible::{InventoryOptions, inventory, variables_of};
 use muster_types::machines::InventoryHost;
 use serde_json::json;
 

@@ -297,8 +297,8 @@ impl Lifecycle {
         used
     }
 
-    /// A diskless OS has no disk of its own, so its user may write to each built-in one.
-    pub fn open_to_diskless_os(&mut self, hardware: Option<&Hardware>) {
+    /// The user of an OS may write to each built-in disk, so none is known to be erased any more.
+    pub fn open_to_os(&mut self, hardware: Option<&Hardware>) {
         for disk in built_in(hardware) {
             if let Some(entry) = self.entry_of(disk).filter(|entry| entry.is_wiped()) {
                 entry.replace(DiskState::default());

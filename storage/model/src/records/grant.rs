@@ -38,6 +38,17 @@ pub struct DiskGrant {
     pub only_clears: bool,
 }
 
+impl DiskGrant {
+    /// The consent that it stands for.
+    pub(crate) fn consent(&self) -> DiskConsent {
+        DiskConsent {
+            reinstall: self.reinstall,
+            give_up: self.given_up.clone(),
+            reviewed: BTreeSet::new(),
+        }
+    }
+}
+
 /// Which losses the sender of a request accepts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -54,6 +65,13 @@ pub struct DiskConsent {
 }
 
 impl DiskConsent {
+    /// That of a write without a sender.
+    pub const NONE: &'static Self = &Self {
+        reinstall: false,
+        give_up: BTreeSet::new(),
+        reviewed: BTreeSet::new(),
+    };
+
     /// Whether it accepts no loss, and names no plan.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()

@@ -47,7 +47,7 @@ impl State {
                     actor: &proposal.actor,
                     origin: proposal.origin.as_deref(),
                     tenant_network: proposal.tenant_network,
-                    reinstall: proposal.consent.reinstall,
+                    consent: &proposal.consent,
                 };
                 self.undo.clear();
                 self.changes.clear();

@@ -23,7 +23,7 @@ use crate::command::{ClaimCommand, JobCommand, JobOrder, PowerCommand, Rejection
 use crate::journal::Act;
 use crate::{
     Actor, BmcChange, Bootenv, Command, DiskConsent, DiskGrant, GrantedDisks, INSTALL_DISK, Job,
-    Machine, RaidChange, Run, Sha256, StepWork,
+    Machine, PoolPhase, RaidChange, Run, Sha256, StepWork,
 };
 
 /// How many characters the digest of a plan has. A request for 256 machines has as many digests in its URL.
@@ -288,18 +288,24 @@ impl State {
         takings.filter_map(of_step).collect()
     }
 
-    /// The grant for a taking whose losses are accepted. With `reinstall`, it also covers data that becomes known later.
+    /// The grant for a taking. Known data is in it, because claims, rebuilds and rules need no consent to erase that.
+    /// Other losses are only if they were given up, or are the kept disks of a machine that is being released.
     pub(super) fn grant(
         &self,
         machine: &Machine,
         taking: DiskTaking,
-        reinstall: bool,
+        consent: &DiskConsent,
     ) -> DiskGrant {
-        let (data, others): (Vec<_>, Vec<_>) =
-            taking.losses.iter().partition(|loss| loss.is_data());
+        let pooled = self.pooled(machine.uuid);
+        let is_released = pooled
+            .is_some_and(|pooled| matches!(pooled.phase, PoolPhase::Releasing | PoolPhase::Failed));
+        let given_up = taking.losses.iter().filter(|loss| {
+            loss.needs_giving_up() && consent.give_up.contains(loss.key())
+                || loss.kind == LossKind::Kept && is_released
+        });
         DiskGrant {
-            reinstall: reinstall || !data.is_empty(),
-            given_up: others.iter().map(|loss| loss.key().to_owned()).collect(),
+            reinstall: consent.reinstall || taking.losses.iter().any(DiskLoss::is_data),
+            given_up: given_up.map(|loss| loss.key().to_owned()).collect(),
             purposes: self.purpose_digests(machine),
             only_clears: false,
             disks: taking.disks,

@@ -57,8 +57,8 @@ use super::table::{Context, Meta, State};
 use crate::command::{Effect, JobCommand, JobOrder, Rejection};
 use crate::event::{ChangeAction, Subject};
 use crate::{
-    Actor, Agents, Feature, Job, JobPhase, JobStatus, JobStep, Machine, Output, Run, RunChange,
-    RunPhase, Sha256, Timestamp,
+    Actor, Agents, DiskConsent, Feature, Job, JobPhase, JobStatus, JobStep, Machine, Output, Run,
+    RunChange, RunPhase, Sha256, Timestamp,
 };
 
 /// For how long a job is kept after its end, in seconds.
@@ -285,10 +285,13 @@ impl State {
                 None => (0, RunPhase::Done),
             };
             if self.supports(Feature::DiskGrants) {
-                // Pools and rules have no sender, and were given their machines to erase.
-                let reinstall = context.reinstall || !self.is_user(context.actor);
+                let consent = DiskConsent {
+                    // Pools and rules have no sender, and were given their machines to erase.
+                    reinstall: context.consent.reinstall || !self.is_user(context.actor),
+                    ..context.consent.clone()
+                };
                 run.grants = self.grants_of_run(&job, &run, |machine, taking| {
-                    self.grant(machine, taking, reinstall)
+                    self.grant(machine, taking, &consent)
                 });
             }
             self.put_run(run);

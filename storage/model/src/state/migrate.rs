@@ -23,7 +23,7 @@ use crate::event::{ChangeAction, StateChange, Subject};
 use crate::journal::{Act, Origin};
 use crate::records::InstallPhase;
 use crate::schema::{self, Corrupt};
-use crate::{NodeId, Revision, Timestamp};
+use crate::{DiskConsent, NodeId, Revision, Timestamp};
 
 /// The author of the audit entries of a migration.
 const ACTOR: &str = "node:migration";
@@ -69,7 +69,7 @@ impl State {
             actor: &actor,
             origin: None,
             tenant_network: false,
-            reinstall: false,
+            consent: DiskConsent::NONE,
         };
         self.write_migrated_meta(from);
         self.undo.clear();
@@ -106,7 +106,7 @@ impl State {
             actor: &actor,
             origin: Some(&origin),
             tenant_network: false,
-            reinstall: false,
+            consent: DiskConsent::NONE,
         };
         self.undo.clear();
         self.changes.clear();

@@ -27,9 +27,9 @@ use crate::event::{ChangeAction, StateChange, Subject};
 use crate::journal::Origin;
 use crate::schema::Corrupt;
 use crate::{
-    Applied, BootReport, Identifier, Install, JoinToken, Lease, Lock, Mac, Member, NodeId, Object,
-    ObjectKind, Octets, ProviderKeys, Revision, SealedKey, Sha256, StoredRecord, Timeline,
-    Timestamp, Token,
+    Applied, BootReport, DiskConsent, Identifier, Install, JoinToken, Lease, Lock, Mac, Member,
+    NodeId, Object, ObjectKind, Octets, ProviderKeys, Revision, SealedKey, Sha256, StoredRecord,
+    Timeline, Timestamp, Token,
 };
 
 /// The most events that are kept. Clients that ask for older ones get HTTP 410.
@@ -248,8 +248,8 @@ pub(super) struct Context<'a> {
     pub origin: Option<&'a Origin>,
     /// See [`Proposal::tenant_network`](crate::Proposal::tenant_network).
     pub tenant_network: bool,
-    /// See [`DiskConsent::reinstall`](crate::DiskConsent::reinstall).
-    pub reinstall: bool,
+    /// See [`Proposal::consent`](crate::Proposal::consent).
+    pub consent: &'a DiskConsent,
 }
 
 impl State {

@@ -81,6 +81,7 @@ impl World {
             at: self.now,
             proposals: proposals.collect(),
         };
+        let entry = crate::site::with_consent(entry, &self.state);
         let revision = Revision::new(self.index, 0);
         let applied = self.state.apply(revision, &entry);
         self.other.apply(revision, &entry);

@@ -22,13 +22,13 @@ use muster_model::journal::JournalEntry;
 use muster_model::journal::Stream::Audit;
 use muster_model::state::Budget;
 use muster_model::{
-    Command, DiscoveryReport, Disk, Effect, Hardware, Mac, Nic, ObjectKind, Octets, Rejection,
-    Revision, Sha256, State, Timestamp, schema,
+    Command, CommandEntry, DiscoveryReport, Disk, Effect, Hardware, Mac, Nic, ObjectKind, Octets,
+    Rejection, Revision, Sha256, State, Timestamp, schema,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::site::{ModelSite, entry, member};
+use crate::site::{ModelSite, entry, member, with_consent};
 
 const DAY: u64 = 24 * 3600;
 
@@ -67,8 +67,11 @@ impl World {
     }
 
     fn try_run(&mut self, command: impl Into<Command>) -> Result<Effect, Rejection> {
+        self.try_entry(entry(self.now, command.into()))
+    }
+
+    fn try_entry(&mut self, entry: CommandEntry) -> Result<Effect, Rejection> {
         self.index += 1;
-        let entry = entry(self.now, command.into());
         let (outcome, changes) = self
             .state
             .apply(Revision::new(self.index, 0), &entry)
@@ -78,9 +81,11 @@ impl World {
         outcome.result
     }
 
+    /// Unlike `try_run`, it may erase known data, and harm machines in use.
     #[track_caller]
     fn run(&mut self, command: impl Into<Command>) {
-        self.try_run(command).expect("accepted");
+        let entry = with_consent(entry(self.now, command.into()), &self.state);
+        self.try_entry(entry).expect("accepted");
     }
 
     /// The command is refused with these words.

@@ -205,7 +205,7 @@ impl State {
         let taking = has_grants.then(|| self.install_taking(machine, bootenv, context.actor));
         let grant = taking
             .flatten()
-            .map(|taking| self.grant(machine, taking, context.reinstall));
+            .map(|taking| self.grant(machine, taking, context.consent));
         // Otherwise a cancel would take a machine that has left its diskless OS back to it.
         if machine.bootenv == LOCAL {
             self.end_diskless_boot(context, uuid, LOCAL, context.at);

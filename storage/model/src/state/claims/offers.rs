@@ -6,6 +6,7 @@ use super::free;
 use crate::command::Rejection;
 use crate::state::DiskTaking;
 use crate::state::budgets::{Budget, row_cost};
+use crate::state::jobs::{ERASE_DISKS, serials_to_erase};
 use crate::state::lifecycle::encryption::INSTALL_PASSPHRASE;
 use crate::state::table::{Context, State};
 use crate::{
@@ -52,6 +53,12 @@ impl State {
             self.write_pooled(context, offered);
             return Ok(());
         }
+        if known.is_none() && !self.pending_installs(machine).is_empty() {
+            return Err(Rejection::Conflict(format!(
+                "machine `{}` has a pending install, whose OS the next holder would get; wait for it, or cancel it",
+                machine.name
+            )));
+        }
         let needs_release = self.offer_needs_release(pool, machine);
         self.remove_own_inputs(context, uuid);
         if needs_release {
@@ -69,12 +76,7 @@ impl State {
     ) -> Result<(), Rejection> {
         let uuid = offered.machine;
         if has_other_work {
-            let waiting = Pooled {
-                phase: PoolPhase::Failed,
-                why: "it had data when a rule offered it; release it to erase that".to_owned(),
-                ..offered
-            };
-            self.write_pooled(context, waiting);
+            self.wait_for_release(context, offered);
             return Ok(());
         }
         let releasing = Pooled {
@@ -93,6 +95,26 @@ impl State {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Keeps claims from a machine until a person has released it.
+    pub(in crate::state) fn wait_for_release(&mut self, context: Context<'_>, offered: Pooled) {
+        let waiting = Pooled {
+            phase: PoolPhase::Failed,
+            why: "it had data when it was offered; release it to erase that".to_owned(),
+            ..offered
+        };
+        self.write_pooled(context, waiting);
+    }
+
+    /// Whether a free machine still has the OS that a user has installed, as an offer of schema 9 has left it.
+    pub fn is_free_with_site_os(&self, pooled: &Pooled) -> bool {
+        let install = self.install(pooled.machine);
+        pooled.phase == PoolPhase::Free
+            && !pooled.is_withdrawn
+            && self.has_os(pooled.machine)
+            && install.is_some_and(|install| self.is_user(&install.ordered_by))
+            && self.erases_at_release(&pooled.pool)
     }
 
     /// Whether an offer runs the pool's release workflow. It does for known data, and in a pool that erases also unless
@@ -122,7 +144,7 @@ impl State {
             .then(|| self.taking(machine, self.built_in_disks(machine), None, by))
     }
 
-    /// With the others that an install has written.
+    /// With the others that an install has written, or that a release erases.
     fn built_in_disks(&self, machine: &Machine) -> GrantedDisks {
         let lifecycle = self.known_disks(machine);
         let inventory = self.hardware(machine.uuid).into_iter();
@@ -131,7 +153,9 @@ impl State {
         let serials = built_in
             .map(|disk| &disk.serial)
             .chain(lifecycle.disks.keys());
-        GrantedDisks::Serials(serials.cloned().collect())
+        let listed = self.param_of_release(machine, ERASE_DISKS);
+        let erased = serials_to_erase(listed, self.hardware(machine.uuid));
+        GrantedDisks::Serials(serials.cloned().chain(erased).collect())
     }
 
     fn is_known_to_be_empty(&self, machine: &Machine) -> bool {
@@ -167,7 +191,7 @@ impl State {
             .filter(|name| machine.params.contains_key(*name) || machine.sealed.contains_key(*name))
     }
 
-    fn remove_own_inputs(&mut self, context: Context<'_>, uuid: Uuid) {
+    pub(super) fn remove_own_inputs(&mut self, context: Context<'_>, uuid: Uuid) {
         let Some(known) = self.machine_with_uuid(uuid) else {
             return;
         };

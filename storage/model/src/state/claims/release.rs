@@ -11,8 +11,8 @@ use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::state::{JobPlan, PAUSED};
 use crate::{
-    Actor, Alert, AlertKind, InstallPhase, Job, LOCAL, Machine, MachineClaim, MachinePool, NodeId,
-    Object, PoolPhase, Pooled, Revision, Run, RunPhase, StepWork,
+    Actor, Alert, AlertKind, Feature, InstallPhase, Job, LOCAL, Machine, MachineClaim, MachinePool,
+    NodeId, Object, PoolPhase, Pooled, Revision, Run, RunPhase, StepWork,
 };
 
 impl State {
@@ -278,6 +278,10 @@ impl State {
 
     /// Takes a machine from its claim, with its purposes and the params that jobs have kept. None of them may steer the release.
     fn take_from_claim(&mut self, context: Context<'_>, pooled: &Pooled) -> Result<(), Rejection> {
+        // Then it comes from the site.
+        if pooled.holder.is_none() && self.supports(Feature::DiskGrants) {
+            self.remove_own_inputs(context, pooled.machine);
+        }
         let known = self.named_machine(pooled.machine)?;
         let mut machine = known.clone();
         machine.params.retain(|name, _| !pooled.kept.contains(name));

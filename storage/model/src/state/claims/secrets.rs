@@ -97,8 +97,7 @@ impl State {
     }
 }
 
-/// Earlier versions have stored user data in plain text. That of a machine is removed by its offer.
+/// Earlier versions have stored user data in plain text.
 fn is_secret(name: &str, found: &ParamValue<'_>) -> bool {
-    found.value.plain().is_none()
-        || name == MachineClaim::USER_DATA && found.from.kind != ObjectKind::Machine
+    found.value.plain().is_none() || name == MachineClaim::USER_DATA
 }

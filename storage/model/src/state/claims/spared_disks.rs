@@ -78,7 +78,7 @@ impl State {
     /// Why the release of a machine would fail after its holder has had a diskless OS.
     pub(super) fn spared_after_diskless_os(&self, machine: &Machine) -> Option<String> {
         let mut after = self.lifecycle(machine.uuid).into_owned();
-        after.open_to_diskless_os(self.hardware(machine.uuid));
+        after.open_to_os(self.hardware(machine.uuid));
         self.spared_by_next_release(machine, &after)
     }
 

@@ -10,7 +10,7 @@ use crate::command::Rejection;
 use crate::rules::invalid;
 use crate::state::lifecycle::encryption::INSTALL_PASSPHRASE;
 use crate::state::table::{Context, State};
-use crate::{Actor, Feature, InstallPhase, Machine, MachineClaim, Pooled};
+use crate::{Actor, Feature, InstallPhase, Machine, MachineClaim, Object, Pooled};
 
 impl State {
     /// A holder is one user's, so its claims on all pools move together.
@@ -122,6 +122,7 @@ impl State {
             self.check_transferable(self.named_machine(pooled.machine)?)?;
             self.cancel_requests(context, pooled.machine, &former)?;
             self.delete_host_key(context, pooled.machine);
+            self.remove_secret_outputs(context, &pooled)?;
             let transferred = Pooled {
                 user: Some(claim.user.clone()),
                 // These end the boot tokens, and hide the former user's events and jobs.
@@ -130,6 +131,24 @@ impl State {
                 ..pooled
             };
             self.write_pooled(context, transferred);
+        }
+        Ok(())
+    }
+
+    /// Removes the secrets that jobs have stored on a machine for its former user.
+    fn remove_secret_outputs(
+        &mut self,
+        context: Context<'_>,
+        pooled: &Pooled,
+    ) -> Result<(), Rejection> {
+        let known = self.named_machine(pooled.machine)?;
+        let passphrase = self.install_param(INSTALL_PASSPHRASE);
+        let mut machine = known.clone();
+        machine
+            .sealed
+            .retain(|name, _| name == passphrase || !pooled.kept.contains(name));
+        if machine != *known && self.supports(Feature::DiskGrants) {
+            self.write_object(context, Object::Machine(machine));
         }
         Ok(())
     }

@@ -37,15 +37,19 @@ impl State {
         if !self.has_granted_disks(machine, &install.bootenv, grant, &taking) {
             return Some(GrantLapse::OtherDisks);
         }
-        // From its first kernel on, the data and the purposes are those of an installer.
-        if install.attempt > 0 && self.has_written_since(machine, install.ordered_at) {
+        let lifecycle = self.lifecycle(machine.uuid);
+        let mut disks = lifecycle.all_disks();
+        // An installer that has begun to write can save nothing by stopping.
+        if disks.any(|disk| disk.may_be_written && disk.since >= Some(install.ordered_at)) {
             return None;
         }
         if grant.reinstall && now > install.ordered_at.plus_secs(REINSTALL_DAYS * 24 * 3600) {
             return Some(GrantLapse::Expired);
         }
+        let is_own_data =
+            install.attempt > 0 && self.has_written_since(machine, install.ordered_at);
         self.new_purpose(machine, grant, &[])
-            .or_else(|| new_loss(grant, &taking, false))
+            .or_else(|| new_loss(grant, &taking, is_own_data))
     }
 
     /// Why a machine must not begin its present step.

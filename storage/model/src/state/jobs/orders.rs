@@ -6,8 +6,8 @@ use crate::command::Rejection;
 use crate::state::DISCOVERY;
 use crate::state::table::{Context, State};
 use crate::{
-    BmcChange, Bootenv, Feature, InstallPhase, Job, LOCAL, Machine, PoolPhase, PowerPhase, Run,
-    RunPhase, StepOutcome, StepWork,
+    BmcChange, Bootenv, DiskConsent, DiskGrant, Feature, InstallPhase, Job, LOCAL, Machine,
+    PoolPhase, PowerPhase, Run, RunPhase, StepOutcome, StepWork,
 };
 
 impl State {
@@ -146,7 +146,9 @@ impl State {
                 if self.active_install(run.machine).is_some() {
                     self.cancel_install(context, run.machine)?;
                 }
-                self.arm_install(context, run.machine, bootenv, None)?;
+                let granted = run.grants.get(&run.step).map(DiskGrant::consent);
+                let consent = granted.as_ref().unwrap_or(DiskConsent::NONE);
+                self.arm_install(Context { consent, ..context }, run.machine, bootenv, None)?;
                 job.power_action(run.step)
             }
             Some(StepWork::Boot(bootenv)) => {

@@ -135,7 +135,7 @@ impl State {
         if self.claim_of(uuid).is_some()
             && machine.is_some_and(|known| self.is_diskless(&known.bootenv))
         {
-            self.change_disks(uuid, Lifecycle::open_to_diskless_os);
+            self.change_disks(uuid, Lifecycle::open_to_os);
         }
     }
 

@@ -358,7 +358,12 @@ impl State {
         if job.erases_disks(run, run.step) {
             let now = self.time();
             self.begin_writing(run.machine, run.grants.get(&run.step));
+            let had_os = self.supports(Feature::DiskGrants) && self.has_os(run.machine);
             self.change_disks(run.machine, |lifecycle, hardware| {
+                // The OS may have written to disks that were erased before it.
+                if had_os {
+                    lifecycle.open_to_os(hardware);
+                }
                 lifecycle.start_erase(&run.disks, hardware, now)
             });
         }

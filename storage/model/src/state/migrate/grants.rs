@@ -7,8 +7,8 @@ use uuid::Uuid;
 use crate::state::DiskTaking;
 use crate::state::table::{Context, State};
 use crate::{
-    DiskContents, DiskGrant, Environment, Install, Machine, MachinePool, Object, PoolPhase, Run,
-    Task,
+    DiskConsent, DiskContents, DiskGrant, Environment, Install, Machine, MachinePool, Object,
+    PoolPhase, Run, Task,
 };
 
 impl State {
@@ -17,6 +17,12 @@ impl State {
         for uuid in Vec::from_iter(self.lifecycles.present.keys().copied()) {
             self.doubt_erase(uuid);
             self.note_keeping_layout(uuid);
+        }
+        let used = self
+            .all_pooled()
+            .filter(|pooled| self.is_free_with_site_os(pooled));
+        for pooled in Vec::from_iter(used.cloned()) {
+            self.wait_for_release(context, pooled);
         }
         let active = self.installs.values().filter(|install| install.is_active());
         for install in Vec::from_iter(active.map(|install| Install::clone(install))) {
@@ -49,9 +55,8 @@ impl State {
     /// Such a request has meant to replace the OS. Nobody knows whether its sender knew of anything else.
     fn grant_of_earlier_request(&self, machine: &Machine, taking: DiskTaking) -> DiskGrant {
         DiskGrant {
-            given_up: BTreeSet::new(),
             purposes: BTreeMap::new(),
-            ..self.grant(machine, taking, false)
+            ..self.grant(machine, taking, DiskConsent::NONE)
         }
     }
 

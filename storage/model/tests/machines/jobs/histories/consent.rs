@@ -39,8 +39,6 @@ struct History {
     install: Request,
     /// The same for the last job, which erases or releases.
     job: Request,
-    /// Whether nothing was written since the machine was deleted and added again.
-    is_added_again: bool,
     /// What has happened, for the message of a failure.
     log: Vec<String>,
     /// The kinds of things that have happened.
@@ -66,7 +64,6 @@ impl History {
             params: SiteParams::default(),
             install: Request::default(),
             job: Request::default(),
-            is_added_again: false,
             log: Vec::new(),
             events: BTreeSet::new(),
         };

@@ -27,7 +27,7 @@ fn lab(params: &Value) -> World {
     world.declare_installer(json!({"takes_layout": true, "takes_install_disk": true}));
     world.put(
         "task",
-        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true}),
+        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true, "erases_disks": true}),
     );
     world.workflow("release", json!([{"task": "purge"}]));
     world.put("pool", json!({"name": "lab"}));

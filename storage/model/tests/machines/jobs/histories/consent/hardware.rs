@@ -61,7 +61,6 @@ impl History {
             self.ledger.destroy(serial, request, purpose.as_ref());
         }
         self.ledger.end_keeping(request);
-        self.is_added_again = false;
     }
 
     /// The machine boots from the network, and runs the installer that it gets.
@@ -158,12 +157,7 @@ impl History {
     }
 
     /// The volume of the data disk is deleted and made anew, and the machine is discovered again.
-    ///
-    /// A RAID change has no grant. It protects only the kept disks that the machine's own record has by serial.
     pub fn change_raid(&mut self) {
-        if self.is_added_again || self.ledger.has_hidden_disk() {
-            return;
-        }
         let (machine, before) = (self.uuid(), self.world.state.clone());
         let raid = json!({"raid": {"volumes": [], "may_erase": true, "disks_with_data": []}});
         let Some((mut request, _)) = self.request(OPERATOR, bmc_changes::change(machine, raid))

@@ -171,12 +171,12 @@ impl History {
         }
     }
 
-    /// It names all disks. The cluster would trust the earlier erase of a disk that an OS beside it has written since.
     pub fn order_erase(&mut self) {
         self.give_agent();
         let sender = self.some_sender();
+        let disks = self.chance.of(&[LISTED.as_slice(), &LISTED, &[OS_DISK]]);
         let order = self.world.order_with("purge", |order| {
-            order.params.insert("erase-disks".to_owned(), json!(LISTED));
+            order.params.insert("erase-disks".to_owned(), json!(disks));
         });
         if let Some((request, _)) = self.request(sender, order) {
             self.job = request;
@@ -197,12 +197,8 @@ impl History {
         self.request(sender, command);
     }
 
-    /// Not during an install, which the offer of a blank machine would let go on.
     pub fn offer(&mut self) {
         let machine = self.uuid();
-        if self.world.state.active_install(machine).is_some() {
-            return;
-        }
         self.give_agent();
         let accepted = self.request(OPERATOR, offer(vec![machine]));
         if let Some((request, _)) = accepted.filter(|(request, _)| request.shown.is_some()) {
@@ -349,7 +345,6 @@ impl History {
             .is_some()
         {
             self.add_machine();
-            self.is_added_again = true;
             self.note("added again");
         }
     }
