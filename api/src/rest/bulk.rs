@@ -208,7 +208,7 @@ impl BulkWork<'_> {
         for (key, written) in join_all(writes).await {
             match written {
                 Ok((outcome, details)) => self.answer.add(key, outcome, details),
-                Err(problem) => {
+                Err(mut problem) => {
                     let failed = problem.status.is_server_error();
                     if failed {
                         self.until = Instant::now();
@@ -224,6 +224,9 @@ impl BulkWork<'_> {
                         || outcome == Outcome::Refused && caller.dry_run.is_none()
                     {
                         audit::refusal(app, &caller.access, &problem, &Method::POST, &self.path);
+                    }
+                    if problem.code == Code::DataLoss {
+                        problem.detail += ", and select only the machines that may lose their data";
                     }
                     let why = BulkItem {
                         code: Some(ProblemCode::from(problem.code)),

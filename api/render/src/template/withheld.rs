@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_storage::State;
+use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{Job, ObjectKind, Output, OutputValue, Run};
 use muster_storage::state::{Kept, Owner, ParamValue};
 use uuid::Uuid;
 
 use super::context::PARAMS;
+use super::others::permissions_of;
 use super::tags::fields_of;
 use super::{Problem, RenderJob};
 
@@ -36,10 +38,26 @@ pub(super) fn params_of_script(
         return BTreeSet::new();
     };
     if has_same_user(state, receiver, run.machine) {
-        return state.withheld_secrets(run.machine, params);
+        let mut withheld = state.withheld_secrets(run.machine, params);
+        if !withheld.is_empty()
+            && state.is_job_of_holder(job, state.machine_with_uuid(receiver))
+            && let Some(holder) = permissions_of(state, job)
+        {
+            let is_own = |found: &ParamValue<'_>| is_holders_own(&holder, run, found.from);
+            withheld.retain(|name| !params.get(name.as_str()).is_some_and(is_own));
+        }
+        return withheld;
     }
     let values = params.iter().map(|(name, found)| (*name, found.value));
     of_others(state, receiver, values)
+}
+
+/// Whether a holder can read these secrets anyway, or keeps them in the profile of the task, as for its own cluster.
+fn is_holders_own(holder: &Permissions, run: &Run, from: Owner<'_>) -> bool {
+    let owner = AccessTarget::named(from.kind, from.key);
+    let is_of_task = from.kind == ObjectKind::Profile && run.profile(run.step) == Some(from.key);
+    holder.may(Verb::Secrets, &owner)
+        || is_of_task && holder.may(Verb::Write, &owner.field("params"))
 }
 
 /// Whether the script of a step does not get this output. A secret that another machine has left is not the holder's.

@@ -1,5 +1,6 @@
 //! Finds the params of an order that would have no effect, or only a part of the effect that their sender expects.
 
+use muster_render::template::params_named_by;
 use muster_storage::State;
 use muster_storage::model::{Content, Job, ObjectKind, Param, StepWork, Workflow};
 use muster_storage::state::JobPlan;
@@ -26,6 +27,7 @@ impl StepTexts {
                 .chain(&task.profile)
                 .chain(task.groups.values());
             texts.extend(others.chain([&task.script]).cloned());
+            texts.extend(params_named_by(state, task));
         }
         // Conditions, selectors and limits can name params too.
         for workflow in plan
@@ -54,8 +56,12 @@ impl StepTexts {
 
 /// Refuses a param that is misspelt or meant for an install. Returns warnings about the others that no step names.
 pub fn check(state: &State, plan: &JobPlan) -> Result<Vec<String>, Problem> {
-    let (job, texts) = (&plan.job, StepTexts::of(state, plan));
+    let job = &plan.job;
     let of_order = job.params.keys().chain(job.sealed.keys());
+    let texts = match of_order.clone().next() {
+        Some(_) => StepTexts::of(state, plan),
+        None => StepTexts(Vec::new()),
+    };
     let mut warnings = Vec::new();
     for name in of_order.clone() {
         if texts.name(name) || state.param(name).is_some() {
@@ -73,7 +79,9 @@ pub fn check(state: &State, plan: &JobPlan) -> Result<Vec<String>, Problem> {
     for (bootenv, of_step) in installs(job) {
         let mut given = of_order.clone().chain(of_step);
         let unreached = given.find(|name| is_for_installer(state, bootenv, name));
-        let unnamed = of_order.clone().find(|name| !texts.name(name));
+        let unnamed = of_order
+            .clone()
+            .find(|name| !texts.name(name) && !is_of_steps(state, job, name));
         if let Some(name) = unreached.or(unnamed) {
             let why = format!(
                 "an `install` step gets only the params of its machine, so it would ignore `{name}`; set that with \
@@ -83,6 +91,15 @@ pub fn check(state: &State, plan: &JobPlan) -> Result<Vec<String>, Problem> {
         }
     }
     Ok(warnings)
+}
+
+/// Whether the pack of a task of the job declares a param.
+fn is_of_steps(state: &State, job: &Job, name: &str) -> bool {
+    let mut packs = job
+        .tasks
+        .keys()
+        .filter_map(|task| state.content_with(ObjectKind::Task, task));
+    packs.any(|pack| pack.uses_param(name))
 }
 
 /// The bootenv of each install, with the params of its step.

@@ -240,6 +240,7 @@ impl State {
                 }
                 _ => self.step_taking(job, run, number),
             };
+            let taking = taking.filter(|_| !self.is_ruled_out(job, run, number));
             takings.extend(taking.map(|taking| (number, taking)));
             are_disks_changed |= self.changes_choice_of_disks(job, number);
         }

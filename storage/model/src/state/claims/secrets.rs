@@ -19,7 +19,9 @@ impl State {
         receiver: Uuid,
         params: &BTreeMap<&str, ParamValue<'_>>,
     ) -> BTreeSet<String> {
-        let Some(pooled) = self.pooled(receiver).filter(|pooled| !pooled.is_withdrawn) else {
+        // The last holder of a withdrawn machine may be root on it until it is installed anew.
+        let is_of_site = |pooled: &&Pooled| pooled.is_withdrawn && pooled.is_reused;
+        let Some(pooled) = self.pooled(receiver).filter(|pooled| !is_of_site(pooled)) else {
             return BTreeSet::new();
         };
         let pool = self.get::<MachinePool>(&pooled.pool);

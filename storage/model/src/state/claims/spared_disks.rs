@@ -343,6 +343,10 @@ impl State {
             lifecycle
                 .disks
                 .retain(|serial, disk| is_current(disk) || is_handed_on(serial, disk));
+            // Otherwise an old inventory would call them blank.
+            if has_grants && !has_erased {
+                lifecycle.open_to_os(hardware);
+            }
         });
     }
 }

@@ -6,7 +6,9 @@ use std::fmt;
 use super::DiskTaking;
 use crate::state::MachineUse;
 use crate::state::table::State;
-use crate::{DiskGrant, GrantedDisks, Install, Job, Machine, Run, Sha256, StepWork, Timestamp};
+use crate::{
+    DiskGrant, Feature, GrantedDisks, Install, Job, Machine, Run, Sha256, StepWork, Timestamp,
+};
 
 /// For how many days an install that erases known data waits for its machine.
 const REINSTALL_DAYS: u64 = 7;
@@ -22,6 +24,8 @@ pub enum GrantLapse {
     NewLoss,
     /// The machine has got this purpose since.
     NewPurpose(MachineUse),
+    /// The plan of its job did not have this step, because its condition was false.
+    Unplanned,
     /// The machine has not booted in time.
     Expired,
 }
@@ -54,11 +58,12 @@ impl State {
 
     /// Why a machine must not begin its present step.
     pub(in crate::state) fn lapse_of_step(&self, job: &Job, run: &Run) -> Option<GrantLapse> {
-        let (grant, machine) = (
-            run.grants.get(&run.step)?,
-            self.machine_with_uuid(run.machine)?,
-        );
+        let has_grants = self.supports(Feature::DiskGrants);
+        let machine = self.machine_with_uuid(run.machine).filter(|_| has_grants)?;
         let taking = self.step_taking(job, run, run.step)?;
+        let Some(grant) = run.grants.get(&run.step) else {
+            return Some(GrantLapse::Unplanned);
+        };
         if let Some(StepWork::Install(bootenv)) = job.work(run.step)
             && !self.has_granted_disks(machine, bootenv, grant, &taking)
         {
@@ -163,6 +168,7 @@ impl fmt::Display for GrantLapse {
                 f,
                 "the machine is now {used}, which it was not at the request"
             ),
+            Self::Unplanned => f.write_str("the plan of the request did not have this step"),
             Self::Expired => write!(
                 f,
                 "the machine has not booted within {REINSTALL_DAYS} days of the request"

@@ -13,6 +13,12 @@ use crate::{
     real_serial,
 };
 
+/// How many machines with the same serial are looked at. So many have no hardware in common.
+const SAME_MARK_MAX: usize = 64;
+
+/// How the serial begins that QEMU makes from the name of a drive. All VMs of Proxmox VE have the same ones.
+const DRIVE_NAME: &str = "drive-";
+
 /// Something that a request would destroy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct DiskLoss {
@@ -242,7 +248,7 @@ impl State {
             .discovery
             .marks
             .range(mark.all(Uuid::nil(), Uuid::max()));
-        entries.map(|(_, machine)| *machine)
+        entries.map(|(_, machine)| *machine).take(SAME_MARK_MAX)
     }
 
     fn lost_by_twin(&self, twin: &Machine) -> Vec<DiskLoss> {
@@ -260,7 +266,8 @@ impl State {
     fn lost_shared_disks(&self, taken: &TakenDisks<'_>) -> Vec<DiskLoss> {
         let mut losses = Vec::new();
         for disk in taken.in_inventory() {
-            let mark = real_serial(&disk.serial).and_then(|_| Mark::of_disk(disk));
+            let serial = real_serial(&disk.serial).filter(|serial| !serial.starts_with(DRIVE_NAME));
+            let mark = serial.and_then(|_| Mark::of_disk(disk));
             let others = mark.iter().flat_map(|mark| self.marked_by(mark));
             let is_needed = |uuid: &Uuid| {
                 let lifecycle = self.lifecycle(*uuid);

@@ -7,8 +7,8 @@ use crate::command::Rejection;
 use crate::event::{ChangeAction, Subject};
 use crate::state::table::{Context, State};
 use crate::{
-    Content, DISKLESS_HOST_KEY, DisklessBoot, DisklessReport, InstalledMedium, LOCAL, Lifecycle,
-    Machine, Medium, NodeId, Object, Sealed, TimelineStep, Timestamp,
+    Content, DISKLESS_HOST_KEY, DisklessBoot, DisklessReport, Feature, InstalledMedium, LOCAL,
+    Lifecycle, Machine, Medium, NodeId, Object, Sealed, TimelineStep, Timestamp,
 };
 
 impl State {
@@ -128,11 +128,11 @@ impl State {
         Ok(())
     }
 
-    /// Counts the disks of a claimed diskless machine as its holder's. This cannot wait for the report of a boot, which the
+    /// Counts the disks of a diskless machine as its user's. A claim cannot wait for the report of a boot, which the
     /// holder could hold back.
     pub(in crate::state) fn open_disks_to_holder(&mut self, uuid: Uuid) {
         let machine = self.machine_with_uuid(uuid);
-        if self.claim_of(uuid).is_some()
+        if (self.claim_of(uuid).is_some() || self.supports(Feature::DiskGrants))
             && machine.is_some_and(|known| self.is_diskless(&known.bootenv))
         {
             self.change_disks(uuid, Lifecycle::open_to_os);

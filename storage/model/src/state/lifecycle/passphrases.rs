@@ -3,7 +3,7 @@
 //! Only an erase and a successful install end what a disk has. A disk that has left its machine may be read elsewhere.
 //! No passphrase is dropped for room: a machine that has too many is not installed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
@@ -27,8 +27,18 @@ const OCTETS_MAX: usize = 4 << 10;
 impl State {
     /// The passphrase that an install of a machine would get now.
     pub fn present_passphrase(&self, machine: Uuid) -> Option<KeptPassphrase> {
+        self.passphrase_in(
+            machine,
+            &self.granted_params(self.machine_with_uuid(machine)?),
+        )
+    }
+
+    fn passphrase_in(
+        &self,
+        machine: Uuid,
+        params: &BTreeMap<&str, ParamValue<'_>>,
+    ) -> Option<KeptPassphrase> {
         let param = self.install_param(INSTALL_PASSPHRASE);
-        let params = self.granted_params(self.machine_with_uuid(machine)?);
         let ParamValue { value, from } = *params.get(param)?;
         // The history has the earlier values of a param that is not secure.
         let Kept::Sealed(sealed) = value else {
@@ -204,7 +214,9 @@ impl State {
             {
                 continue;
             }
-            let Some(present) = self.present_passphrase(machine).filter(is_small) else {
+            // Schema 9 has given the site's passphrase to machines in pools too.
+            let params = self.params(self.machine_with_uuid(machine));
+            let Some(present) = self.passphrase_in(machine, &params).filter(is_small) else {
                 continue;
             };
             let written = lifecycle.disks.keys();
