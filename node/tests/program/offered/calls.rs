@@ -229,8 +229,27 @@ fn unchunked(mut body: &[u8]) -> Vec<u8> {
     whole
 }
 
-/// Every call with its answer.
-fn conversation(calls: &str) -> Vec<(&str, Value)> {
+/// The calls of scripts that were unsafe, each with the calls that follow the steps of the changelog.
+const ADAPTED: [(&str, &[&str]); 3] = [
+    (
+        "muster machines offer m2 --pool spare --yes",
+        &[
+            r#"api POST /api/v1/pools {"name": "spare", "allow_unerased_disks": true}"#,
+            "muster machines offer m2 --pool spare --yes",
+        ],
+    ),
+    (
+        "muster machines transfer --holder ci --to admin --yes",
+        &["muster machines transfer --holder ci --to admin --yes --override-in-use m2"],
+    ),
+    (
+        "muster machines install s2 --bootenv debian --override-in-use s2 --dry-run",
+        &["muster machines install s2 --bootenv debian --override-in-use s2 --dry-run --reinstall"],
+    ),
+];
+
+/// Every call with its answer. Of an adapted call, that is the last answer.
+fn conversation<'a>(calls: &'a str, adapted: &[(&str, &[&str])]) -> Vec<(&'a str, Value)> {
     let scratch = tempfile::tempdir().unwrap();
     let mut site = CalledSite::new(scratch.path());
     let mut told = Vec::new();
@@ -249,7 +268,11 @@ fn conversation(calls: &str) -> Vec<(&str, Value)> {
         } else if let Some(call) = call.strip_prefix("until ") {
             until(call, || site.ask(call)["body"]["items"].get(0).is_some());
         } else {
-            let mut answer = site.ask(call);
+            let instead = adapted.iter().find(|(former, _)| *former == call);
+            let mut answer = Value::Null;
+            for call in instead.map_or(std::slice::from_ref(&call), |(_, calls)| calls) {
+                answer = site.ask(call);
+            }
             last = answer.to_string();
             site.names
                 .insert("last".to_owned(), answer["body"].to_string());
@@ -261,7 +284,7 @@ fn conversation(calls: &str) -> Vec<(&str, Value)> {
 }
 
 fn record(calls: &str, path: &Path) {
-    let runs = three_runs(|| conversation(calls));
+    let runs = three_runs(|| conversation(calls, &[]));
     let lines = runs[0].iter().enumerate().map(|(number, (call, _))| {
         let mut answer = steady(runs.iter().map(|run| &run[number].1), last_release());
         if answer["body"].get("openapi").is_some() {
@@ -289,7 +312,7 @@ fn everything_that_the_last_release_answered_is_answered() {
             .lines()
             .map(|line| serde_json::from_str(line).unwrap())
             .collect();
-        let answers = conversation(&calls);
+        let answers = conversation(&calls, &ADAPTED);
         let is_whole = (recorded.iter().map(|it| &it.0)).eq(answers.iter().map(|it| it.0));
         assert!(
             is_whole,

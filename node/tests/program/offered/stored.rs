@@ -189,6 +189,13 @@ fn is_revision_of_migration(difference: &str) -> bool {
     place.ends_with("].revision") && kinds.iter().any(|kind| place.contains(kind))
 }
 
+/// An inventory no longer has the values of other users' claims, because playbooks trust it.
+fn is_param_of_tenant(difference: &str) -> bool {
+    let place = difference.split(' ').next().unwrap_or_default();
+    place.contains(".hosts[")
+        && (place.ends_with("].params.color") || place.ends_with("].tenant_params"))
+}
+
 /// Keeps the entries of a recorded audit log that were stored. The later ones came from the recording and its `finalize`.
 fn keep_stored_entries(recorded: &mut Value, now: &Value) {
     let entries = now[AUDIT_LOG].as_array().unwrap();
@@ -215,7 +222,8 @@ fn what_a_release_stored_is_opened_and_restored_whole() {
         for way in ["opened", "restored"] {
             keep_stored_entries(&mut before[way], &now[way]);
         }
-        let lacking = lacks(&before, &now).filter(|it| !is_revision_of_migration(it));
+        let lacking = lacks(&before, &now)
+            .filter(|it| !is_revision_of_migration(it) && !is_param_of_tenant(it));
         gone.extend(lacking.map(|what| format!("{version}: {what}")));
     }
     assert!(

@@ -162,9 +162,13 @@ impl State {
     pub(super) fn migrate_to_10(&mut self, context: Context<'_>) -> Result<(), Rejection> {
         self.rewrite_former_selectors()?;
         self.name_added_steps(context);
+        Ok(())
+    }
+
+    /// Adds what only schema 10 can store. The cluster has just got that schema.
+    pub(super) fn complete_schema_10(&mut self, context: Context<'_>) {
         self.keep_present_passphrases();
         self.introduce_grants(context);
-        Ok(())
     }
 
     /// The schema by whose rules an entry was decided, if this version lacks them.

@@ -86,6 +86,7 @@ impl State {
             ..self.meta.clone()
         };
         self.put(RowKey::Meta, Some(StateRow::Meta(meta)));
+        self.complete_schema_10(context);
         self.note_raisable(context.at);
         self.changed(context, ChangeAction::Updated, Subject::Schema(to));
         Ok(Effect::Done)
