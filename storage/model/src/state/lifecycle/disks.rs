@@ -254,6 +254,7 @@ impl State {
             return self.keep_doubts(uuid);
         };
         let mut lifecycle = self.known_disks(machine).into_owned();
+        self.doubt_disks_beside_os(&mut lifecycle);
         lifecycle.give_up(&grant.given_up, &machine.name);
         self.put_disks(lifecycle);
     }
