@@ -82,10 +82,12 @@ impl State {
         machine: &Machine,
         has_own: impl Fn(&str) -> bool,
     ) -> Option<String> {
-        let (pool, name) = (
-            &self.pooled(machine.uuid)?.pool,
-            self.install_param(INSTALL_PASSPHRASE),
-        );
+        let pooled = self.pooled(machine.uuid)?;
+        // The request of an install gives a withdrawn machine back to the site.
+        if pooled.is_withdrawn && self.active_install(machine.uuid).is_none() {
+            return None;
+        }
+        let (pool, name) = (&pooled.pool, self.install_param(INSTALL_PASSPHRASE));
         let mut params = self.params(Some(machine));
         params.retain(|param, found| {
             *param == name && matches!(found.value, Kept::Sealed(sealed) if !sealed.is_empty_text())
