@@ -1,6 +1,6 @@
 //! A machine loses only the disks, and gets only the secrets, that were granted.
 
-use muster_model::command::{ClaimCommand, DiscoveryCommand};
+use muster_model::command::{ClaimCommand, DiscoveryCommand, Steering};
 use muster_model::journal::JournalEntry;
 use muster_model::journal::Stream::Audit;
 use muster_model::state::{BootClient, BootTarget, GrantLapse, MachineStatus};
@@ -11,8 +11,10 @@ use muster_model::{
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::claims::{claim, claim_with, offer, secret};
-use super::{enroll, site_with_schema};
+use super::claim_changes::transfer;
+use super::claims::{claim, claim_with, offer, release, release_by_name, secret, withdraw};
+use super::lifecycle::diskless::DISKLESS;
+use super::{FIRST, enroll, site_with_schema};
 use crate::machines::{DAY, World, disk, has, mac, nic, server_with};
 use crate::site::{entry, member};
 
@@ -109,6 +111,11 @@ fn finish_install(world: &mut World) {
     world.run(world.kernel_sent(machine));
     world.end_install(machine, attempt, InstallStatus::Done);
     assert_eq!(status(world), MachineStatus::Installed);
+    give_agent(world);
+}
+
+fn give_agent(world: &mut World) {
+    let machine = world.uuid("m1");
     let by = world.invite(machine, 1);
     world.run(enroll(machine, by, 1));
     world.pass(60);
@@ -367,4 +374,161 @@ fn the_step_from_schema_9_grants_pending_installs_their_disks_and_declares_erasi
         lapse_at_boot(&mut world),
         GrantLapse::OtherDisks.to_string()
     );
+}
+
+#[test]
+fn the_step_from_schema_9_keeps_claims_from_a_free_machine_with_the_os_of_a_user() {
+    let mut world = site_in(9);
+    world.run(Command::UpdateMember(Box::new(member(1, schema::CURRENT))));
+    let machine = world.uuid("m1");
+    assert_eq!(ask_install(&mut world, json!({})), "ok");
+    finish_install(&mut world);
+    world.run(offer(vec![machine]));
+    assert_eq!(world.pool_phases(), "free");
+
+    world.run(Command::RaiseSchema { to: 10 });
+    world.refuses(claim("a", 1), "1 with a release that has failed");
+    assert!(world.state.open_run(machine).is_none());
+    world.run(release_by_name(machine));
+    world.succeed("m1");
+    assert_eq!(world.gets(claim("a", 1)), "m1");
+}
+
+#[test]
+fn an_offer_is_refused_while_an_install_is_pending() {
+    let mut world = blank_site();
+    let machine = world.uuid("m1");
+    assert_eq!(ask_install(&mut world, json!({})), "ok");
+    world.refuses(offer(vec![machine]), "has a pending install");
+    world.run(Command::CancelInstall { machine });
+    world.run(offer(vec![machine]));
+    assert_eq!(world.pool_phases(), "free");
+}
+
+#[test]
+fn a_machine_that_was_released_without_an_erase_is_erased_for_a_pool_that_erases() {
+    let mut world = claimed_site(claim("a", 1));
+    world.put("pool", json!({"name": "lab", "release_workflow": "twice"}));
+    world.run(release("a"));
+    assert_eq!(world.play("m1"), "once:m1 once:m1");
+    assert_eq!(world.pool_phases(), "free");
+
+    give_agent(&mut world);
+    world.put("pool", json!({"name": "clean"}));
+    let moving = ClaimCommand::Offer {
+        pool: "clean".to_owned(),
+        machines: vec![world.uuid("m1")],
+    };
+    assert_eq!(answer(&mut world, moving.clone(), json!({})), "data_loss");
+    assert_eq!(answer(&mut world, moving, json!({"reinstall": true})), "ok");
+    assert_eq!(world.pool_phases(), "releasing");
+    assert_eq!(world.run_of("m1").disks, ["OS", "DATA"]);
+}
+
+#[test]
+fn a_machine_is_no_longer_erased_after_a_diskless_os() {
+    let mut world = blank_site();
+    world.declare_diskless();
+    world.order("purge");
+    world.succeed("m1");
+    assert_eq!(status(&world), MachineStatus::Erased);
+    for bootenv in [DISKLESS, "local"] {
+        world.run(world.changed("m1", json!({"bootenv": bootenv})));
+    }
+    assert_eq!(status(&world), MachineStatus::Unknown);
+    assert_eq!(ask_install(&mut world, json!({})), "data_loss");
+}
+
+#[test]
+fn a_withdrawn_machine_gets_the_secrets_of_the_site_only_for_a_new_install() {
+    let mut world = claimed_site(claim("a", 1));
+    let machine = world.uuid("m1");
+    let withheld = |world: &World| {
+        let params = world.state.params(world.state.machine("m1"));
+        Vec::from_iter(world.state.withheld_secrets(machine, &params)).join(" ")
+    };
+    world.put(
+        "profile",
+        json!({"name": "global", "params": on_disk("OS"), "sealed": {"install-passphrase": secret(1)}}),
+    );
+    world.run(release("a"));
+    world.steer(Steering::Cancel, &[]);
+    world.run(withdraw(machine));
+    assert_eq!(withheld(&world), "install-passphrase");
+
+    let (state, withdrawn) = (&world.state, world.state.machine("m1").unwrap());
+    assert_eq!(state.why_passphrase_is_withheld(withdrawn, |_| false), None);
+    assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
+    assert_eq!(withheld(&world), "");
+}
+
+#[test]
+fn a_transfer_removes_the_secrets_that_jobs_have_stored_for_the_former_user() {
+    let mut world = claimed_site(claim("a", 1));
+    let stored =
+        |world: &World| Vec::from_iter(world.state.machine("m1").unwrap().sealed.keys().cloned());
+    world.order("once");
+    let mut report = world.script("m1", FIRST);
+    for name in ["install-passphrase", "token"] {
+        report.sealed.insert(name.to_owned(), secret(1));
+    }
+    world.send(report);
+    assert_eq!(stored(&world), ["install-passphrase", "token"]);
+    world.run(transfer("bob"));
+    assert_eq!(stored(&world), ["install-passphrase"]);
+}
+
+#[test]
+fn a_disk_is_shared_with_another_machine_only_by_a_real_serial() {
+    for (serial, expected) in [("S64HNE0R", "data_loss"), ("drive-scsi1", "ok")] {
+        let mut world = blank_site();
+        world.put("machine", json!({"name": "m3", "macs": [mac(3)]}));
+        for (name, number, os) in [("m1", 1, "OS"), ("m3", 3, "OS3")] {
+            let disks = vec![disk("sda", 480, os), disk("sdb", 960, serial)];
+            let sighting = server_with(number, |hardware| hardware.disks = disks);
+            let machine = world.uuid(name);
+            world.run(DiscoveryCommand::Inventory { machine, sighting });
+        }
+        let mut keeping = with_layout(true);
+        keeping["install-storage"][1]["disks"]["serial"] = serial.into();
+        set_profile(&mut world, json!({}));
+        world.run(world.changed("m1", json!({"params": keeping})));
+        assert_eq!(ask_install(&mut world, json!({})), "ok");
+        finish_install(&mut world);
+
+        world.run(world.changed("m3", json!({"params": on_disk(serial)})));
+        let order = world.install_order("m3");
+        assert_eq!(answer(&mut world, order, json!({})), expected, "{serial}");
+    }
+}
+
+#[test]
+fn an_install_step_that_its_condition_rules_out_needs_no_consent_and_never_runs() {
+    let mut world = installed_site();
+    let set_fresh = |world: &mut World, fresh: bool| {
+        let params = json!({"fresh": fresh, "install-agent": true});
+        world.run(world.changed("m1", json!({"params": params})));
+    };
+    // A task that keeps the param in a profile makes the condition count only at its step.
+    world.put(
+        "task",
+        json!({"name": "note", "script": "true", "profile": "notes", "keeps": ["fresh"]}),
+    );
+    world.workflow(
+        "w",
+        json!([{"approve": "Go?"}, {"install": "deb", "when": "params.fresh"}, {"task": "note"}]),
+    );
+    let order = world.order_with("w", |_| {});
+    set_fresh(&mut world, true);
+    assert_eq!(answer(&mut world, order.clone(), json!({})), "data_loss");
+    set_fresh(&mut world, false);
+    assert_eq!(answer(&mut world, order, json!({})), "ok");
+
+    set_fresh(&mut world, true);
+    world.steer(Steering::Approve, &[]);
+    assert_eq!(
+        world.run_of("m1").message(),
+        GrantLapse::Unplanned.to_string()
+    );
+    assert!(!world.installs(mac(1)));
 }
