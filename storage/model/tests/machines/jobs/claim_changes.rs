@@ -2,10 +2,13 @@
 
 use muster_model::command::{ClaimCommand, PowerCommand, PutMode, Steering};
 use muster_model::event::Subject;
-use muster_model::{Command, InstallStatus, NodeId, Object, ObjectKind, Octets, Sealed};
+use muster_model::{
+    Command, DiskConsent, InstallStatus, NodeId, Object, ObjectKind, Octets, Sealed,
+};
 use serde_json::json;
 
 use super::claims::{claim, claim_with, delete, lab, release, withdraw};
+use super::grants::propose;
 use super::holders::{tenants, up_to};
 use super::recovery::exec;
 use crate::machines::{World, has};
@@ -212,11 +215,12 @@ fn the_boot_step_of_another_user_does_not_get_the_params_of_a_claim() {
         world
             .try_as("ann", claim_with("a", 1, |order| order.params = params))
             .unwrap();
+        let machine = world.uuid("m1");
         let job = world.order_with("look", |order| {
-            order.machines = vec![world.uuid("m1")];
+            order.machines = vec![machine];
             order.power = true;
         });
-        world.try_as(user, job).unwrap();
+        propose(&mut world, user, job.into(), &[machine], DiskConsent::NONE).unwrap();
         let params = world.state.params(world.state.machine("m1"));
         assert_eq!(params.contains_key("motd"), has_param, "{user}");
     }

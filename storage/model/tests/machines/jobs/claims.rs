@@ -199,6 +199,7 @@ fn what_a_claim_brings_goes_with_it() {
 #[test]
 fn a_release_does_not_try_to_switch_off_a_machine_that_can_only_be_woken() {
     let mut world = lab(1);
+    world.declare_erase();
     let [on, off] =
         ["on", "off"].map(|action| json!({"power": action, "when": "machine.has_controller"}));
     world.workflow(
@@ -226,6 +227,7 @@ fn a_release_does_not_try_to_switch_off_a_machine_that_can_only_be_woken() {
 fn a_release_uses_a_bmc_if_there_is_one_and_else_the_agent_of_the_holder() {
     for has_bmc in [true, false] {
         let mut world = lab(1);
+        world.declare_erase();
         let off = json!({"power": "off", "when": "machine.has_controller"});
         world.workflow("release", json!([{"boot": "ram"}, {"task": "erase"}, off]));
         world.put("pool", json!({"name": "lab"}));
@@ -342,6 +344,7 @@ fn a_job_of_the_holder_does_not_replace_a_param_of_the_machine() {
 fn no_report_hides_a_disk_from_a_release() {
     let mut world = lab(1);
     world.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
+    world.declare_erase();
     world.workflow("release", json!([{"boot": "ram"}, {"task": "erase"}]));
     world.put("pool", json!({"name": "lab"}));
     let machine = world.uuid("m1");
@@ -365,6 +368,7 @@ fn no_report_hides_a_disk_from_a_release() {
 fn a_machine_in_a_pool_keeps_only_disks_that_its_release_erases() {
     let mut world = lab(1);
     world.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
+    world.declare_erase();
     world.workflow("release", json!([{"boot": "ram"}, {"task": "erase"}]));
     world.put("pool", json!({"name": "lab"}));
     let schema = json!({"format": "storage-layout"});

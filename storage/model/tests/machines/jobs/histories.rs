@@ -259,8 +259,9 @@ fn hold(seeds: Range<u64>) -> BTreeSet<&'static str> {
         accepted.extend(history.accepted);
         erased += history.erased;
     }
+    // Many requests are refused, because they draw too little consent.
     assert!(
-        erased > 5 * seeds.count(),
+        erased > 3 * seeds.count(),
         "the histories erase only {erased} disks"
     );
     accepted

@@ -114,6 +114,14 @@ impl World {
         self.put("workflow", json!({"name": name, "steps": steps}));
     }
 
+    /// The task `erase` says from now on that it erases the disks of its run.
+    fn declare_erase(&mut self) {
+        self.put(
+            "task",
+            json!({"name": "erase", "script": "echo {{ job.disks }}", "destroys": true, "erases_disks": true, "runs_in": "memory"}),
+        );
+    }
+
     fn invite(&mut self, machine: Uuid, token: u8) -> Admission {
         let token = Sha256([token; 32]);
         self.run(JobCommand::Invite { machine, token });

@@ -72,6 +72,7 @@ fn a_param_names_a_step_or_leaves_it_out_and_cannot_make_a_cycle() {
 #[test]
 fn all_that_stands_against_an_order_is_said_at_once() {
     let mut world = site(2);
+    world.declare_erase();
     world.put("machine", json!({"name": "m3", "macs": [mac(3)]}));
     world.run(lock(world.uuid("m1")));
     world.run(install(world.uuid("m2")));

@@ -1,15 +1,18 @@
-//! Who uses a machine, what the setting `protect_in_use` refuses, and what a restore leaves to a person.
+//! Who uses a machine, what is refused for it, and what a restore leaves to a person.
 
 use muster_model::command::{ClaimCommand, PowerCommand, Steering, StepReport};
 use muster_model::state::{BootClient, BootTarget, MachineUse};
-use muster_model::{Actor, ClaimCreation, Command, Object, ObjectKind, Revision};
+use muster_model::{Actor, ClaimCreation, Command, DiskConsent, Object, ObjectKind, Revision};
 use serde_json::json;
 use uuid::Uuid;
 
 use super::claims::{claim, claim_with, delete, lab, offer, release, release_by_name};
+use super::grants::propose;
 use super::{FIRST, site};
 use crate::machines::{World, has, mac, put};
 use crate::site::entry;
+
+const PROTECTED: &str = "is in use, and the request does not override that";
 
 impl World {
     /// Declares the param `member` as the mark of a purpose, and the task `join` that stores it.
@@ -30,10 +33,6 @@ impl World {
             ..self.script(name, FIRST)
         };
         self.send(report);
-    }
-
-    fn protect(&mut self) {
-        self.put("settings", json!({"protect_in_use": true}));
     }
 
     fn uses(&self, name: &str) -> String {
@@ -82,7 +81,6 @@ fn the_protection_refuses_each_way_to_harm_a_member_unless_the_proposal_names_it
     world.make_member("m1");
     world.put("pool", json!({"name": "lab"}));
     world.workflow("wipe", json!([{"boot": "ram"}, {"task": "erase"}]));
-    world.protect();
     let machine = world.uuid("m1");
     for command in [
         world.install_order("m1"),
@@ -96,7 +94,7 @@ fn the_protection_refuses_each_way_to_harm_a_member_unless_the_proposal_names_it
         delete(ObjectKind::Param, "member"),
         Command::Many(vec![put("settings", json!({})), world.install_order("m1")]),
     ] {
-        world.refuses(command.clone(), "protect_in_use");
+        world.refuses(command.clone(), PROTECTED);
         let mut overriding = entry(world.now, command);
         overriding.proposals[0].overridden = vec![machine];
         let outcomes = world
@@ -105,15 +103,21 @@ fn the_protection_refuses_each_way_to_harm_a_member_unless_the_proposal_names_it
             .apply(Revision::new(world.index + 1, 0), &overriding);
         assert!(outcomes[0].0.result.is_ok(), "{outcomes:?}");
     }
-    world.run(world.changed("m1", json!({"description": "harmless"})));
-    world.order("once");
+    let described = world.changed("m1", json!({"description": "harmless"}));
+    world.try_run(described).unwrap();
+    world.try_run(world.order_with("once", |_| {})).unwrap();
 }
 
 #[test]
-fn without_the_protection_the_audit_log_names_the_use() {
+fn the_audit_log_names_the_use_that_a_request_has_overridden() {
     let mut world = lab(1);
     world.run(claim("web", 1));
-    world.try_as("admin", world.install_order("m1")).unwrap();
+    let (machine, order) = (world.uuid("m1"), world.install_order("m1"));
+    let consent = DiskConsent {
+        give_up: ["m1".to_owned()].into(),
+        ..DiskConsent::default()
+    };
+    propose(&mut world, "admin", order, &[machine], &consent).unwrap();
     let tail = world.state.tail(muster_model::journal::Stream::Audit, 0);
     let entries =
         tail.map(|entry| muster_model::journal::JournalEntry::decode(&entry.stored.0).unwrap());
@@ -126,21 +130,22 @@ fn without_the_protection_the_audit_log_names_the_use() {
 #[test]
 fn holders_and_the_workflows_of_a_purpose_are_not_hindered() {
     let mut world = lab(1);
-    world.protect();
     world.run(claim("web", 1));
-    assert!(world.try_as("admin", world.install_order("m1")).is_err());
-    assert!(world.try_as("admin", release("web")).is_err());
-    world.run(world.install_order("m1"));
-    world.run(release("web"));
+    for command in [world.install_order("m1"), release("web").into()] {
+        has(
+            world.try_as("admin", command.clone()).unwrap_err(),
+            PROTECTED,
+        );
+        world.try_run(command).unwrap();
+    }
 
     let mut world = site(1);
     world.declare_purpose();
     world.make_member("m1");
-    world.protect();
     world.workflow("replace", json!([{"install": "deb"}]));
     world.workflow("more", json!([{"workflow": "replace"}, {"install": "deb"}]));
-    world.refuses(world.order_with("more", |_| {}), "protect_in_use");
-    world.order("replace");
+    world.refuses(world.order_with("more", |_| {}), PROTECTED);
+    world.try_run(world.order_with("replace", |_| {})).unwrap();
 }
 
 #[test]
@@ -148,18 +153,19 @@ fn a_job_does_not_go_on_to_erase_a_machine_that_has_got_a_purpose_since_its_orde
     for (name, is_own) in [("reinstall", false), ("replace", true)] {
         let mut world = site(1);
         world.declare_purpose();
-        world.protect();
         world.workflow(name, json!([{"approve": "Go?"}, {"install": "deb"}]));
         world.order(name);
         world.run(world.changed("m1", json!({"params": {"member": "prod"}})));
-        let warning = world
-            .state
-            .pending_loss_of_purpose(world.state.machine("m1").unwrap());
-        assert_eq!(warning.is_none(), is_own);
-        match is_own {
-            true => world.steer(Steering::Approve, &[]),
-            false => world.refuses(world.steering(Steering::Approve, &[]), "protect_in_use"),
+        let approval = world.steering(Steering::Approve, &[]);
+        if is_own {
+            world.try_run(approval).unwrap();
+        } else {
+            world.refuses(approval.clone(), PROTECTED);
+            // An override lets the job go on, but does not renew its grant.
+            world.run(approval);
+            has(world.run_of("m1").message(), "is now a member of `prod`");
         }
+        assert_eq!(world.installs(mac(1)), is_own);
     }
 }
 

@@ -22,6 +22,13 @@ impl World {
             .is_some()
     }
 
+    /// An install of `m1` without `reinstall` is refused.
+    #[track_caller]
+    fn needs_reinstall(&mut self) {
+        let refusal = self.try_run(self.install_order("m1")).unwrap_err();
+        assert_eq!(refusal.code(), "data_loss");
+    }
+
     /// Boots the installer of `m1`, which may fetch a file.
     fn reinstall_until(&mut self, fetched: Option<&str>) -> muster_model::Attempt {
         let machine = self.uuid("m1");
@@ -56,6 +63,7 @@ impl World {
             json!({"bootenv": "ram", "params": {"erase-disks": erased}}),
         ));
         self.serve_ram(machine);
+        self.declare_erase();
         self.run(enroll(machine, Admission::Boot, 2));
         self.run(self.order_with("erase", |order| order.machines = vec![machine]));
         self.script(
@@ -126,22 +134,23 @@ fn a_cancelled_reinstall_leaves_the_os_unless_its_installer_may_have_written() {
         world.status("m1"),
         "failed: deb was stopped, and is not known to have written",
     );
-    assert!(world.bulk_skips("m1", "deb", false));
+    world.needs_reinstall();
 
     world.reinstall_until(Some(CONFIRM_INSTALL));
     world.run(Command::CancelInstall { machine });
     has(world.status("m1"), "failed: deb has started on its disk");
-    assert!(!world.bulk_skips("m1", "deb", false));
+    world.needs_reinstall();
 
     // Stopping a later installer does not bring the OS back.
     world.reinstall_until(None);
     world.run(Command::CancelInstall { machine });
+    has(world.status("m1"), "failed: deb has started on its disk");
     assert!(!world.bulk_skips("m1", "deb", false));
 }
 
 #[test]
-fn what_a_selector_retries_depends_on_whether_the_installer_confirms() {
-    for (confirms, fetched, fails, is_skipped) in [
+fn what_is_known_of_an_unfinished_install_depends_on_whether_the_installer_confirms() {
+    for (confirms, fetched, fails, is_untouched) in [
         (true, Some("answers"), false, true),
         (true, Some("answers"), true, true),
         (true, Some(CONFIRM_INSTALL), true, false),
@@ -161,10 +170,11 @@ fn what_a_selector_retries_depends_on_whether_the_installer_confirms() {
             world.run(Command::CancelInstall { machine });
         }
         assert_eq!(
-            world.bulk_skips("m1", "deb", false),
-            is_skipped,
+            !world.state.disk_summary(machine).may_be_written,
+            is_untouched,
             "{confirms} {fetched:?} {fails}"
         );
+        world.needs_reinstall();
     }
 }
 

@@ -5,8 +5,8 @@ use muster_model::command::{
 };
 use muster_model::state::{AgentAction, BootClient, BootTarget};
 use muster_model::{
-    AgentProcess, Command, DISKLESS_HOST_KEY, DisklessReport, Environment, NodeId, ObjectKind,
-    Octets, Sealed, Sha256, Timestamp,
+    AgentProcess, Command, DISKLESS_HOST_KEY, DiskContents, DisklessReport, Environment, NodeId,
+    ObjectKind, Octets, Sealed, Sha256, Timestamp,
 };
 use serde_json::json;
 use uuid::Uuid;
@@ -292,7 +292,7 @@ fn a_machine_without_disks_is_released_and_one_that_could_not_boot_is_claimed_la
     world.declare_diskless();
     world.put(
         "task",
-        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true}),
+        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true, "erases_disks": true}),
     );
     world.put("pool", json!({"name": "lab", "release_workflow": "purge"}));
     world.run(world.changed("m1", json!({"params": {"install-agent": true}})));
@@ -309,19 +309,16 @@ fn a_machine_without_disks_is_released_and_one_that_could_not_boot_is_claimed_la
     assert_eq!(world.gets(claim_diskless("bob")), "m2");
 }
 
-/// The release of `m1` erases only the first of its two disks.
-fn with_unerased_disk() -> World {
+/// The release of `m1` erases both of its disks.
+fn with_two_disks() -> World {
     let mut world = lab(1);
     world.declare_diskless();
     world.put(
         "task",
-        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true}),
+        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true, "erases_disks": true}),
     );
     world.put("pool", json!({"name": "lab", "release_workflow": "purge"}));
-    world.run(world.changed(
-        "m1",
-        json!({"params": {"install-disk": {"serial": "D1"}, "erase-disks": ["D1"]}}),
-    ));
+    let_release_erase(&mut world, &["D1", "D2"]);
     let disks = vec![disk("sda", 480, "D1"), disk("sdb", 480, "D2")];
     let (machine, sighting) = (
         world.uuid("m1"),
@@ -331,15 +328,23 @@ fn with_unerased_disk() -> World {
     world
 }
 
+fn let_release_erase(world: &mut World, serials: &[&str]) {
+    let params = json!({"install-disk": {"serial": "D1"}, "erase-disks": serials});
+    world.run(world.changed("m1", json!({"params": params})));
+}
+
 #[test]
 fn a_claim_gets_no_diskless_os_if_its_release_would_leave_out_a_disk() {
-    let mut world = with_unerased_disk();
+    let mut world = with_two_disks();
+    let_release_erase(&mut world, &["D1"]);
     world.refuses(claim_diskless("ann"), "D2");
     world.run(world.changed("m1", json!({"bootenv": DISKLESS})));
     world.refuses(claim_with("ann", 1, |_| {}), "D2");
 
     world.run(world.changed("m1", json!({"bootenv": "local"})));
+    let_release_erase(&mut world, &["D1", "D2"]);
     assert_eq!(world.gets(claim_with("ann", 1, |_| {})), "m1");
+    let_release_erase(&mut world, &["D1"]);
     let machine = world.uuid("m1");
     let mut order = rebuild_of(world.state.claim_of(machine).unwrap(), machine);
     order.bootenv = DISKLESS.into();
@@ -348,15 +353,18 @@ fn a_claim_gets_no_diskless_os_if_its_release_would_leave_out_a_disk() {
 
 #[test]
 fn the_disks_count_as_the_holders_before_a_boot_is_reported() {
-    let mut world = with_unerased_disk();
+    let mut world = with_two_disks();
+    let machine = world.uuid("m1");
+    let contents = |world: &World| {
+        let lifecycle = world.state.lifecycle(machine);
+        Vec::from_iter(lifecycle.disks.values().map(|disk| disk.contents))
+    };
     world.gets(claim_with("ann", 1, |_| {}));
-    world.run(world.changed("m1", json!({"bootenv": DISKLESS})));
     world.run(release("ann"));
-    let status = world.status("m1");
-    assert!(
-        status.starts_with("failed") && status.contains("D2"),
-        "{status}"
-    );
+    world.succeed("m1");
+    assert_eq!(contents(&world), [DiskContents::Erased; 2]);
+    world.gets(claim_diskless("bob"));
+    assert_eq!(contents(&world), [DiskContents::Unknown; 2]);
 }
 
 #[test]

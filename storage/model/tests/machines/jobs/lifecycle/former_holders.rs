@@ -2,6 +2,7 @@
 
 use muster_model::InstallStatus;
 use muster_model::command::{PowerCommand, Steering};
+use muster_model::state::PendingAction;
 
 use crate::machines::has;
 use crate::machines::jobs::claim_changes::transfer;
@@ -48,7 +49,11 @@ fn a_holder_from_a_backup_waits_until_an_operator_confirms_the_claim() {
         );
     }
     world.run(transfer("ann"));
-    assert!(world.state.pending_after_restore().is_empty());
+    let pending = world.state.pending_after_restore();
+    assert_eq!(
+        Vec::from_iter(pending.iter().map(PendingAction::id)),
+        ["offer/lab"]
+    );
     world.try_as("ann", release("a")).unwrap();
     has(world.status("m1"), "releasing: ");
 }

@@ -110,9 +110,14 @@ fn no_other_tenant_rebuilds_a_claim() {
 #[test]
 fn a_second_rebuild_corrects_the_first_until_the_installer_boots() {
     let (mut world, order) = claimed();
-    world.run(Rebuild(order.clone()));
-    world.run(Rebuild(with_param(&order, "new")));
+    world.try_as("ann", Rebuild(order.clone())).unwrap();
+    world
+        .try_as("ann", Rebuild(with_param(&order, "new")))
+        .unwrap();
     world.begin_install(world.uuid("m1"));
-    world.refuses(Rebuild(order), "already being installed");
+    has(
+        world.try_as("ann", Rebuild(order)).unwrap_err(),
+        "already being installed",
+    );
     assert!(world.param_names("m1").contains(&"new"));
 }

@@ -1,10 +1,11 @@
 //! Each disk has a state of its own, and a release must erase all that may have its holder's data.
 
 use muster_model::command::{Claimant, DiscoveryCommand, LifecycleCommand, PowerCommand};
-use muster_model::{ChangeNote, Command, Disk, InstallStatus, PowerPhase, PowerStep};
+use muster_model::{ChangeNote, Command, Disk, DiskConsent, InstallStatus, PowerPhase, PowerStep};
 use serde_json::{Value, json};
 
 use crate::machines::jobs::claims::{claim, claim_with, offer, release, release_by_name};
+use crate::machines::jobs::grants::propose;
 use crate::machines::jobs::{enroll, site};
 use crate::machines::{World, bmc, bmc_changes, disk, has, mac, power, server_with};
 
@@ -117,9 +118,13 @@ fn before_volume_loss() -> (World, Claimant) {
 fn start_raid(world: &mut World) -> Claimant {
     world.run(world.changed("m1", json!({"bmc": bmc("10.0.1.1")})));
     let machine = world.uuid("m1");
-    let raid = json!({"raid": {"volumes": [], "may_erase": true, "disks_with_data": []}});
-    world.run(bmc_changes::change(machine, raid));
+    world.run(raid_change(world));
     world.take(world.node(1, machine), PowerStep::Configure)
+}
+
+fn raid_change(world: &World) -> Command {
+    let raid = json!({"raid": {"volumes": [], "may_erase": true, "disks_with_data": []}});
+    bmc_changes::change(world.uuid("m1"), raid).into()
 }
 
 fn erases(by: Claimant, volume: &str) -> PowerCommand {
@@ -159,7 +164,15 @@ fn a_volume_is_kept_also_if_no_install_has_recorded_it() {
     world.declare_installer(json!({"takes_layout": true}));
     world.set_params(&json!({"install-storage": layout(true)}));
     world.install_with_agent();
-    let by = start_raid(&mut world);
+    let (machine, change) = (world.uuid("m1"), raid_change(&world));
+    let refusal = world.try_run(change.clone()).unwrap_err();
+    assert_eq!(refusal.code(), "data_loss");
+    let consent = DiskConsent {
+        give_up: ["m1".to_owned()].into(),
+        ..DiskConsent::default()
+    };
+    propose(&mut world, "admin", change, &[], &consent).unwrap();
+    let by = world.take(world.node(1, machine), PowerStep::Configure);
     world.refuses(erases(by, "DATA"), "cannot tell which volume");
     world.report_disks(&ALL);
     world.refuses(erases(by, "DATA"), "which a storage layout keeps");
@@ -268,7 +281,7 @@ fn an_installer_that_does_not_take_the_chosen_disks_may_have_written_any() {
 
 #[test]
 fn another_os_does_not_end_the_doubt_about_the_disks_of_an_earlier_installer() {
-    let mut world = lab(&json!({"install-disk": {"serial": "DISK1"}, "erase-disks": ["DISK1"]}));
+    let mut world = lab(&json!({"install-disk": {"serial": "DISK1"}}));
     world.run(claim("a", 1));
     world.install_with_agent();
     world.put(
@@ -287,7 +300,7 @@ fn another_os_does_not_end_the_doubt_about_the_disks_of_an_earlier_installer() {
     world.end_install(machine, attempt, InstallStatus::Done);
     assert_eq!(world.disk_words(), "DATA=unknown DISK1=os LUN=unknown");
     world.run(release("a"));
-    has(world.status("m1"), "would not erase disk `DATA`");
+    has(world.status("m1"), "would not erase disk `LUN` of");
 }
 
 #[test]
@@ -334,15 +347,19 @@ fn a_release_fails_if_the_machine_gets_a_disk_that_its_erase_does_not_have() {
 }
 
 #[test]
-fn without_an_install_the_disks_that_the_params_name_must_be_erased() {
-    let mut world = lab(&json!({"erase-disks": ["DISK1"]}));
+fn without_an_install_the_built_in_disks_and_those_that_the_params_name_must_be_erased() {
+    let mut world = lab(&json!({"install-disk": {"serial": "DISK1"}, "erase-disks": ["DISK1"]}));
     world.refuses(claim("a", 1), "would not erase disk `DATA` of");
-    world.set_params(&json!({"erase-disks": ["DISK1"], "install-disk": {"serial": "DISK1"}}));
+    world.set_params(&json!({"install-disk": {"serial": "LUN"}}));
+    world.refuses(claim("a", 1), "would not erase disk `LUN` of");
+    world.set_params(
+        &json!({"install-disk": {"serial": "LUN"}, "erase-disks": ["DISK1", "DATA", "LUN"]}),
+    );
     world.run(claim("a", 1));
     world.run(release("a"));
     world.succeed("m1");
     assert_eq!(world.pool_phases(), "free -");
-    has(world.status("m1"), "unknown: ");
+    has(world.status("m1"), "erased: ");
 }
 
 #[test]
@@ -350,7 +367,7 @@ fn a_release_without_an_erase_frees_the_machine_and_leaves_its_disks_unknown() {
     let mut world = lab(&json!({"install-disk": {"serial": "LUN"}}));
     world.put(
         "task",
-        json!({"name": "purge", "script": "my-wipe", "destroys": true}),
+        json!({"name": "purge", "script": "my-wipe", "destroys": true, "erases_disks": false}),
     );
     world.run(claim("a", 1));
     world.install_with_agent();
@@ -358,7 +375,7 @@ fn a_release_without_an_erase_frees_the_machine_and_leaves_its_disks_unknown() {
     world.succeed("m1");
     assert_eq!(world.pool_phases(), "free -");
     has(world.status("m1"), "unknown: ");
-    assert_eq!(world.disk_words(), "");
+    assert_eq!(world.disk_words(), "DATA=unknown DISK1=unknown");
 }
 
 #[test]
