@@ -14,7 +14,7 @@ const REQUEST: &str = "request";
 
 const OF_OBJECTS: &[&str] = &["created", "updated", "deleted"];
 
-const OF_MACHINES: &[&str] = &["created", "updated", "deleted", "in_use"];
+const OF_MACHINES: &[&str] = &["created", "updated", "deleted", "in_use", "gave_up"];
 
 /// Kinds with other actions than those of objects.
 const OTHERS: &[(&str, &[&str])] = &[
