@@ -226,7 +226,7 @@ impl BulkWork<'_> {
                         audit::refusal(app, &caller.access, &problem, &Method::POST, &self.path);
                     }
                     if problem.code == Code::DataLoss {
-                        problem.detail += ", and select only the machines that may lose their data";
+                        problem.detail += "; select only the machines that may lose their data";
                     }
                     let why = BulkItem {
                         code: Some(ProblemCode::from(problem.code)),
