@@ -10,7 +10,7 @@ use uuid::Uuid;
 use crate::common::rack::column;
 use crate::common::{Api, RouterAnswer};
 
-const KEY: &str =
+pub const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana";
 
 /// The pool `ci` with the machines `m1` to `mN`, and one more machine outside it. A release ends when a person says yes.
@@ -389,7 +389,7 @@ fn uuid_of(api: &Api, machine: &str) -> Uuid {
 }
 
 #[tokio::test]
-async fn an_offer_says_which_disk_a_release_would_not_erase() {
+async fn an_offer_is_refused_if_its_release_would_not_erase_a_disk() {
     let api = site(1).await;
     let objects = json!([
         {"kind": "task", "name": "wipe", "script": "wipe", "destroys": true, "erases_disks": true},
@@ -400,9 +400,12 @@ async fn an_offer_says_which_disk_a_release_would_not_erase() {
     api.change("m2", json!({"params": {"erase-disks": ["DATA"]}}))
         .await;
     let offer = json!({"pool": "ci", "machines": ["m2"]});
-    let answer = api.post("/api/v1/pooled/offer", &offer).await.expect(200);
-    let told = answer.text;
-    assert!(told.contains("would not erase disk `OS`"), "{told}");
+    let answer = api
+        .post("/api/v1/pooled/offer?reinstall=true", &offer)
+        .await;
+    let (_, detail) = answer.problem(409);
+    assert!(detail.contains("would not erase disk `OS`"), "{detail}");
+    assert_eq!(phases(&api).await, "free");
 }
 
 #[tokio::test]
@@ -480,18 +483,29 @@ async fn scripts_carry_neither_a_claim_to_an_operator_nor_a_secret_of_the_site_t
     );
     let brings = order("a", json!({"params": {"motd": "tenant"}}));
     api.by(&ana, "POST /claims", brings).await.expect(200);
-    for (user, line) in [(&ana, "echo tenant false"), (&admin, "echo site true")] {
+    let try_job = async |user: &str| {
         let job = json!({"run": "w", "machines": ["m1"]});
-        let answer = api.by(user, "POST /dry-run/jobs", job).await.expect(200);
-        assert!(answer.text.contains(line), "{}", answer.text);
+        let request = "POST /dry-run/jobs?override_in_use=m1&give_up=m1";
+        api.by(user, request, job).await
+    };
+    for (user, line) in [(&ana, "echo tenant false"), (&admin, "echo site false")] {
+        let text = try_job(user).await.expect(200).text;
+        assert!(text.contains(line), "{text}");
     }
     let task = json!({"kind": "task", "name": "say", "script": script, "needs": ["secret"]});
     api.apply(&json!([task])).await.expect(200);
-    for (user, lacks) in [(&ana, true), (&admin, false)] {
-        let job = json!({"run": "w", "machines": ["m1"]});
-        let text = api.by(user, "POST /dry-run/jobs", job).await.text;
-        assert_eq!(text.contains("needs param `secret`"), lacks, "{text}");
+    for (user, why) in [
+        (&ana, "needs param `secret`"),
+        (&admin, "does not share it"),
+    ] {
+        let (_, detail) = try_job(user).await.problem(409);
+        assert!(detail.contains(why), "{detail}");
     }
+    api.patch("/api/v1/pools/ci", &json!({"shared_secrets": ["secret"]}))
+        .await
+        .expect(200);
+    let text = try_job(&admin).await.expect(200).text;
+    assert!(text.contains("echo site true"), "{text}");
 }
 
 #[tokio::test]
@@ -515,7 +529,9 @@ async fn a_claim_is_extended_and_transferred_and_the_audit_log_says_so() {
     assert!(shorter.expect(200).text.contains("shortens"));
 
     let transfer = json!({"holder": "a", "user": "bob", "ssh_keys": [KEY]});
-    let moved = api.post("/api/v1/claims/transfer", &transfer).await;
+    let moved = api
+        .post("/api/v1/claims/transfer?override_in_use=m1", &transfer)
+        .await;
     assert!(moved.expect(200).text.contains("held by `a` of user `ana`"));
     for (user, status) in [(&ana, 403), (&bob, 200)] {
         api.by(

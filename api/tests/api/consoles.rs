@@ -66,14 +66,17 @@ async fn the_console_goes_with_the_claim() {
     assert_eq!(is_let_in(&api, &ana).await, [true; 2]);
     assert_eq!(is_let_in(&api, &bob).await, [false; 2]);
     let transfer = json!({"holder": "a", "user": "bob"});
-    api.post("/api/v1/claims/transfer", &transfer)
+    api.post("/api/v1/claims/transfer?override_in_use=m1", &transfer)
         .await
         .expect(200);
     assert_eq!(is_let_in(&api, &ana).await, [false; 2]);
     assert_eq!(is_let_in(&api, &bob).await, [true; 2]);
-    api.post("/api/v1/claims/release", &json!({"holder": "a"}))
-        .await
-        .expect(200);
+    api.post(
+        "/api/v1/claims/release?override_in_use=m1",
+        &json!({"holder": "a"}),
+    )
+    .await
+    .expect(200);
     assert_eq!(is_let_in(&api, &bob).await, [false; 2]);
 }
 

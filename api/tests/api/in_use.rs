@@ -35,7 +35,7 @@ fn warnings(answer: RouterAnswer) -> String {
 }
 
 #[tokio::test]
-async fn each_way_to_harm_a_machine_names_its_use_and_is_refused_when_protected() {
+async fn each_way_to_harm_a_machine_names_its_use_and_needs_an_override() {
     let api = site().await;
     let mut rescued = machine(1);
     rescued["bootenv"] = "ram".into();
@@ -60,15 +60,6 @@ async fn each_way_to_harm_a_machine_names_its_use_and_is_refused_when_protected(
         .await
     };
     for request in &requests {
-        assert!(
-            warnings(try_out(request, "").await).contains(MEMBER),
-            "{request:?}"
-        );
-    }
-    api.patch("/api/v1/settings/cluster", &json!({"protect_in_use": true}))
-        .await
-        .expect(200);
-    for request in &requests {
         for query in ["", "?force=true", "?override_in_use=m2"] {
             let (code, detail) = try_out(request, query).await.problem(409);
             assert_eq!(code, "protected", "{request:?}");
@@ -87,18 +78,18 @@ async fn each_way_to_harm_a_machine_names_its_use_and_is_refused_when_protected(
         .await;
     assert!(warnings(order).contains(MEMBER));
     let audit = api.get("/api/v1/audit").await.json().to_string();
-    assert!(audit.contains("has overridden `protect_in_use`"), "{audit}");
+    assert!(audit.contains("has overridden"), "{audit}");
 }
 
 #[tokio::test]
-async fn a_bulk_request_refuses_only_the_protected_machines_and_a_put_keeps_the_setting() {
+async fn a_bulk_request_refuses_only_the_protected_machines_whatever_the_setting_says() {
     let api = site().await;
-    api.patch("/api/v1/settings/cluster", &json!({"protect_in_use": true}))
-        .await
-        .expect(200);
-    api.put("/api/v1/settings/cluster", &json!({"lease_secs": 600}))
-        .await
-        .expect(200);
+    api.patch(
+        "/api/v1/settings/cluster",
+        &json!({"protect_in_use": false}),
+    )
+    .await
+    .expect(200);
     assert_eq!(api.names("in_use").await, "m1");
     let all = json!({"select": {"where": "name~m*"}});
     let deleted = api
@@ -240,11 +231,10 @@ async fn a_revert_neither_ends_a_purpose_nor_brings_one_back() {
         api.get(&format!("/api/v1/machines/{name}")).await.json()["revision"].clone()
     };
     let (as_member, before_joining) = (revision("m1").await, revision("m2").await);
-    api.change(
-        "m1",
-        json!({"params": {"member": null}, "labels": {"cluster": null}}),
-    )
-    .await;
+    let leave = json!({"params": {"member": null}, "labels": {"cluster": null}});
+    api.patch("/api/v1/machines/m1?override_in_use=m1", &leave)
+        .await
+        .expect(200);
     api.change(
         "m2",
         json!({"params": {"member": "prod"}, "description": "later"}),
@@ -339,9 +329,6 @@ async fn a_power_cut_warns_and_only_a_shutdown_is_refused() {
     let bmc =
         json!({"address": "https://127.0.0.1:1", "user": "root", "password": "seven-green-herons"});
     api.change("m1", json!({"bmc": bmc})).await;
-    api.patch("/api/v1/settings/cluster", &json!({"protect_in_use": true}))
-        .await
-        .expect(200);
     let try_out = async |action: &str| {
         let order = json!({"action": action});
         api.post("/api/v1/dry-run/machines/m1/power", &order).await

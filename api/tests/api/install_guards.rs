@@ -22,13 +22,10 @@ async fn site_with_layout(layout: Value) -> Api {
     api
 }
 
+const TRY_INSTALL: &str = "/api/v1/dry-run/machines/m1/install";
+
 async fn try_install(api: &Api, status: u16) -> String {
-    let answer = api
-        .post(
-            "/api/v1/dry-run/machines/m1/install",
-            &json!({"bootenv": "deb"}),
-        )
-        .await;
+    let answer = api.post(TRY_INSTALL, &json!({"bootenv": "deb"})).await;
     answer.expect(status).json().to_string()
 }
 
@@ -39,12 +36,20 @@ async fn declare_takes_layout(api: &Api, takes_layout: bool) {
 }
 
 #[tokio::test]
-async fn a_bootenv_that_does_not_say_whether_it_takes_a_layout_gets_a_warning() {
+async fn a_bootenv_that_does_not_say_whether_it_takes_a_layout_counts_as_erasing_its_kept_disks() {
     let api = site_with_layout(layout()).await;
+    let refusal = try_install(&api, 409).await;
+    assert!(refusal.contains("add `give_up=m1`"), "{refusal}");
+    let given_up = api
+        .post(
+            &format!("{TRY_INSTALL}?give_up=m1"),
+            &json!({"bootenv": "deb"}),
+        )
+        .await;
+    let told = given_up.expect(200).text;
     assert!(
-        try_install(&api, 200)
-            .await
-            .contains("may ignore param `install-storage`")
+        told.contains("may ignore param `install-storage`"),
+        "{told}"
     );
     declare_takes_layout(&api, true).await;
     assert!(!try_install(&api, 200).await.contains("may ignore"));

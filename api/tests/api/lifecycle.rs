@@ -29,7 +29,10 @@ async fn a_cancelled_reinstall_leaves_the_machine_installed_and_a_bulk_install_s
     let api = Api::with_machines(2).await;
     api.install("m1").await;
     api.finish_install("m1", InstallStatus::Done, "").await;
-    api.install("m1").await;
+    let mut order = json!({"bootenv": "deb"});
+    api.post("/api/v1/machines/m1/install?reinstall=true", &order)
+        .await
+        .expect(201);
     assert_eq!(api.names("status=pending and disk.contents=os").await, "m1");
     api.delete("/api/v1/machines/m1/install").await;
     assert_eq!(
@@ -37,9 +40,8 @@ async fn a_cancelled_reinstall_leaves_the_machine_installed_and_a_bulk_install_s
         "m1"
     );
 
-    let mut order = json!({"bootenv": "deb"});
     let single = api
-        .post("/api/v1/dry-run/machines/m1/install", &order)
+        .post("/api/v1/dry-run/machines/m1/install?reinstall=true", &order)
         .await;
     assert_eq!(single.expect(200).json()["plan"][0]["effect"], "loses_os");
     let done = bulk(&api, "bulk/machines/install", "name~m*", order.clone()).await;

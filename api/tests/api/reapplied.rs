@@ -8,7 +8,9 @@ use serde_json::{Value, json};
 
 async fn install(api: &Api, status: InstallStatus) {
     let order = json!({"bootenv": "debian"});
-    api.post(ORDER, &order).await.expect(201);
+    api.post(&format!("{ORDER}&reinstall=true"), &order)
+        .await
+        .expect(201);
     open_attempt(api).await;
     report(api, status).await;
 }

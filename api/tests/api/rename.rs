@@ -234,9 +234,6 @@ async fn a_protected_machine_with_a_purpose_is_renamed_only_by_override() {
     api.apply(&json!([param])).await.expect(200);
     api.change("m1", json!({"params": {"member": "prod"}}))
         .await;
-    api.patch("/api/v1/settings/cluster", &json!({"protect_in_use": true}))
-        .await
-        .expect(200);
     let (code, detail) = rename(&api, "m1", "web").await.problem(409);
     assert_eq!(code, "protected");
     assert!(detail.contains("is a member of `prod`"), "{detail}");

@@ -61,7 +61,6 @@ async fn the_site_file_applies_in_both_modes() {
             assert_eq!(subnet[field][0].as_str(), expected, "{mode}: {field}");
         }
         assert_eq!(keys(&api).await, json!([KEY]));
-        assert_eq!(read(&api, "settings/cluster").await["protect_in_use"], true);
     }
 }
 

@@ -169,14 +169,15 @@ async fn a_tenant_sees_the_findings_about_its_own_input_and_no_others() {
 
 #[tokio::test]
 async fn a_claim_warns_of_user_data_that_will_not_be_used() {
-    let api = site(1).await;
-    let misspelt = multipart(&[CONFIG]).replace("text/plain", "text/cloudconfig");
-    let mut order = order("");
-    for (given, is_first) in [(&*misspelt, true), (CONFIG, false), (&*misspelt, true)] {
-        order["user_data"] = given.into();
-        let text = api.post("/api/v1/claims", &order).await.expect(200).text;
-        assert_eq!(text.contains("skips this"), is_first, "{text}");
-        assert_eq!(text.contains("its first `user-data`"), !is_first, "{text}");
+    let api = site(2).await;
+    let misspelt = order(&multipart(&[CONFIG]).replace("text/plain", "text/cloudconfig"));
+    for (order, warns) in [
+        (&misspelt, true),
+        (&order(CONFIG), false),
+        (&misspelt, true),
+    ] {
+        let text = api.post("/api/v1/claims", order).await.expect(200).text;
+        assert_eq!(text.contains("skips this"), warns, "{text}");
     }
 }
 

@@ -1,5 +1,6 @@
 //! A site with numbered machines, and ways to look at it.
 
+use muster_raft::Cluster;
 use muster_storage::command::{Bind, DiscoveryCommand};
 use muster_storage::model::{Attempt, InstallStatus, InstallVerdict};
 use muster_storage::{Command, State};
@@ -36,7 +37,11 @@ pub fn column(answer: &Value, field: &str) -> String {
 impl Api {
     /// Machines `m1` to `mN`, a subnet, the installer `deb` and the secure param `secret`.
     pub async fn with_machines(count: usize) -> Self {
-        let api = Self::new().await;
+        Self::with_machines_on(Cluster::solo().await, count).await
+    }
+
+    pub async fn with_machines_on(cluster: Cluster, count: usize) -> Self {
+        let api = Self::on(cluster);
         api.call("PUT", "/api/v1/artifacts/vmlinuz", &[], "kernel")
             .await
             .expect(201);
@@ -65,7 +70,7 @@ impl Api {
         self.propose(Command::Bind(Box::new(bind))).await;
     }
 
-    /// The agent of `mN` reports disks with these serials.
+    /// The agent of `mN` reports disks with these serials. They have data.
     pub async fn report_disks(&self, number: usize, serials: &[&str]) {
         let disks = serials
             .iter()

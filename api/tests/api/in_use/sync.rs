@@ -39,9 +39,6 @@ async fn assert_macs(api: &Api, macs: &[usize]) {
 #[tokio::test]
 async fn a_protected_machine_is_skipped_with_all_that_depends_on_its_change() {
     let api = synced(&[1, 2, 3]).await;
-    api.patch("/api/v1/settings/cluster", &json!({"protect_in_use": true}))
-        .await
-        .expect(200);
     let mut files = inventory(&[8, 1, 9, 2]);
     files[1]["address"] = "10.77.0.61".into();
     files[2]["name"] = "renamed".into();
@@ -84,7 +81,7 @@ async fn machines_swap_their_macs_in_one_apply_unless_one_is_locked() {
         let answer = api
             .by(
                 &service_account,
-                &format!("POST {prefix}/sets/netbox/apply"),
+                &format!("POST {prefix}/sets/netbox/apply?override_in_use=m1"),
                 inventory(&[2, 3, 1]),
             )
             .await;
@@ -95,7 +92,10 @@ async fn machines_swap_their_macs_in_one_apply_unless_one_is_locked() {
     let mut files = inventory(&[3, 2, 1]);
     // With a source id, the locked machine would be left out of the bundle.
     files[2]["labels"] = json!({});
-    let refusal = api.post(SYNC, &files).await.expect(423);
+    let refusal = api
+        .post(&format!("{SYNC}&override_in_use=m1"), &files)
+        .await
+        .expect(423);
     assert!(!refusal.text.contains("belongs to"), "{}", refusal.text);
     assert_macs(&api, &[2, 3, 1]).await;
 }

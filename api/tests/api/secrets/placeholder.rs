@@ -147,7 +147,7 @@ async fn an_import_takes_the_stored_password_of_an_expected_machine_and_no_new_o
     let api = Api::new().await;
     let expected = Expected {
         name: "m1".to_owned(),
-        serial: "SN12345678".to_owned(),
+        serial: "7XK2Q53".to_owned(),
         bmc: stored_bmc(&api),
         ..Expected::default()
     };
