@@ -51,7 +51,7 @@ fn effect_of(state: &State, name: &str, takings: &[&DiskTaking]) -> (PlannedEffe
     }
 }
 
-/// None if only an installer can tell.
+/// None if only an installer can tell, or the machine has no inventory.
 fn serials_of(takings: &[&DiskTaking]) -> Option<Vec<String>> {
     let mut all = BTreeSet::new();
     for taking in takings {
@@ -60,7 +60,7 @@ fn serials_of(takings: &[&DiskTaking]) -> Option<Vec<String>> {
             GrantedDisks::ChosenByInstaller(_) | GrantedDisks::ChosenAtStep => return None,
         }
     }
-    Some(Vec::from_iter(all))
+    (!all.is_empty()).then(|| Vec::from_iter(all))
 }
 
 /// Completes the sentence "The machine would lose …".

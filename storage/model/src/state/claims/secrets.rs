@@ -94,8 +94,8 @@ impl State {
         });
         (!has_own(name) && !self.withheld_secrets(machine.uuid, &params).is_empty()).then(|| {
             format!(
-                "the site encrypts its disks, but pool `{pool}` does not share param `{name}`; give the claim its own, or \
-                 add the name to the pool's `shared_secrets`"
+                "the site encrypts its disks, but pool `{pool}` does not share param `{name}`; give the claim its own, \
+                 add the name to the pool's `shared_secrets`, or withdraw the machine"
             )
         })
     }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::access::{ADMIN, AccessTarget, Permissions, Verb};
 use crate::command::Rejection;
 use crate::state::table::State;
-use crate::{
+use crate::{MachinePool, 
     Job, Machine, MachineClaim, Object, ObjectKind, Param, Params, Profile, Sealed, StoredRecord,
 };
 
@@ -169,9 +169,12 @@ impl State {
         let holder = job.ordered_by.0.as_str();
         if job.schema.is_some() && holder != ADMIN && params.values().any(is_site_secret) {
             let permissions = Permissions::of_user(self, holder);
-            params.retain(|_, found| {
+            let pooled = machine.and_then(|machine| self.pooled(machine.uuid));
+            let pool = pooled.and_then(|pooled| self.get::<MachinePool>(&pooled.pool));
+            params.retain(|name, found| {
                 let owner = AccessTarget::named(found.from.kind, found.from.key);
                 !is_site_secret(found)
+                    || pool.is_some_and(|pool| pool.shares(name))
                     || permissions
                         .as_ref()
                         .is_some_and(|permissions| permissions.may(Verb::Secrets, &owner))
