@@ -5,6 +5,7 @@ use std::process;
 
 use crate::support::{BootTestSite, MAC, UUID};
 use muster_raft::Purpose;
+use muster_render::addressee;
 use muster_render::machine_token::{self, Grant};
 use muster_storage::command::{Bind, ClaimCommand, ClaimOrder, DhcpClient};
 use muster_storage::model::{Machine, MachineClaim, NodeId, ObjectKind, Octets};
@@ -384,12 +385,10 @@ async fn an_os_reads_from_its_static_address_unless_another_has_leased_that() {
     let site = site().await;
     let file = path(&token(&site).await.unwrap(), "secret");
     site.lease("127.0.0.2", MAC).await;
-    let fixed = json!({"network": network(MAC, &["127.0.0.1/8"])});
     let arguments = |line: &str| json!({ "install-kernel-args": line });
+    let fixed = arguments("quiet ip=127.0.0.1::127.0.0.9:8::eth0:none");
     for (params, status) in [
         (fixed.clone(), 200),
-        (json!({"network": network(MAC, &["127.0.0.3/8"])}), 403),
-        (arguments("quiet ip=127.0.0.1::127.0.0.9:8::eth0:none"), 200),
         (arguments("ip=127.0.0.9::127.0.0.1:8::eth0:none"), 403),
         (arguments("netcfg/get_ipaddress=127.0.0.1"), 200),
         (json!({"install-interface": "lan"}), 403),
@@ -400,6 +399,33 @@ async fn an_os_reads_from_its_static_address_unless_another_has_leased_that() {
     assert_eq!(status_with(&site, &fixed, &file).await, 403);
     let own_nic = json!({"network": network(OTHER, &[])});
     assert_eq!(status_with(&site, &own_nic, &file).await, 200);
+}
+
+/// No request can show this, because the param `network` ignores loopback addresses.
+#[tokio::test]
+async fn an_os_has_the_addresses_of_its_network_unless_another_has_leased_them() {
+    let site = site().await;
+    let far =
+        json!({"subnet": {"name": "far", "cidr": "10.9.0.0/24", "pools": ["10.9.0.5-10.9.0.9"]}});
+    site.apply(&far.to_string()).await;
+    site.lease_in("10.9.0.5", OTHER).await;
+    let fixed = network(MAC, &["10.9.0.5/24", "10.9.0.20/24"]);
+    change_machine(&site, |machine| {
+        machine.params.insert("network".to_owned(), fixed);
+    })
+    .await;
+    let now = site.cluster.now();
+    for (address, is_own) in [
+        ("10.9.0.20", true),
+        ("10.9.0.21", false),
+        ("10.9.0.5", false),
+    ] {
+        let found = site.cluster.read(|state| {
+            let m1 = state.machine("m1").unwrap();
+            addressee::is_of_os(state, m1, address.parse().unwrap(), now)
+        });
+        assert_eq!(found, is_own, "{address}");
+    }
 }
 
 #[tokio::test]
@@ -585,7 +611,7 @@ async fn a_lease_under_a_client_identifier_counts_in_scripts_and_metadata() {
 #[tokio::test]
 async fn the_user_data_of_a_claim_is_served_and_the_keys_become_vendor_data() {
     let site = site().await;
-    site.apply(r#"{"machine_pool": {"name": "ci", "shared_secrets": ["pw"]}}"#)
+    site.apply(r#"{"machine_pool": {"name": "ci", "allow_unerased_disks": true, "shared_secrets": ["pw"]}}"#)
         .await;
     let keys = site
         .cluster
@@ -636,7 +662,7 @@ async fn a_machine_in_a_pool_gets_only_the_secrets_that_the_pool_shares() {
         .read(|state| state.machine("m1").unwrap().clone());
     m1.profiles.push("compute".to_owned());
     for object in [
-        json!({"machine_pool": {"name": "ci", "shared_secrets": ["licence"]}}),
+        json!({"machine_pool": {"name": "ci", "allow_unerased_disks": true, "shared_secrets": ["licence"]}}),
         json!({"profile": {"name": "global", "sealed": {
             "root-password-hash": seal("global", "root-password-hash", "site-hash"),
             "install-passphrase": seal("global", "install-passphrase", "site-passphrase"),
@@ -673,10 +699,12 @@ async fn a_machine_in_a_pool_gets_only_the_secrets_that_the_pool_shares() {
     };
     for (command, is_listed) in [
         (offer.clone(), false),
-        (withdraw, true),
+        (withdraw.clone(), true),
         (offer, false),
         (claim, false),
         (release, false),
+        // The release has failed, so the holder may still be root on it.
+        (withdraw, false),
     ] {
         site.propose(command.into()).await.result.unwrap();
         let token = token(&site).await.unwrap();

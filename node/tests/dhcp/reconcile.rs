@@ -169,6 +169,7 @@ fn an_expiring_claim_takes_one_write_for_its_warning_and_one_for_its_release() {
     world.put(Object::MachinePool(MachinePool {
         name: "ci".into(),
         claim_ttl_secs: Some(600),
+        allow_unerased_disks: true,
         ..MachinePool::default()
     }));
     let offer = ClaimCommand::Offer {

@@ -118,10 +118,18 @@ fn a_release_asks_on_a_terminal_and_a_claim_waits_for_it() {
 #[test]
 fn a_new_pool_gets_the_default_workflow_and_a_failed_release_is_told() {
     let (user, _site) = logged_in();
-    user.done("machines offer a-1 --pool lab");
-    user.check("workflows get release", 0, "purge");
-    user.done("machines claim --pool lab --holder db");
     // The site has no rescue system.
+    user.check(
+        "machines offer a-1 --pool lab",
+        4,
+        "must be erased before a claim gets it",
+    );
+    user.check("workflows get release", 0, "purge");
+    let pool = "{kind: pool, name: lab, allow_unerased_disks: true}";
+    fs::write(user.path("pool.yaml"), pool).unwrap();
+    user.done("apply -f pool.yaml");
+    user.done("machines offer a-1 --pool lab");
+    user.done("machines claim --pool lab --holder db");
     user.check(
         "machines release --holder db --wait",
         1,

@@ -21,6 +21,12 @@ const SITE: &str = "
 - {kind: machine, name: web2, macs: ['52:54:00:00:01:02'], labels: {rack: r1}}
 ";
 
+/// Its release erases nothing, so an offered machine without known data is free at once.
+const POOL: &str = "
+- {kind: workflow, name: ask, steps: [{approve: Clean}]}
+- {kind: pool, name: ci, release_workflow: ask}
+";
+
 const REASON: &str =
     "2 disks found, and neither of them is named by a param of this machine; set install-disk";
 
@@ -38,6 +44,11 @@ impl Rack {
         desk.done("artifacts upload kernel --path kernel");
         Operator::of(&site.dir).apply(SITE);
         Self { desk, site }
+    }
+
+    fn with_pool(self) -> Self {
+        Operator::of(&self.site.dir).apply(POOL);
+        self
     }
 
     fn curl(&self, arguments: &[&str]) -> Result<String, String> {
@@ -179,7 +190,8 @@ fn the_reason_of_a_failed_install_is_in_every_view() {
             "{screen}"
         );
     }
-    rack.desk.done("machines install web2 --bootenv os");
+    rack.desk
+        .done("machines install web2 --bootenv os --reinstall");
     assert_eq!(wait.exit_code(), 0);
 }
 
@@ -222,7 +234,7 @@ fn people_get_statuses_and_programs_the_released_columns() {
 
 #[test]
 fn writes_take_several_names_or_a_selector() {
-    let rack = Rack::new();
+    let rack = Rack::new().with_pool();
     for machines in ["web1 web2 52:54:00:00:01:02", "-l rack=r1 --yes"] {
         for (command, condition, expected) in [
             ("install --bootenv os", "status=pending", "web1\nweb2\n"),
@@ -258,7 +270,7 @@ fn a_typo_a_dry_run_and_an_unconfirmed_selector_write_nothing() {
 
 #[test]
 fn a_selector_without_a_match_releases_no_machine_of_its_holder() {
-    let rack = Rack::new();
+    let rack = Rack::new().with_pool();
     rack.desk.done("machines offer web1 web2 --pool ci");
     rack.desk
         .done("machines claim --pool ci --holder db --count 2");

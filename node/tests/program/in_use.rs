@@ -47,11 +47,10 @@ fn a_member_is_listed_as_in_use_and_installed_only_with_an_override() {
     user.check("audit list --action in_use", 0, "m1");
     user.check("content delete kubernetes", 4, "removes the declaration");
     user.done("machines install m2 --bootenv deb");
-    user.check(
-        "params set kubernetes-member prod --machine m2",
-        0,
-        "its pending install",
-    );
+    user.done("params set kubernetes-member prod --machine m2");
+    let findings = crate::process::said(&user.command("doctor").output().unwrap());
+    let lapse = format!("machine `m2` will be cancelled: the machine is now {MEMBER}");
+    assert!(findings.contains(&lapse), "{findings}");
 }
 
 #[test]
@@ -204,7 +203,7 @@ fn claims_in_a_backup_of_schema_6_stay_in_doubt_after_resume_and_finalize() {
         user.done(&format!("--data-dir new cluster {step}"));
         for machine in ["p1", "p2"] {
             let release = format!("--data-dir new machines release {machine} --dry-run");
-            user.check(&release, 0, "possibly with a new holder");
+            user.check(&release, 4, "possibly with a new holder");
         }
     }
     user.done("--data-dir new params set kubernetes-member prod --machine m2");
@@ -253,7 +252,7 @@ fn an_export_gives_a_purpose_only_to_a_machine_that_it_creates() {
     let as_json = user.command("export -o json").output().unwrap().stdout;
     fs::write(user.path("printed.json"), as_json).unwrap();
     fs::write(user.path("out/own.yaml"), machines(3..=3)).unwrap();
-    user.done("params unset kubernetes-member --machine m1");
+    user.done("params unset kubernetes-member --machine m1 --override-in-use m1");
     for apply in [
         "apply -f out",
         "apply -f printed.yaml",
@@ -262,10 +261,13 @@ fn an_export_gives_a_purpose_only_to_a_machine_that_it_creates() {
         user.check(apply, 0, "muster params set");
         assert!(!user.done("machines list").contains(MEMBER), "{apply}");
     }
+    let pool = "{kind: pool, name: lab, allow_unerased_disks: true}";
+    fs::write(user.path("pool.yaml"), pool).unwrap();
+    user.done("apply -f pool.yaml");
     user.done("machines offer m1 --pool lab");
     user.check("apply -f printed.json", 0, "muster params set");
     assert!(!user.done("machines list").contains(MEMBER));
-    user.done("machines delete m1");
+    user.done("machines delete m1 --override-in-use m1");
     user.done("apply -f out");
     user.check("machines list", 0, MEMBER);
 }

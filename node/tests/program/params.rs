@@ -27,7 +27,8 @@ fn only_keys_that_can_log_in_are_stored() {
         |keys: &str| format!("kind: profile\nname: p\nparams:\n  ssh_authorized_keys: {keys}\n");
     let ppk = "PuTTY-User-Key-File-3: ssh-ed25519\nPrivate-Lines: 1\nAAAAsesame\n";
     for (text, cause) in [
-        ("", "no key"),
+        ("", "is empty"),
+        ("# none yet\n", "no key"),
         (ppk, "private key"),
         (&KEY[..70], "cut off"),
     ] {

@@ -122,7 +122,8 @@ async fn the_default_metadata_lacks_its_user_data() {
     let site = ordered().await;
     let cancel = Command::CancelInstall { machine: machine() };
     site.propose(cancel.clone()).await;
-    site.apply(r#"{"machine_pool": {"name": "ci"}}"#).await;
+    site.apply(r#"{"machine_pool": {"name": "ci", "allow_unerased_disks": true}}"#)
+        .await;
     let offer = ClaimCommand::Offer {
         pool: "ci".to_owned(),
         machines: vec![machine()],

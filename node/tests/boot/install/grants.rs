@@ -74,7 +74,8 @@ async fn an_installer_gets_the_granted_serial_and_no_file_after_its_disk_has_cha
 #[tokio::test]
 async fn a_pending_install_waits_while_the_passphrase_of_the_site_is_withheld() {
     let site = site().await;
-    site.apply(r#"{"machine_pool": {"name": "ci"}}"#).await;
+    site.apply(r#"{"machine_pool": {"name": "ci", "allow_unerased_disks": true}}"#)
+        .await;
     let offer = ClaimCommand::Offer {
         pool: "ci".to_owned(),
         machines: vec![machine()],
@@ -107,7 +108,8 @@ async fn a_pending_install_waits_while_the_passphrase_of_the_site_is_withheld() 
         "{held}"
     );
 
-    site.apply(r#"{"machine_pool": {"name": "ci", "shared_secrets": ["install-passphrase"]}}"#)
+    let sharing = json!({"name": "ci", "allow_unerased_disks": true, "shared_secrets": ["install-passphrase"]});
+    site.apply(&json!({ "machine_pool": sharing }).to_string())
         .await;
     assert!(script(&site).await.contains("vmlinuz"));
 }

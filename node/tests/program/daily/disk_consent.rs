@@ -18,13 +18,9 @@ const WITH_LAYOUT: &str = "
 
 /// `web1` has the OS `os`, and `web2` has none. The installer `other` erases all disks.
 fn with_installed_machine() -> Rack {
-    let rack = Rack::new();
-    Operator::of(&rack.site.dir).apply(
-        "
-- {kind: bootenv, name: other, installs: true, kernel: kernel}
-- {kind: workflow, name: ask, steps: [{approve: Clean}]}
-- {kind: pool, name: ci, release_workflow: ask}",
-    );
+    let rack = Rack::new().with_pool();
+    Operator::of(&rack.site.dir)
+        .apply("{kind: bootenv, name: other, installs: true, kernel: kernel}");
     rack.desk.done("machines install web1 --bootenv os");
     rack.boot(1, "done");
     rack

@@ -25,7 +25,7 @@ fn rack_with_files() -> Rack {
 
 #[test]
 fn user_data_and_keys_reach_new_known_and_selected_machines_as_secrets() {
-    let rack = rack_with_files();
+    let rack = rack_with_files().with_pool();
     let desk = &rack.desk;
     desk.check(
         "machines install web1 --bootenv os --user-data-file broken.yaml",
@@ -56,15 +56,15 @@ fn user_data_and_keys_reach_new_known_and_selected_machines_as_secrets() {
     assert!(desk.done("export").contains("user-data"));
     desk.check("machines secrets web1 user-data", 0, "hunter2");
     desk.check(
-        "machines offer web1 --pool lab",
+        "machines offer web1 --pool ci --reinstall",
         4,
-        "params unset user-data",
+        "has a pending install",
     );
 }
 
 #[test]
-fn secret_user_data_outlasts_changes_of_its_machine() {
-    let rack = rack_with_files();
+fn secret_user_data_outlasts_changes_of_its_machine_but_not_an_offer() {
+    let rack = rack_with_files().with_pool();
     let desk = &rack.desk;
     desk.done(&format!("machines install web1 {FLAGS}"));
     desk.done("machines cancel web1");
@@ -78,12 +78,13 @@ fn secret_user_data_outlasts_changes_of_its_machine() {
     assert!(!desk.done("machines get db1").contains("hunter3"));
     desk.check("machines secrets db1 user-data", 0, "hunter3");
 
-    desk.done("params unset user-data --machine db1");
-    desk.check(
-        "machines offer db1 --pool lab",
-        0,
-        "unset ssh_authorized_keys",
-    );
+    let has_inputs = || {
+        let params = &rack.json("get db1")["params"];
+        ["user-data", "ssh_authorized_keys"].map(|name| params.get(name).is_some())
+    };
+    assert_eq!(has_inputs(), [true, true]);
+    desk.done("machines offer db1 --pool ci");
+    assert_eq!(has_inputs(), [false, false]);
     desk.check(
         &format!("machines install db1 {FLAGS} --override-in-use db1"),
         4,
@@ -137,7 +138,7 @@ fn the_host_keys_of_an_os_are_taken_once_and_end_with_it() {
     assert!(first.post("host-keys", OTHER_KEY).is_err());
     assert_eq!(known_hosts("-l rack=r1"), format!("web1 {KEY}\n"));
 
-    desk.done("machines install web1 --bootenv os");
+    desk.done("machines install web1 --bootenv os --reinstall");
     let second = rack.start_installer(1);
     second.post("report", "").unwrap();
     assert_eq!(known_hosts(""), "");

@@ -160,7 +160,7 @@ fn the_doctor_counts_the_installs_that_are_failed_now() {
     );
 
     rack.desk
-        .done("machines install --where status=failed --bootenv os --yes");
+        .done("machines install --where status=failed --bootenv os --reinstall --yes");
     (1..=11).for_each(|number| rack.boot(number, "done"));
     rack.boot(12, "failed");
     assert_eq!(
