@@ -169,7 +169,15 @@ fn an_install_goes_on_when_the_leader_is_killed() -> Result<()> {
 
         // The next time the machine falls silent, which is reported.
         cluster.apply("kind: settings\nname: cluster\nboot_stall_secs: 1\n")?;
-        order(c, "3")?;
+        let reinstall = [
+            "machines",
+            "install",
+            "m1",
+            "--bootenv",
+            "deb",
+            "--reinstall",
+        ];
+        c.cli(&reinstall)?.ok()?;
         machine.begin(a)?;
         wait_until("the stall to be told of", TIMEOUT, || {
             Ok(has_alert(b, "boot_stalled")?.then_some(()))

@@ -81,8 +81,6 @@ fn without_a_router_init_makes_muster_the_dhcp_server_once() -> Result<()> {
             subnet["routers"][0] == "10.77.0.1" && subnet["dns_servers"][0] == "10.77.0.2",
             "{subnet:#}"
         );
-        let settings: Value = cluster.cli(&["settings", "get", "cluster"])?.json()?;
-        ensure!(settings["protect_in_use"] == true, "{settings:#}");
 
         let host = cluster.lab().host("clients", None)?;
         Port::direct(&host)?.retransmit_until(

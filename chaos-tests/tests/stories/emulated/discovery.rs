@@ -253,7 +253,7 @@ mod long {
         .ok()?;
         machines(
             cluster,
-            &format!("install {NAME} --bootenv install --power --yes"),
+            &format!("install {NAME} --bootenv install --reinstall --power --yes"),
         )?
         .ok()?;
         server.wait_for_bmc(&["on", "off", "pxe", "on"], BOOT)?;

@@ -79,7 +79,9 @@ impl DebianInstallSite {
         // Only machines in the lab reach this mirror, so it is not the mirror of the site.
         let mirror = format!("{}: {}", self.os, mirror.url());
         self.muster(&["params", "set", "mirror", &mirror, "--machine", "web1"])?;
-        self.as_documented("muster machines install", &[])?;
+        let is_first = self.machine()?["install"].is_null();
+        let flags: &[&str] = if is_first { &[] } else { &["--reinstall"] };
+        self.as_documented("muster machines install", flags)?;
         let hardware = hardware.iter().map(String::as_str);
         let arguments: Vec<_> = ["-m", "1024"].into_iter().chain(hardware).collect();
         Machine::start(self.cluster.lab(), self.firmware, MAC, &arguments)

@@ -156,9 +156,9 @@ impl ImageSite {
         Machine::start(self.cluster.lab(), firmware, MAC, &arguments)
     }
 
-    /// Orders an install, which has to end in `phase`. Returns its report.
+    /// Orders an install, also over an earlier one. It has to end in `phase`. Returns its report.
     fn install(&self, firmware: Firmware, disks: &[&str], phase: &str) -> Result<String> {
-        self.muster("machines install web1 --bootenv image")?;
+        self.muster("machines install web1 --bootenv image --reinstall")?;
         self.run_installer(firmware, disks, phase)
     }
 

@@ -138,7 +138,7 @@ mod long {
             has_all(&report, &["boots only by UEFI", "Nothing was erased"])?;
             site.shell("cmp before used")?;
 
-            site.muster("machines install web1 --bootenv image")?;
+            site.muster("machines install web1 --bootenv image --reinstall")?;
             let mut machine = site.start(Firmware::Uefi, &["used"])?;
             machine.wait_off(STEP)?;
             let console = machine.serial();
@@ -173,7 +173,7 @@ mod long {
                 drive("stick"),
             );
             let install = || {
-                site.muster("machines install web1 --bootenv image")?;
+                site.muster("machines install web1 --bootenv image --reinstall")?;
                 let devices: Vec<&str> = devices.split(' ').collect();
                 Machine::start(site.cluster.lab(), Firmware::Bios, MAC, &devices)?
                     .wait_off(STEP)?;
