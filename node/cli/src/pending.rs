@@ -233,11 +233,14 @@ fn cancellation(work: &PendingWork) -> Result<Decision<'_>, CliError> {
             .cast(),
         (PendingKind::Job | PendingKind::Other(_), _) => return Err(unknown(work)),
     };
+    // Otherwise the machine would stay in the paused job.
+    let release_job = work.job.filter(|_| work.kind == PendingKind::Release);
+    let stop = release_job.map(|job| steer(job, Steering::Cancel, &[]));
     Ok(Decision {
         work,
         effect: &work.cancel,
         erases: work.cancel_erases,
-        requests: vec![request],
+        requests: stop.into_iter().chain([request]).collect(),
     })
 }
 

@@ -165,7 +165,9 @@ fn failing_releases(state: &State) -> Vec<(String, String)> {
 
 fn lapsed_installs(state: &State) -> Vec<(String, String)> {
     let lapse = |machine: &Machine| {
-        let lapse = state.lapse_of_install(state.active_install(machine.uuid)?, state.time())?;
+        let install = state.active_install(machine.uuid);
+        let lapse =
+            state.lapse_of_install(install.filter(|install| !install.started)?, state.time())?;
         Some((machine.name.clone(), lapse.to_string()))
     };
     state.all::<Machine>().filter_map(lapse).collect()

@@ -13,6 +13,7 @@ use muster_storage::model::{
     BIOS_PARAM, Bootenv, INSTALL_DISK, Listed, MachinePool, Object, ObjectKind, Param, RAID_PARAM,
     Task, Template, Workflow,
 };
+use muster_storage::state::ERASE_DISKS;
 use muster_types::Problem;
 use muster_types::nearest::is_misspelling;
 
@@ -41,7 +42,7 @@ pub(super) fn check_near_miss(
     written: &[Object],
     name: &str,
 ) -> Result<(), Problem> {
-    if state.param(name).is_some() || is_built_in(name) {
+    if state.param(name).is_some() || is_built_in(name) || name == ERASE_DISKS {
         return Ok(());
     }
     let Some(harm) = harm_of_near_miss(state, written, name) else {
@@ -59,12 +60,12 @@ pub(super) fn check_near_miss(
 fn harm_of_near_miss(state: &State, written: &[Object], name: &str) -> Option<String> {
     const LEAK: &str = "its value would be stored unencrypted";
     let is_near = |known: &str| is_misspelling(name, known);
-    if let Some(meant) = [INSTALL_DISK, INSTALL_STORAGE]
+    if let Some(meant) = [INSTALL_DISK, INSTALL_STORAGE, ERASE_DISKS]
         .into_iter()
         .find(|it| is_near(it))
     {
         return Some(format!(
-            "an install would ignore it, and could erase another disk; did you mean `{meant}`?"
+            "Muster would ignore it, and could erase other disks; did you mean `{meant}`?"
         ));
     }
     if let Some((meant, _)) = BUILT_IN

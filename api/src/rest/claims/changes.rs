@@ -79,7 +79,7 @@ pub(super) async fn transfer(
     let mut answer = held(&app, &caller, &asked.holder, None);
     if let Some(former) = former.filter(|former| former.0 != asked.user) {
         answer.warnings.push(format!(
-            "the transfer cancels the pending installs and power actions of user `{}`, and takes that user's keys and secrets out of the claim; logins on the installed machines stay until a rebuild",
+            "the transfer cancels the pending installs and power actions of user `{}`, and takes that user's keys and secrets out of the claim, except a disk passphrase; logins on the installed machines stay until a rebuild",
             former.0
         ));
     }

@@ -120,7 +120,7 @@ fn release(machine: String, user: Option<String>, job: Option<u64>) -> PendingWo
         kind: PendingKind::Release,
         confirm: format!("erases {machine}, and makes it free in its pool"),
         confirm_erases: true,
-        cancel: format!("withdraws {machine} from its pool"),
+        cancel: format!("stops the release of {machine}, and withdraws it from its pool"),
         key: machine.clone(),
         machines: vec![machine],
         user,
@@ -147,7 +147,7 @@ fn offer(pool: String, machines: Vec<String>) -> PendingWork {
     let names = some_of(&machines, NAMED_MAX);
     PendingWork {
         kind: PendingKind::Offer,
-        confirm: format!("lets any claim on pool `{pool}` take and erase {names}"),
+        confirm: format!("releases {names}, and lets any claim on pool `{pool}` take them"),
         confirm_erases: true,
         cancel: format!("takes {names} out of the pool"),
         key: pool,

@@ -44,7 +44,14 @@ impl StepTexts {
     }
 
     fn name(&self, param: &str) -> bool {
-        self.0.iter().any(|text| text.contains(param))
+        let is_in_name = |sign: char| sign.is_ascii_alphanumeric() || "_-".contains(sign);
+        let has = |text: &String| {
+            text.match_indices(param).any(|(start, _)| {
+                let (before, after) = (&text[..start], &text[start + param.len()..]);
+                !before.ends_with(is_in_name) && !after.starts_with(is_in_name)
+            })
+        };
+        self.0.iter().any(has)
     }
 
     /// The declared params that they name.

@@ -300,6 +300,14 @@ pub async fn try_bootenv(
             let conflicts = conflicts.iter();
             missing.extend(conflicts.map(|it| visible::address_conflict(permissions, it)));
         }
+        // Without a claim, the install takes the machine out of its pool.
+        let is_for_holder =
+            matches!(claim_params, ClaimParams::Ignored) || state.claim_of(machine.uuid).is_some();
+        if bootenv.installs && is_for_holder {
+            missing.extend(
+                state.why_passphrase_is_withheld(&machine, |name| params.contains_key(name)),
+            );
+        }
         // Who reads the site sees the same reasons in the problems of a machine.
         let explains =
             visible::site(permissions) || insight::sees_texts(permissions, state, &machine);

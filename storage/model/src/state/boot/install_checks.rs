@@ -51,9 +51,6 @@ impl State {
             .errors
             .extend(self.spared_after_install(machine, bootenv, param));
         findings
-            .errors
-            .extend(self.why_passphrase_is_withheld(machine, |name| param(name).is_some()));
-        findings
     }
 
     /// Whether a bootenv follows a storage layout on this machine. None if it does not say.

@@ -82,20 +82,18 @@ impl State {
         machine: &Machine,
         has_own: impl Fn(&str) -> bool,
     ) -> Option<String> {
-        let pooled = self.pooled(machine.uuid)?;
-        // The request of an install gives a withdrawn machine back to the site.
-        if pooled.is_withdrawn && self.active_install(machine.uuid).is_none() {
-            return None;
-        }
-        let (pool, name) = (&pooled.pool, self.install_param(INSTALL_PASSPHRASE));
+        let (pool, name) = (
+            &self.pooled(machine.uuid)?.pool,
+            self.install_param(INSTALL_PASSPHRASE),
+        );
         let mut params = self.params(Some(machine));
         params.retain(|param, found| {
             *param == name && matches!(found.value, Kept::Sealed(sealed) if !sealed.is_empty_text())
         });
         (!has_own(name) && !self.withheld_secrets(machine.uuid, &params).is_empty()).then(|| {
             format!(
-                "the site encrypts its disks, but pool `{pool}` does not share param `{name}`; give the claim its own, \
-                 add the name to the pool's `shared_secrets`, or withdraw the machine"
+                "the site encrypts its disks, but pool `{pool}` does not share param `{name}`; give the claim its own, or \
+                 add the name to the pool's `shared_secrets`"
             )
         })
     }

@@ -9,8 +9,9 @@ use serde_json::Value;
 use crate::access::{ADMIN, AccessTarget, Permissions, Verb};
 use crate::command::Rejection;
 use crate::state::table::State;
-use crate::{MachinePool, 
-    Job, Machine, MachineClaim, Object, ObjectKind, Param, Params, Profile, Sealed, StoredRecord,
+use crate::{
+    Job, Machine, MachineClaim, MachinePool, Object, ObjectKind, Param, Params, Profile, Sealed,
+    StoredRecord,
 };
 
 /// The name of the profile that applies to all machines.

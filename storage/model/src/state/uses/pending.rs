@@ -230,10 +230,13 @@ impl fmt::Display for PendingAction {
             }
             Self::Release {
                 machine, holder, ..
-            } => write!(
-                f,
-                "the release of machine `{machine}` by `{holder}` is from before the restore, and the machine may have a new holder"
-            ),
+            } => {
+                write!(f, "the release of machine `{machine}`")?;
+                if !holder.is_empty() {
+                    write!(f, " by `{holder}`")?;
+                }
+                f.write_str(" is from before the restore, and the machine may have a new holder")
+            }
             Self::Claim {
                 holder, machines, ..
             } => write!(

@@ -456,8 +456,6 @@ fn a_withdrawn_machine_gets_the_secrets_of_the_site_only_for_a_new_install() {
     world.run(withdraw(machine));
     assert_eq!(withheld(&world), "install-passphrase");
 
-    let (state, withdrawn) = (&world.state, world.state.machine("m1").unwrap());
-    assert_eq!(state.why_passphrase_is_withheld(withdrawn, |_| false), None);
     assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
     assert_eq!(withheld(&world), "");
 }
