@@ -34,6 +34,7 @@ mod media;
 mod monitoring;
 mod package;
 mod power;
+mod reporting_installer;
 mod routed_network;
 mod rpm;
 mod site;

@@ -8,10 +8,12 @@ mod server;
 
 use std::fs;
 use std::path::PathBuf;
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Result, anyhow};
 use parking_lot::{Mutex, MutexGuard};
+use serde_json::json;
 
 use self::server::HallServer;
 use super::machine::Content;
@@ -21,10 +23,14 @@ use crate::clients::dhcp::Port;
 use crate::clients::ethernet::PacketSocket;
 use crate::lab::bmcs::{LabBmcs, PASSWORD, USER};
 use crate::lab::cluster::LabCluster;
-use crate::lab::{LabHost, content};
+use crate::lab::{self, LabHost, content};
 
 /// How many racks the servers stand in.
 const RACKS: usize = 5;
+
+/// On a subnet with another DHCP server, a report needs no lease. So the servers need not boot to be discovered.
+const DISCOVERING_SUBNET: &str =
+    "kind: subnet\nname: lab\ncidr: 10.77.0.0/24\nmode: proxy\ndiscovery: true\n";
 
 /// What has happened to one server.
 #[derive(Clone, Debug, Default)]
@@ -63,7 +69,7 @@ impl Drop for Closing<'_> {
 }
 
 impl Hall {
-    /// Gives a cluster the subnet, the media and up to 100 machines. All are off.
+    /// Gives a cluster the subnet, the media and up to 100 machines. All are off, and discovery has found their disks blank.
     pub fn new(cluster: &LabCluster, count: usize) -> Result<Self> {
         let hall = Self {
             bmcs: LabBmcs::start(cluster.lab(), count)?,
@@ -84,6 +90,7 @@ impl Hall {
         fs::write(&program, "made up")?;
         content::upload(cluster, &program, "muster/agent-x86_64")?;
         cluster.cli(&["content", "install", "pools"])?.ok()?;
+        hall.discover(cluster)?;
         let mut documents = vec![content::subnet_without_advertisements()];
         documents.extend((0..count).map(|number| hall.document(number)));
         cluster.apply(&documents.join("---\n"))?;
@@ -100,6 +107,37 @@ impl Hall {
         let folder = folder.display().to_string();
         let import = ["media", "import", &folder, "--as", os];
         cluster.cli(&import)?.ok().map(drop)
+    }
+
+    /// Reports the hardware of each server. The machine that gets its MAC has that as its inventory.
+    fn discover(&self, cluster: &LabCluster) -> Result<()> {
+        cluster.apply(DISCOVERING_SUBNET)?;
+        let url = format!("https://{}:8092/agent/v1/report", cluster.node(0).address());
+        for number in 0..self.histories.len() {
+            let mut curl = self.curl();
+            lab::run(curl.args(["--data-raw", &self.report(number), &url]))?;
+        }
+        let delete = ["subnets", "delete", "lab", "--yes"];
+        cluster.cli(&delete)?.ok().map(drop)
+    }
+
+    fn report(&self, number: usize) -> String {
+        let bmc = self.bmcs.get(number);
+        let disk = json!({"name": "sda", "size_mb": 960_000, "serial": disk_serial(number), "blank": true});
+        let hardware = json!({
+            "vendor": "Contoso", "model": "R100", "serial": bmc.serial, "arch": "x86_64", "firmware": "bios",
+            "memory_gb": 512, "disks": [disk], "cards": [{"name": "eth0", "mac": bmc.mac}],
+        });
+        json!({"mac": bmc.mac, "secret": format!("p{number}"), "hardware": hardware}).to_string()
+    }
+
+    /// `curl` on the host of the servers. It trusts the nodes.
+    fn curl(&self) -> Command {
+        let mut curl = self.host.command("curl");
+        curl.args(["--silent", "--show-error", "--fail", "--max-time", "20"]);
+        curl.args(["--noproxy", "*", "--http1.0", "--no-alpn"]);
+        curl.arg("--cacert").arg(&self.authority);
+        curl
     }
 
     fn document(&self, number: usize) -> String {

@@ -160,7 +160,7 @@ fn a_machine_is_restarted_only_for_another_version_and_keeps_its_host_key() -> R
 
         let plan = machines(
             server.cluster,
-            "install -l rack=power --bootenv installer --dry-run -o table",
+            "install -l rack=power --bootenv installer --reinstall --dry-run -o table",
         )?
         .ok()?;
         ensure!(
@@ -258,7 +258,9 @@ fn a_user_of_the_os_gets_no_secret_with_the_token_of_the_kernels_line() -> Resul
 #[ignore = "needs the lab"]
 fn a_claim_waits_for_the_boot() -> Result<()> {
     with_server(|server| {
-        server.cluster.apply("kind: pool\nname: gpu\n")?;
+        // Muster knows no disk that a release could erase.
+        let pool = "kind: pool\nname: gpu\nallow_unerased_disks: true\n";
+        server.cluster.apply(pool)?;
         server.muster("machines offer p0 --pool gpu --yes")?.ok()?;
         let (answer, key) = server.boot_during(
             "machines claim --pool gpu --holder train --bootenv diskless --power --wait",

@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{Read as _, Write as _};
-use std::net::{Ipv4Addr, TcpStream};
+use std::net::TcpStream;
 use std::path::PathBuf;
 use std::process::{Child, Stdio};
 
@@ -15,7 +15,7 @@ use muster_chaos::lab::{content, payload, wait_until};
 use serde_json::Value;
 
 use super::{bmc_set, fails_with, found, machines};
-use crate::{BOOT, MAC, TIMEOUT, curl, with_logs};
+use crate::{BOOT, MAC, TIMEOUT, reporting_installer, with_logs};
 
 const GAP: &str = "[muster: gap";
 
@@ -157,47 +157,18 @@ fn beside_redfish(
     })
 }
 
-const REPORTING_INSTALLER: &str = "\
-kind: bootenv
-name: installer
-kernel: kernel
-kernel_args: 'url={{ machine.url }} token={{ machine.token }}'
-installs: true
----
-kind: reservation
-address: 10.77.0.50
-machine: m1
-";
-
-/// Reads the boot script and reports an error, as an installer would.
-fn fail_the_install(cluster: &LabCluster) -> Result<()> {
-    let host = cluster
-        .lab()
-        .host("m1", Some(Ipv4Addr::new(10, 77, 0, 50)))?;
-    let url = format!("{}/boot.ipxe?mac={MAC}", cluster.node(0).boot_url());
-    let script = curl(&host, &[&url])?;
-    let argument = |name: &str| {
-        let mut words = script.split_whitespace();
-        let value = words.find_map(|word| word.strip_prefix(name));
-        value.with_context(|| format!("no {name} in {script}"))
-    };
-    let url = format!("{}/report?status=failed", argument("url=")?);
-    let bearer = format!("Authorization: Bearer {}", argument("token=")?);
-    curl(&host, &["--header", &bearer, "--data", "error", &url]).map(drop)
-}
-
 #[test]
 #[ignore = "needs the lab"]
 fn a_failed_install_shows_its_last_screen_also_after_a_rolling_restart() -> Result<()> {
     with_bmc(3, |cluster, emulator| {
         cluster.transfer(2)?;
-        cluster.apply(&format!("{}---\n{REPORTING_INSTALLER}", content::SUBNET))?;
+        cluster.apply(&[content::SUBNET, &reporting_installer::objects("m1")].join("---\n"))?;
         record_an_install(cluster)?;
         let mut port = emulator.serial_port()?;
         wait_for_log(cluster, "[muster: connected")?;
         port.write_all(b"No root file system")?;
         wait_for_log(cluster, "No root file system")?;
-        fail_the_install(cluster)?;
+        reporting_installer::boot(cluster, "m1", "failed")?;
         let shows_the_screen = || {
             wait_until("the last screen in the report", TIMEOUT, || {
                 let report = machines(cluster, "report m1 -o table")?;

@@ -122,7 +122,8 @@ fn a_destroy_spares_a_protected_machine_and_one_that_has_taken_the_name() -> Res
         desk.run_in_vain("tofu destroy", "end that use first")?;
         ensure!(!desk.read("output")?.contains("override_in_use"));
         desk.run(
-            "muster params unset member --machine db1-old; tofu destroy; muster machines get db1",
+            "muster params unset member --machine db1-old --override-in-use db1-old
+             tofu destroy; muster machines get db1",
         )?;
         desk.run_in_vain("muster machines get db1-old", "db1-old")
     })

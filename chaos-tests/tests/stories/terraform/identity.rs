@@ -216,7 +216,7 @@ fn a_ttl_changes_in_place_and_a_transferred_claim_survives_the_old_state() -> Re
         );
         desk.plans(&[])?;
         site.muster("users add ben --robot --roles admin")?;
-        site.muster("machines transfer --holder web --to ben --yes")?;
+        desk.run("muster machines transfer --holder web --to ben --yes")?;
         desk.run("tofu destroy -refresh=false")?;
         ensure!(site.held()?.contains_key("web"), "the claim was released");
         site.check_totals(1, 0)

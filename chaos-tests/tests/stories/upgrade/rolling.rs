@@ -1,6 +1,6 @@
 //! A cluster is upgraded from the last release, one node at a time, half way back and forward again, while machines
 //! boot and an operator writes. No boot fails, no acknowledged write is lost, and no write needs more than one retry.
-//! Each version reads the other's backups and snapshots.
+//! An install that the old version has stored boots after `finalize`. Each version reads the other's backups and snapshots.
 
 use std::fs;
 use std::path::Path;
@@ -18,7 +18,10 @@ use muster_chaos::lab::{Lab, content, virtual_ip, wait_until};
 use serde_json::Value;
 
 use super::{Binaries, finalize};
-use crate::{TIMEOUT, with_logs};
+use crate::{MAC, TIMEOUT, reporting_installer, with_logs};
+
+/// The machine whose install is requested before the upgrade, and boots after it.
+const LATE: &str = "late";
 
 /// How a node is taken down.
 #[derive(Clone, Copy, Debug)]
@@ -193,6 +196,7 @@ fn upgrade(variant: Variant) -> Result<()> {
             timeout: Duration::from_secs(300),
         };
         let (report, written) = fleet::boot_while(&cluster, &plan, |_| {
+            request_install(&cluster)?;
             writing(&cluster, || {
                 let Binaries { old, new } = &binaries;
                 let steps = [
@@ -215,9 +219,27 @@ fn upgrade(variant: Variant) -> Result<()> {
         ensure!(report.good(), "{report}");
         written.find_everywhere(&cluster)?;
         raise(&cluster, old_schema, third, &binaries)?;
+        finish_install(&cluster)?;
         written.find_everywhere(&cluster)?;
         invariant::same_everywhere(&cluster)
     })
+}
+
+fn request_install(cluster: &LabCluster) -> Result<()> {
+    let kernel = cluster.lab().dir().join("kernel");
+    fs::write(&kernel, "kernel").context("writing the kernel")?;
+    content::upload(cluster, &kernel, "kernel")?;
+    cluster.apply(&format!("kind: machine\nname: {LATE}\nmacs: ['{MAC}']\n"))?;
+    cluster.apply(&reporting_installer::objects(LATE))?;
+    let install = ["machines", "install", LATE, "--bootenv", "installer"];
+    call(cluster.node(0), &install)
+}
+
+fn finish_install(cluster: &LabCluster) -> Result<()> {
+    reporting_installer::boot(cluster, LATE, "done")?;
+    let machine: Value = cluster.cli(&["machines", "get", LATE])?.json()?;
+    ensure!(machine["install"]["phase"] == "installed", "{machine:#}");
+    Ok(())
 }
 
 /// Takes a node down, starts it with another binary, and waits for the cluster.

@@ -103,11 +103,7 @@ impl RunningOs<'_> {
     }
 
     fn curl(&self, url: &str, bearer: &str, body: Option<&str>) -> Result<String> {
-        let hall = self.server.hall;
-        let mut curl = hall.host.command("curl");
-        curl.args(["--silent", "--show-error", "--fail", "--max-time", "20"]);
-        curl.args(["--noproxy", "*", "--http1.0", "--no-alpn"]);
-        curl.arg("--cacert").arg(&hall.authority);
+        let mut curl = self.server.hall.curl();
         curl.arg("--interface").arg(self.os.address.to_string());
         curl.args(["--oauth2-bearer", bearer, url]);
         if let Some(body) = body {
