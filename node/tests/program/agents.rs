@@ -235,10 +235,14 @@ fn a_script_on_a_claimed_machine_gets_only_the_secrets_that_its_pool_shares() {
 - {kind: task, name: need, needs: [pin], script: "true"}
 - {kind: workflow, name: ask, steps: [{approve: Clean}]}
 - {kind: pool, name: ci, release_workflow: ask}
+- {kind: user, name: ann, robot: true, roles: [admin]}
 "#,
     );
     lab.desk.done("machines offer web3 --pool ci");
     lab.desk.done("machines claim --pool ci --holder db");
+    // The jobs of a holder get the secrets that the holder may read.
+    lab.desk
+        .done("machines transfer --holder db --to ann --yes");
     let agent = lab.enrolled("web3");
     for task in ["print", "need", "use"] {
         let output = lab

@@ -189,6 +189,12 @@ fn is_revision_of_migration(difference: &str) -> bool {
     place.ends_with("].revision") && kinds.iter().any(|kind| place.contains(kind))
 }
 
+/// A node seals the old entries of the journal some time after its start.
+fn is_count_of_sealed_files(difference: &str) -> bool {
+    let place = difference.split(' ').next().unwrap_or_default();
+    place.contains(".audit/verify.streams[") && place.ends_with("].files")
+}
+
 /// An inventory no longer has the values of other users' claims, because playbooks trust it.
 fn is_param_of_tenant(difference: &str) -> bool {
     let place = difference.split(' ').next().unwrap_or_default();
@@ -222,8 +228,12 @@ fn what_a_release_stored_is_opened_and_restored_whole() {
         for way in ["opened", "restored"] {
             keep_stored_entries(&mut before[way], &now[way]);
         }
-        let lacking = lacks(&before, &now)
-            .filter(|it| !is_revision_of_migration(it) && !is_param_of_tenant(it));
+        let expected = [
+            is_revision_of_migration,
+            is_count_of_sealed_files,
+            is_param_of_tenant,
+        ];
+        let lacking = lacks(&before, &now).filter(|it| !expected.iter().any(|is_so| is_so(it)));
         gone.extend(lacking.map(|what| format!("{version}: {what}")));
     }
     assert!(
