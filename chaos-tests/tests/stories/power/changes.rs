@@ -32,12 +32,10 @@ fn bios_drift_in_a_rack_is_shown_and_corrected() -> Result<()> {
         let read = machines(cluster, "bios get p0")?;
         ensure!(read.code == 0 && read.stdout.contains("Sriov"), "{read:?}");
         ensure!(machines(cluster, "bios diff p0")?.code == 1);
-        cluster
-            .apply("kind: profile\nname: global\nparams: {bios-settings: {UserPass: hush}}\n")?;
-        let drift = machines(cluster, "bios diff p0")?.stdout;
+        let unencrypted = cluster
+            .apply("kind: profile\nname: global\nparams: {bios-settings: {UserPass: hush}}\n");
         ensure!(
-            drift.contains("UserPass") && !drift.contains("hush"),
-            "{drift}"
+            unencrypted.is_err_and(|error| format!("{error:#}").contains("stored unencrypted"))
         );
         has_done(bmcs, 0, &["bios", "shutdown", "on", "shutdown"])?;
         has_done(bmcs, 1, &["bios", "on", "shutdown"])
