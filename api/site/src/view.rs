@@ -36,8 +36,8 @@ use muster_render::template::{Compiled, Sources, options_with_token};
 use muster_storage::event::{StateChange, Subject};
 use muster_storage::model::TimelineStep;
 use muster_storage::model::{
-    Alert, AlertKind, Artifact, DiskChoice, Fact, Install, Lease, Lock, Member, NodeId, Object,
-    ObjectKind, Sha256, StoredRecord,
+    Alert, AlertKind, Artifact, DiskChoice, Fact, Install, InstallLapse, Lease, Lock, Member,
+    NodeId, Object, ObjectKind, Sha256, StoredRecord,
 };
 use muster_storage::{Revision, State, Timestamp};
 use muster_types::events::Event;
@@ -237,10 +237,20 @@ pub fn install(state: &State, install: &Install) -> machines::Install {
         served_at: served.map(|served| served.at.into()),
         served_by: served.map(|served| node_name(state, served.node)),
         ended_at: ended.map(|ended| ended.at.into()),
-        why: ended.map(|ended| ended.why.clone()),
+        why: why_install_ended(state, install),
         erases,
         suspended: install.is_suspended().then_some(true),
         warnings: Vec::new(),
+    }
+}
+
+fn why_install_ended(state: &State, install: &Install) -> Option<String> {
+    match (state.past_lapse(install), install.lapse.as_deref()) {
+        (Some(lapse), _) => Some(lapse.to_string()),
+        (None, Some(InstallLapse::NewPurpose(param))) => Some(format!(
+            "the machine had got a purpose by param `{param}` since the request; request it again"
+        )),
+        (None, _) => install.ended.as_ref().map(|ended| ended.why.clone()),
     }
 }
 

@@ -62,7 +62,7 @@ pub use records::{
     StepOutcome, StepResult, StepWork, StoredRecord, Tally, Timeline, TimelineStep, Token, Turn,
     UnderWay, UnerasedMachine, is_bios_password, printable, real_serial, real_uuid,
 };
-pub use records::{FormerMachine, KeptPassphrase};
+pub use records::{FormerMachine, InstallLapse, KeptPassphrase};
 pub use rules::is_host_name;
 pub use state::State;
 pub use values::{

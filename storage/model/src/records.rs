@@ -51,7 +51,7 @@ pub use discovery::{
 };
 pub use disk_states::{DiskContents, DiskState, DiskUnlock, InstallDisks, InstalledMedium};
 pub use diskless::{DISKLESS_HOST_KEY, DisklessBoot, DisklessReport};
-pub use grant::{DiskConsent, DiskGrant, GrantedDisks};
+pub use grant::{DiskConsent, DiskGrant, GrantedDisks, InstallLapse};
 pub use hardware::{
     ChooseDisks, Disk, DiskChoice, Hardware, HardwarePart, INSTALL_DISK, Mark, MemoryModule, Nic,
     printable, real_serial, real_uuid,

@@ -49,6 +49,20 @@ impl DiskGrant {
     }
 }
 
+/// Why an install was cancelled at its boot, as its record has it. See [`GrantLapse`](crate::state::GrantLapse).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum InstallLapse {
+    /// The params or the inventory gave other disks.
+    OtherDisks,
+    /// It would have destroyed something that the request had not accepted.
+    NewLoss,
+    /// The machine had got the purpose that the param with this name marks.
+    NewPurpose(String),
+    /// The machine had not booted in time.
+    Expired,
+}
+
 /// Which losses the sender of a request accepts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::command::Actor;
-use crate::{DiskGrant, LOCAL, NodeId, Revision, Timestamp};
+use crate::{DiskGrant, InstallLapse, LOCAL, NodeId, Revision, Timestamp};
 
 /// The path in the timeline by which an installer has asked whether it may write.
 pub const CONFIRM_INSTALL: &str = "meta-data?confirm=install";
@@ -44,6 +44,9 @@ pub struct Install {
     /// What it may erase. Absent once it has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub grant: Option<Box<DiskGrant>>,
+    /// Set if it has ended because its grant no longer held. Then `ended` has no words.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lapse: Option<Box<InstallLapse>>,
 }
 
 /// When the script of an attempt was served to the machine, and by which node.

@@ -224,6 +224,7 @@ impl State {
             served: None,
             ended: None,
             grant: grant.map(Box::new),
+            lapse: None,
         };
         if has_grants {
             self.withdraw_for_install(context, uuid);
@@ -286,6 +287,7 @@ impl State {
             .clone();
         if let Some(lapse) = self.lapse_of_install(&install, context.at) {
             let (phase, why) = (InstallPhase::Cancelled, lapse.to_string());
+            install.lapse = lapse.into_stored().map(Box::new);
             let install = self.end_install(context, install, phase, &why, Some(node));
             return Ok(Effect::Install(Box::new(install)));
         }
@@ -531,11 +533,12 @@ impl State {
         why: &str,
         node: Option<NodeId>,
     ) -> Install {
+        let words = if install.lapse.is_some() { "" } else { why };
         let install = Install {
             phase,
             ended: Some(Ended {
                 at: context.at,
-                why: why.to_owned(),
+                why: words.to_owned(),
             }),
             grant: None,
             ..install

@@ -7,7 +7,8 @@ use super::DiskTaking;
 use crate::state::MachineUse;
 use crate::state::table::State;
 use crate::{
-    DiskGrant, Feature, GrantedDisks, Install, Job, Machine, Run, Sha256, StepWork, Timestamp,
+    DiskGrant, Feature, GrantedDisks, Install, InstallLapse, Job, Machine, Run, Sha256, StepWork,
+    Timestamp,
 };
 
 /// For how many days an install that erases known data waits for its machine.
@@ -30,7 +31,34 @@ pub enum GrantLapse {
     Expired,
 }
 
+impl GrantLapse {
+    /// What the record of an install keeps of it. None for those that only a step can have.
+    pub(in crate::state) fn into_stored(self) -> Option<InstallLapse> {
+        match self {
+            Self::OtherDisks => Some(InstallLapse::OtherDisks),
+            Self::NewLoss => Some(InstallLapse::NewLoss),
+            Self::NewPurpose(MachineUse::Purpose { param, .. }) => {
+                Some(InstallLapse::NewPurpose(param))
+            }
+            Self::Expired => Some(InstallLapse::Expired),
+            Self::NewPurpose(_) | Self::OtherMethod | Self::Unplanned => None,
+        }
+    }
+}
+
 impl State {
+    /// The lapse that has ended an install. None too if that was a purpose which the machine has lost again.
+    pub fn past_lapse(&self, install: &Install) -> Option<GrantLapse> {
+        match install.lapse.as_deref()? {
+            InstallLapse::OtherDisks => Some(GrantLapse::OtherDisks),
+            InstallLapse::NewLoss => Some(GrantLapse::NewLoss),
+            InstallLapse::NewPurpose(mark) => {
+                self.lapse_by_purpose(self.machine_with_uuid(install.machine)?, mark)
+            }
+            InstallLapse::Expired => Some(GrantLapse::Expired),
+        }
+    }
+
     /// Why the pending install of a machine must not go on.
     pub fn lapse_of_install(&self, install: &Install, now: Timestamp) -> Option<GrantLapse> {
         let (grant, machine) = (
@@ -137,9 +165,13 @@ impl State {
         let (mark, _) = present.find(|(mark, digest)| {
             grant.purposes.get(mark) != Some(digest) && !own_marks.contains(&mark.as_str())
         })?;
+        self.lapse_by_purpose(machine, &mark)
+    }
+
+    fn lapse_by_purpose(&self, machine: &Machine, mark: &str) -> Option<GrantLapse> {
         let mut purposes = self.purposes_of(machine);
         purposes
-            .find(|used| used.is_marked_by(&[&mark]))
+            .find(|used| used.is_marked_by(&[mark]))
             .map(GrantLapse::NewPurpose)
     }
 }

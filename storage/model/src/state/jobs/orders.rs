@@ -182,7 +182,10 @@ impl State {
         let install = self
             .install(machine)
             .filter(|it| Some(it.order) == run.order);
-        let install = install.and_then(|it| Some((it.phase, it.ended.clone()?.why)));
+        let install = install.and_then(|it| match self.past_lapse(it) {
+            Some(lapse) => Some((it.phase, lapse.to_string())),
+            None => Some((it.phase, it.ended.clone()?.why)),
+        });
         let power = self
             .power(machine)
             .and_then(|it| it.order.as_ref())

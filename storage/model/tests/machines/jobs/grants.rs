@@ -5,8 +5,8 @@ use muster_model::journal::JournalEntry;
 use muster_model::journal::Stream::Audit;
 use muster_model::state::{BootClient, BootTarget, GrantLapse, MachineStatus};
 use muster_model::{
-    Actor, Command, DiskConsent, Effect, GrantedDisks, InstallPhase, InstallStatus, MachineClaim,
-    PoolPhase, Rejection, Revision, Task, schema,
+    Actor, Command, DiskConsent, Effect, GrantedDisks, InstallLapse, InstallPhase, InstallStatus,
+    MachineClaim, PoolPhase, Rejection, Revision, Task, schema,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -138,7 +138,8 @@ fn lapse_at_boot(world: &mut World) -> String {
         world.state.boot_plan(&BootClient { mac: mac(1) }).target,
         BootTarget::Local
     );
-    install.ended.clone().unwrap().why
+    assert_eq!(install.ended.as_ref().unwrap().why, "");
+    world.state.past_lapse(install).unwrap().to_string()
 }
 
 /// The entries of the audit log about disks that were given up.
@@ -231,6 +232,10 @@ fn an_install_is_cancelled_if_its_machine_has_got_a_purpose() {
     assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
     world.run(world.changed("m1", json!({"params": {"member": "prod"}})));
     has(lapse_at_boot(&mut world), "is now a member of `prod`");
+    world.reload();
+    let install = world.state.install(world.uuid("m1")).unwrap();
+    let stored = InstallLapse::NewPurpose("member".to_owned());
+    assert_eq!(install.lapse.as_deref(), Some(&stored));
 }
 
 #[test]
