@@ -336,15 +336,23 @@ impl State {
             }
             // A disk that the machine no longer has must not stop later releases.
             let is_handed_on = |serial: &str, disk: &DiskState| {
-                (has_erased || has_grants && disk.is_kept)
+                (has_erased || has_grants)
                     && disk.contents != DiskContents::Erased
                     && hardware.is_some_and(|hardware| hardware.disk_with_serial(serial).is_some())
             };
             lifecycle
                 .disks
                 .retain(|serial, disk| is_current(disk) || is_handed_on(serial, disk));
-            // Otherwise an old inventory would call them blank.
+            // Otherwise an old inventory would call them blank, and a later release would spare a SAN or USB disk.
             if has_grants && !has_erased {
+                for disk in lifecycle.disks.values_mut() {
+                    if !is_current(disk) && !disk.is_kept {
+                        *disk = DiskState {
+                            is_external: disk.is_external,
+                            ..DiskState::default()
+                        };
+                    }
+                }
                 lifecycle.open_to_os(hardware);
             }
         });

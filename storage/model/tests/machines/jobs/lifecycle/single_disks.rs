@@ -375,7 +375,7 @@ fn a_release_without_an_erase_frees_the_machine_and_leaves_its_disks_unknown() {
     world.succeed("m1");
     assert_eq!(world.pool_phases(), "free -");
     has(world.status("m1"), "unknown: ");
-    assert_eq!(world.disk_words(), "DATA=unknown DISK1=unknown");
+    assert_eq!(world.disk_words(), "DATA=unknown DISK1=unknown LUN=unknown");
 }
 
 #[test]
