@@ -9,7 +9,8 @@ use crate::state::lifecycle::encryption::INSTALL_PASSPHRASE;
 use crate::state::table::State;
 use crate::state::{Kept, ParamValue};
 use crate::{
-    Job, Machine, MachineClaim, MachinePool, ObjectKind, Pooled, Run, StepWork, bios_passwords,
+    InstallPhase, Job, Machine, MachineClaim, MachinePool, ObjectKind, Pooled, Run, StepWork,
+    bios_passwords,
 };
 
 impl State {
@@ -20,7 +21,7 @@ impl State {
         params: &BTreeMap<&str, ParamValue<'_>>,
     ) -> BTreeSet<String> {
         // The last holder of a withdrawn machine may be root on it until it is installed anew.
-        let is_of_site = |pooled: &&Pooled| pooled.is_withdrawn && pooled.is_reused;
+        let is_of_site = |pooled: &&Pooled| pooled.is_withdrawn && self.is_installed_anew(pooled);
         let Some(pooled) = self.pooled(receiver).filter(|pooled| !is_of_site(pooled)) else {
             return BTreeSet::new();
         };
@@ -32,6 +33,23 @@ impl State {
             .filter(|(name, _)| !pool.is_some_and(|pool| pool.shares(name)))
             .map(|(name, _)| name.to_owned())
             .collect()
+    }
+
+    /// Whether an install since the failed release of a machine is pending, or has got its kernel.
+    fn is_installed_anew(&self, pooled: &Pooled) -> bool {
+        let replaces_os = self.install(pooled.machine).is_some_and(|install| {
+            install.started
+                || !matches!(
+                    install.phase,
+                    InstallPhase::Cancelled | InstallPhase::Failed
+                )
+        });
+        // Only the disks tell of an earlier install or attempt.
+        let lifecycle = self.lifecycle(pooled.machine);
+        let is_written = lifecycle
+            .all_disks()
+            .any(|disk| disk.since > Some(pooled.since));
+        pooled.is_reused && (replaces_os || is_written)
     }
 
     /// The params of a machine without the secrets that it must not get.

@@ -463,6 +463,17 @@ fn a_withdrawn_machine_gets_the_secrets_of_the_site_only_for_a_new_install() {
 
     assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
     assert_eq!(withheld(&world), "");
+    world.run(Command::CancelInstall { machine });
+    assert_eq!(withheld(&world), "install-passphrase");
+
+    world.pass(60);
+    assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
+    let attempt = world.begin_install(machine);
+    world.run(world.kernel_sent(machine));
+    world.end_install(machine, attempt, InstallStatus::Done);
+    assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
+    world.run(Command::CancelInstall { machine });
+    assert_eq!(withheld(&world), "");
 }
 
 #[test]
