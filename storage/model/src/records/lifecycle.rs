@@ -27,6 +27,9 @@ pub struct Lifecycle {
     /// Whether its RAID volumes have been changed since its last inventory.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_changed_volumes: bool,
+    /// Whether a RAID volume of it was ever deleted. That erases nothing, so a new volume may only seem blank.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_lost_volumes: bool,
     /// Whether its last installer was booted from virtual media.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_installed_by_virtual_media: bool,

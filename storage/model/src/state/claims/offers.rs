@@ -163,7 +163,7 @@ impl State {
         let is_empty = |disk: &Disk| match lifecycle.disks.contains_key(disk.key()) {
             true => lifecycle.is_erased(disk.key()),
             // An OS that has been erased since may have written to it.
-            false => disk.blank && !lifecycle.has_record(),
+            false => disk.blank && !lifecycle.has_record() && !lifecycle.has_lost_volumes,
         };
         self.hardware(machine.uuid).is_some_and(|hardware| {
             let mut built_in = hardware.disks.iter().filter(|disk| disk.is_built_in());

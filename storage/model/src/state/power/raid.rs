@@ -6,7 +6,8 @@ use crate::command::Rejection;
 use crate::rules::invalid;
 use crate::state::table::State;
 use crate::{
-    Disk, GrantedDisks, Machine, PoolPhase, PowerOrder, RAID_PARAM, RaidChange, RaidVolume, Sha256,
+    Disk, Feature, GrantedDisks, Machine, PoolPhase, PowerOrder, RAID_PARAM, RaidChange,
+    RaidVolume, Sha256,
 };
 
 use serde_json::json;
@@ -135,10 +136,11 @@ impl State {
         if let Some(why) = obstacle {
             return Err(invalid(RAID_PARAM, &why));
         }
-        let now = self.time();
+        let (now, has_grants) = (self.time(), self.supports(Feature::DiskGrants));
         self.keep_doubts(machine);
         self.change_disks(machine, |lifecycle, _| {
-            lifecycle.doubt_volumes(&doubted, now)
+            lifecycle.doubt_volumes(&doubted, now);
+            lifecycle.has_lost_volumes |= has_grants;
         });
         order.lost_disks.extend(known);
         order.lost_disks.sort();

@@ -4,7 +4,7 @@ use muster_model::command::{Claimant, DiscoveryCommand, LifecycleCommand, PowerC
 use muster_model::{ChangeNote, Command, Disk, DiskConsent, InstallStatus, PowerPhase, PowerStep};
 use serde_json::{Value, json};
 
-use crate::machines::jobs::claims::{claim, claim_with, offer, release, release_by_name};
+use crate::machines::jobs::claims::{claim, claim_with, offer, release, release_by_name, withdraw};
 use crate::machines::jobs::grants::propose;
 use crate::machines::jobs::{enroll, site};
 use crate::machines::{World, bmc, bmc_changes, disk, has, mac, power, server_with};
@@ -143,6 +143,22 @@ fn the_disk_of_a_deleted_volume_is_in_doubt_first_and_then_gone() {
     assert_eq!(world.disk_words(), "DATA=data DISK1=partly_written");
     world.run(power::report(by, PowerPhase::Done));
     assert_eq!(world.disk_words(), "DATA=data");
+}
+
+#[test]
+fn an_offer_erases_a_volume_that_seems_blank_after_another_was_deleted() {
+    let mut world = lab(&json!({}));
+    let needs_release = |world: &World| {
+        let machine = world.state.machine("m1").unwrap();
+        world.state.offer_needs_release("lab", machine)
+    };
+    world.run(withdraw(world.uuid("m1")));
+    assert!(!needs_release(&world));
+    let by = start_raid(&mut world);
+    world.run(erases(by, "DATA"));
+    world.run(power::report(by, PowerPhase::Done));
+    world.report_disks(&["DISK1", "NEW"]);
+    assert!(needs_release(&world));
 }
 
 #[test]
