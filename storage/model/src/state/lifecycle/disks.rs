@@ -8,9 +8,9 @@ use crate::records::ChooseDisks as _;
 use crate::state::table::State;
 use crate::{
     BmcChange, Bootenv, CONFIRM_INSTALL, Disk, DiskChoice, DiskContents, DiskGrant, DiskState,
-    Feature, Hardware, INSTALL_DISK, Install, InstallDisks, InstallPhase, InstallStatus,
-    InstalledMedium, Job, Lifecycle, Machine, Medium, ObjectKind, PowerAction, Run, Sha256, Task,
-    Timestamp,
+    Feature, GrantedDisks, Hardware, INSTALL_DISK, Install, InstallDisks, InstallPhase,
+    InstallStatus, InstalledMedium, Job, Lifecycle, Machine, Medium, ObjectKind, PowerAction, Run,
+    Sha256, Task, Timestamp,
 };
 
 /// The param with the method of an erase.
@@ -310,7 +310,8 @@ impl State {
         };
         let param = |name: &str| self.plain_param(machine, name);
         self.end_overwritten_passphrases(&mut lifecycle, install, status, targets.as_ref());
-        self.finish_install_on(&mut lifecycle, targets.as_ref(), &os, param);
+        let written = self.granted_disks_after_change(install).or(targets);
+        self.finish_install_on(&mut lifecycle, written.as_ref(), &os, param);
         lifecycle.host_keys.clear();
         if self.supports(Feature::DiskGrants) {
             let installed = machine.zip(self.bootenv(&install.bootenv));
@@ -318,6 +319,37 @@ impl State {
                 installed.and_then(|(machine, bootenv)| self.keeping_choice(machine, bootenv));
         }
         self.put_disks(lifecycle);
+    }
+
+    /// The granted disks on which an installer has started, if the params now choose others. It has got no file since
+    /// that change.
+    fn granted_disks_after_change(&self, install: &Install) -> Option<InstallDisks<'_>> {
+        let GrantedDisks::Serials(granted) = &install.grant.as_deref()?.disks else {
+            return None;
+        };
+        let present = self.disks_of_install(install)?;
+        if present.erased().all(|disk| granted.contains(&disk.serial)) {
+            return None;
+        }
+        let lifecycle = self.lifecycle(install.machine);
+        let hardware = self.hardware(install.machine)?;
+        let mut disks = InstallDisks {
+            kept: present.kept,
+            ..InstallDisks::default()
+        };
+        disks.kept.retain(|disk| !granted.contains(&disk.serial));
+        for serial in granted {
+            let (disk, state) = hardware
+                .disk_with_serial(serial)
+                .zip(lifecycle.disks.get(serial))?;
+            match (state.contents, state.is_for_os) {
+                (DiskContents::PartlyWritten, true) => disks.os.push(disk),
+                (DiskContents::PartlyWritten, false) => disks.data.push(disk),
+                _ => return None,
+            }
+        }
+        let has_started = !disks.os.is_empty() && lifecycle.has_started_on(&disks);
+        has_started.then_some(disks)
     }
 
     /// An install has failed. Only of an installer that confirms is it known whether it has begun to write.

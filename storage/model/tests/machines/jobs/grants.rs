@@ -226,6 +226,20 @@ fn an_install_is_cancelled_if_its_params_choose_another_disk_at_the_boot() {
 }
 
 #[test]
+fn the_os_is_on_the_granted_disk_if_the_params_change_while_the_installer_writes() {
+    let mut world = blank_site();
+    let machine = world.uuid("m1");
+    assert_eq!(ask_install(&mut world, json!({})), "ok");
+    let attempt = world.begin_install(machine);
+    world.run(world.kernel_sent(machine));
+    set_profile(&mut world, on_disk("DATA"));
+    world.end_install(machine, attempt, InstallStatus::Done);
+    let lifecycle = world.state.lifecycle(machine);
+    assert_eq!(Vec::from_iter(lifecycle.os_disks(None)), ["OS"]);
+    assert_eq!(lifecycle.disks["OS"].os(), Some("deb"));
+}
+
+#[test]
 fn an_install_is_cancelled_if_its_machine_has_got_a_purpose() {
     let mut world = blank_site();
     world.declare_purpose();
