@@ -304,8 +304,7 @@ impl State {
                 .map(|medium| Box::new(InstalledMedium::of(medium))),
             has_static_addresses: machine
                 .is_some_and(|machine| self.installs_static_addresses(machine)),
-            unlock: machine
-                .and_then(|machine| self.unlock_after_install(machine, &install.bootenv)),
+            unlock: machine.and_then(|machine| self.unlock_of_install(machine, install)),
             ..DiskState::new(DiskContents::Os, Some(&install.bootenv), self.time())
         };
         let param = |name: &str| self.plain_param(machine, name);

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::state::Kept;
 use crate::state::table::State;
-use crate::{DiskUnlock, Job, LOCAL, Machine, PowerAction, Run, StepWork};
+use crate::{DiskUnlock, Feature, Install, Job, LOCAL, Machine, PowerAction, Run, StepWork};
 
 pub(in crate::state) const INSTALL_PASSPHRASE: &str = "install-passphrase";
 
@@ -18,18 +18,46 @@ pub(in crate::state) fn binds(unlock: &Value) -> bool {
 
 impl State {
     /// How an OS unlocks its disks if this bootenv installs it now. None if it encrypts nothing, as far as nodes can tell.
-    pub(super) fn unlock_after_install(
+    fn unlock_after_install(&self, machine: &Machine, bootenv: &str) -> Option<DiskUnlock> {
+        self.unlock_with_passphrase(machine, bootenv)
+            .filter(|_| self.has_passphrase_param(machine))
+    }
+
+    /// The same for an install that ends now. The param may have been set or unset after its installer has read it.
+    pub(super) fn unlock_of_install(
         &self,
         machine: &Machine,
-        bootenv: &str,
+        install: &Install,
     ) -> Option<DiskUnlock> {
-        self.bootenv(bootenv)
-            .filter(|known| self.has_built_in_checks(known))?;
+        let unlock = self.unlock_with_passphrase(machine, &install.bootenv)?;
+        let lifecycle = self.lifecycle(machine.uuid);
+        let all = lifecycle.passphrases.iter();
+        let of_order = all.filter(|kept| kept.order == Some(install.order));
+        let got_at = of_order.map(|kept| kept.since).max();
+        let would_be_kept =
+            self.supports(Feature::DiskGrants) && self.present_passphrase(machine.uuid).is_some();
+        let is_of_attempt = got_at
+            .zip(install.served.as_ref())
+            .is_some_and(|(at, served)| at >= served.first_at);
+        let has_got = match would_be_kept {
+            true => got_at.is_some(),
+            false => is_of_attempt || self.has_passphrase_param(machine),
+        };
+        has_got.then_some(unlock)
+    }
+
+    fn has_passphrase_param(&self, machine: &Machine) -> bool {
         let params = self.params(Some(machine));
-        let has_passphrase = match params.get(self.install_param(INSTALL_PASSPHRASE))?.value {
+        let found = params.get(self.install_param(INSTALL_PASSPHRASE));
+        found.is_some_and(|found| match found.value {
             Kept::Plain(value) => value != "",
             Kept::Sealed(sealed) => !sealed.is_empty_text(),
-        };
+        })
+    }
+
+    fn unlock_with_passphrase(&self, machine: &Machine, bootenv: &str) -> Option<DiskUnlock> {
+        self.bootenv(bootenv)
+            .filter(|known| self.has_built_in_checks(known))?;
         let param = |name: &str| self.plain_param(Some(machine), name);
         let plan = self
             .storage_plan(Some(machine), param, None)
@@ -40,7 +68,7 @@ impl State {
         });
         let name = self.install_param(INSTALL_UNLOCK);
         let is_bound = self.param(name).is_some() && param(name).is_some_and(binds);
-        (has_passphrase && encrypts).then_some(match is_bound {
+        encrypts.then_some(match is_bound {
             true => DiskUnlock::Automatic,
             false => DiskUnlock::Passphrase,
         })

@@ -2,7 +2,7 @@
 
 use muster_model::command::{DiscoveryCommand, LifecycleCommand};
 use muster_model::event::Subject;
-use muster_model::{Command, InstallPhase, InstallStatus, Octets, Sealed, SealedKey};
+use muster_model::{Command, DiskUnlock, InstallPhase, InstallStatus, Octets, Sealed, SealedKey};
 use serde_json::{Value, json};
 
 use crate::machines::jobs::claims::{claim_with, lab, release};
@@ -119,6 +119,35 @@ fn an_installer_may_have_read_the_param_before_or_after_a_change() {
     set(&mut world, 2);
     world.end_install(machine, attempt, InstallStatus::Done);
     assert_eq!(kept(&world), "1=DATA,DISK1 2=DATA,DISK1");
+}
+
+#[test]
+fn a_disk_is_encrypted_if_its_installer_has_got_a_passphrase() {
+    let (with, without) = (json!({PARAM: passphrase(1)}), json!({}));
+    for (at_boot, at_report, expected) in [
+        (&with, &without, Some(DiskUnlock::Passphrase)),
+        (&without, &with, None),
+    ] {
+        let mut world = undiscovered();
+        let machine = world.uuid("m1");
+        world.put("content", json!({"name": "common", "version": "99.0.0"}));
+        let templates = json!([{"name": "checks", "contents": "warning: none"}]);
+        world.put(
+            "content",
+            json!({"name": "os", "version": "1.0.0", "requires": ["common"], "templates": templates}),
+        );
+        world.put(
+            "bootenv",
+            json!({"name": "deb", "kernel": "k", "installs": true, "checks": "checks"}),
+        );
+        world.run(world.changed("m1", json!({"sealed": at_boot})));
+        world.run(world.install_order("m1"));
+        let attempt = world.begin_install(machine);
+        world.run(world.changed("m1", json!({"sealed": at_report})));
+        world.end_install(machine, attempt, InstallStatus::Done);
+        let unlock = world.state.disk_summary(machine).unlock;
+        assert_eq!(unlock, expected, "{at_boot}");
+    }
 }
 
 #[test]
