@@ -40,6 +40,8 @@ features! {
     DiskGrants = 10,
     /// A write is refused if it changes the bootenv that an install or a job needs, and a run keeps any configured bootenv.
     WritesAbortNothing = 10,
+    /// The diskless bootenv of a claim does not become configuration if the release leaves it on the machine.
+    DisklessLeftByClaim = 10,
     /// Files of the journal from before a jump of the time count their age from that jump.
     AgeSinceJump = 10,
 }

@@ -46,7 +46,7 @@ pub struct Pooled {
     /// Whether its offer, claim or release is from before a restore.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_restored: bool,
-    /// While it is free: the bootenv that a step of its release has given it.
+    /// The bootenv in which a job of its pool, or its last claim, has left it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub left_in: Option<String>,
     /// The bootenv whose install had failed when a claim ended, or the claim workflow that had failed.

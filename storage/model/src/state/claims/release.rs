@@ -137,6 +137,10 @@ impl State {
         if let Some(report) = report.filter(|_| failed_install.is_some()) {
             self.put(RowKey::Report(machine), Some(StateRow::Report(report)));
         }
+        // A release that is cancelled, or boots nothing, leaves the machine in the diskless OS of its claim.
+        let left_in = self.bootenv_by_job(machine).filter(|bootenv| {
+            self.supports(Feature::DisklessLeftByClaim) && self.is_diskless(bootenv)
+        });
         self.take_from_claim(context, &pooled)?;
         let (phase, job, why) = self.start_or_defer_release(context, &pooled);
         let released = Pooled {
@@ -150,7 +154,7 @@ impl State {
             needs_confirmation: false,
             is_reused: false,
             handover: None,
-            left_in: None,
+            left_in,
             failed_install,
             ..pooled
         };

@@ -1,7 +1,7 @@
 //! An OS that runs from memory counts as the OS of its machine.
 
 use muster_model::command::{
-    Admission, ClaimCommand, DiscoveryCommand, LifecycleCommand, PowerCommand,
+    Admission, ClaimCommand, DiscoveryCommand, LifecycleCommand, PowerCommand, Steering,
 };
 use muster_model::state::{AgentAction, BootClient, BootTarget};
 use muster_model::{
@@ -245,6 +245,19 @@ fn the_diskless_bootenv_of_a_claim_does_not_become_configuration_by_its_release(
     world.run(release("a"));
     let machine = world.state.machine("m1").unwrap();
     assert_eq!(machine.bootenv, "ram");
+    assert_eq!(world.state.configured_bootenv(machine), "local");
+}
+
+#[test]
+fn the_diskless_bootenv_of_a_claim_is_no_configuration_after_a_cancelled_release() {
+    let mut world = lab(1);
+    world.declare_diskless();
+    world.run(claim_diskless("a"));
+    world.boot_diskless();
+    world.run(release("a"));
+    world.steer(Steering::Cancel, &[]);
+    let machine = world.state.machine("m1").unwrap();
+    assert_eq!(machine.bootenv, DISKLESS);
     assert_eq!(world.state.configured_bootenv(machine), "local");
 }
 
