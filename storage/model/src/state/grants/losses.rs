@@ -119,6 +119,23 @@ impl TakenDisks<'_> {
         disks.filter(move |disk| self.has(&disk.serial) && (is_named || !disk.removable))
     }
 
+    /// Those of which only the serial is known, as from the param `erase-disks`.
+    fn beyond_inventory(&self) -> Vec<Disk> {
+        let GrantedDisks::Serials(serials) = self.granted else {
+            return Vec::new();
+        };
+        let unseen = serials.iter().filter(|serial| {
+            self.hardware
+                .is_none_or(|hardware| hardware.disk_with_serial(serial).is_none())
+        });
+        unseen
+            .map(|serial| Disk {
+                serial: serial.clone(),
+                ..Disk::default()
+            })
+            .collect()
+    }
+
     fn recorded(&self) -> impl Iterator<Item = (&String, &DiskState)> {
         let all = self.lifecycle.disks.iter();
         all.filter(|(serial, _)| self.has(serial))
@@ -265,7 +282,8 @@ impl State {
     /// The disks that another machine keeps, or uses on a storage network.
     fn lost_shared_disks(&self, taken: &TakenDisks<'_>) -> Vec<DiskLoss> {
         let mut losses = Vec::new();
-        for disk in taken.in_inventory() {
+        let unseen = taken.beyond_inventory();
+        for disk in taken.in_inventory().chain(&unseen) {
             let serial = real_serial(&disk.serial).filter(|serial| !serial.starts_with(DRIVE_NAME));
             let mark = serial.and_then(|_| Mark::of_disk(disk));
             let others = mark.iter().flat_map(|mark| self.marked_by(mark));
@@ -273,7 +291,9 @@ impl State {
                 let lifecycle = self.lifecycle(*uuid);
                 let recorded = lifecycle.disks.get(&disk.serial);
                 *uuid != taken.machine.uuid
-                    && recorded.is_some_and(|its| its.is_kept || disk.remote && its.is_in_use())
+                    && recorded.is_some_and(|its| {
+                        its.is_kept || (disk.remote || its.is_external) && its.is_in_use()
+                    })
             };
             let owners = others.filter(is_needed);
             let owners = owners.filter_map(|uuid| self.machine_with_uuid(uuid));

@@ -531,6 +531,33 @@ fn a_disk_is_shared_with_another_machine_only_by_a_real_serial() {
 }
 
 #[test]
+fn a_machine_without_an_inventory_erases_the_kept_disk_of_another_only_if_it_is_given_up() {
+    let mut world = blank_site();
+    set_profile(&mut world, with_layout(true));
+    assert_eq!(ask_install(&mut world, json!({})), "ok");
+    finish_install(&mut world);
+    set_profile(&mut world, json!({"erase-method": "purge"}));
+    let params = json!({"install-agent": true, "erase-disks": ["DATA"]});
+    world.put(
+        "machine",
+        json!({"name": "m3", "macs": [mac(3)], "params": params}),
+    );
+    let machine = world.uuid("m3");
+    let by = world.invite(machine, 2);
+    world.run(enroll(machine, by, 2));
+
+    let order = world.order_with("purge", |order| order.machines = vec![machine]);
+    assert_eq!(
+        answer(&mut world, order.clone(), json!({"reinstall": true})),
+        "data_loss"
+    );
+    assert_eq!(
+        answer(&mut world, order, json!({"give_up": ["DATA"]})),
+        "ok"
+    );
+}
+
+#[test]
 fn an_install_step_that_its_condition_rules_out_needs_no_consent_and_never_runs() {
     let mut world = installed_site();
     let set_fresh = |world: &mut World, fresh: bool| {
