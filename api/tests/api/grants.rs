@@ -118,6 +118,27 @@ async fn a_request_is_held_to_the_plan_that_was_reviewed() {
 }
 
 #[tokio::test]
+async fn the_next_boot_and_the_storage_plan_say_that_a_lapsed_install_will_be_cancelled() {
+    const WHY: &str = "install will be cancelled: its disks or their params have changed";
+    let api = site().await;
+    install(&api, "reinstall=true").await.expect(201);
+    stop_keeping(&api).await;
+
+    let boot = api.get("/api/v1/boot/explain?machine=m1").await;
+    let boot = boot.expect(200).json();
+    assert_eq!(boot["target"], "local");
+    let summary = boot["summary"].as_str().unwrap();
+    let start = format!("m1 boots from its disk, because its {WHY}");
+    assert!(summary.starts_with(&start), "{summary}");
+
+    let storage = api.get("/api/v1/machines/m1/storage").await;
+    let storage = storage.expect(200).json();
+    assert!(storage["notes"].to_string().contains(WHY), "{storage}");
+    let devices = json!({"items": storage["devices"]});
+    assert_eq!(column(&devices, "action"), "ignore ignore");
+}
+
+#[tokio::test]
 async fn a_bulk_install_refuses_only_the_machines_with_data() {
     let api = site().await;
     let bulk = async |prefix: &str, query: &str| {

@@ -25,6 +25,9 @@ pub fn storage(
     has_passphrase: bool,
     now: Timestamp,
 ) -> MachineStorage {
+    if let Some(shown) = of_lapsed_install(state, machine, now) {
+        return shown;
+    }
     let hardware = state.hardware(machine.uuid);
     let last_bootenv = state
         .install(machine.uuid)
@@ -76,6 +79,27 @@ pub fn storage(
         None => shown.notes.push(NOT_DISCOVERED.to_owned()),
     }
     shown
+}
+
+/// An install whose grant has lapsed takes no disk, whatever the params say now.
+fn of_lapsed_install(state: &State, machine: &Machine, now: Timestamp) -> Option<MachineStorage> {
+    let install = state
+        .active_install(machine.uuid)
+        .filter(|install| !install.is_suspended())?;
+    let lapse = state.lapse_of_install(install, now)?;
+    // An installer that has started may have written already.
+    let action = match install.started {
+        true => DiskAction::Unknown,
+        false => DiskAction::Ignore,
+    };
+    let hardware = state.hardware(machine.uuid);
+    let disks = hardware.into_iter().flat_map(|hardware| &hardware.disks);
+    Some(MachineStorage {
+        machine: machine.name.clone(),
+        devices: disks.map(|disk| known_disk(disk, action.clone())).collect(),
+        notes: vec![format!("Its pending install will be cancelled: {lapse}.")],
+        ..MachineStorage::default()
+    })
 }
 
 /// A kept disk is formatted if it is empty, so people need to know what is on it.

@@ -10,6 +10,7 @@ use muster_render::template::{self, NodeView, RenderContext, RenderJob};
 use muster_render::{machine_token, virtual_media};
 use muster_site::node::About;
 use muster_site::{view, visible};
+use muster_storage::Timestamp;
 use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::model::{
     Arch, Bootenv, ClientKey, Mac, Machine, Medium, ObjectKind, Platform, Sha256, iso_path,
@@ -60,9 +61,10 @@ pub async fn get(
         .read(|state| lookup::nic(permissions, state, &key))?;
     let (node, nodes) = nodes_of(&app, |state| state.machine_with_mac(mac));
     let location = Location::of(&app.cluster, mac).await;
+    let now = app.cluster.now();
     let (mut answer, arguments) = app.cluster.read(|state| {
         require(permissions, state, &key, mac)
-            .map(|()| explain_in(state, mac, location, &node, &nodes))
+            .map(|()| explain_in(state, mac, location, &node, &nodes, now))
     })?;
     let heard = app.node.explain(About::Mac(mac), Vec::new()).await.notes;
     app.cluster
@@ -204,6 +206,7 @@ fn explain_in(
     location: Location,
     node: &NodeView,
     nodes: &[NodeView],
+    now: Timestamp,
 ) -> (BootPlan, Option<Arguments>) {
     let mut plan = state.boot_plan_in(&BootClient { mac }, location.subnet(state));
     let known_arch = known_arch(state, mac);
@@ -212,6 +215,14 @@ fn explain_in(
         && let Some(reason) = known_arch.and_then(|(arch, _)| state.lacking_on(&plan, arch))
     {
         plan.target = BootTarget::Hold { reason };
+    }
+    let lapse = match plan.target {
+        BootTarget::Install { install, .. } => state.lapse_of_install(install, now),
+        BootTarget::Bootenv(_) | BootTarget::Local | BootTarget::Hold { .. } => None,
+    };
+    if lapse.is_some() {
+        plan.target = BootTarget::Local;
+        plan.rule += "; but its grant has lapsed, so the machine boots its disk";
     }
     let uuid = plan.machine.map(|machine| machine.uuid);
     let key = ClientKey::Mac(mac);
@@ -243,6 +254,7 @@ fn explain_in(
         mac: mac.to_string(),
         machine: plan.machine.map(|machine| machine.name.clone()),
         rule: plan.rule,
+        reason: lapse.map(|lapse| format!("its install will be cancelled: {lapse}")),
         last_wait: plan
             .machine
             .and_then(|machine| summary::last_wait(state, machine)),

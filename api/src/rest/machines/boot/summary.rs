@@ -17,6 +17,9 @@ pub fn of(plan: &BootPlan) -> String {
 /// What the machine does if it asks this cluster for its boot script.
 fn at_this_cluster(plan: &BootPlan) -> String {
     let name = plan.machine.as_ref().unwrap_or(&plan.mac);
+    if let (BootTarget::Local, Some(why)) = (&plan.target, &plan.reason) {
+        return format!("{name} boots from its disk, because {why}");
+    }
     let problems = [&plan.reason, &plan.kernel_args_problem, &plan.files_problem];
     if let Some(problem) = problems.into_iter().flatten().next() {
         return format!("{name} waits, because {}", in_one_line(problem));
