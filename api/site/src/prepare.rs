@@ -24,6 +24,7 @@ mod user_data;
 mod warnings;
 
 pub use applying::{ApplyStep, Applying, became, editable};
+pub use bios_passwords::check_bios_passwords;
 pub use check::check_all;
 pub use content::{all_deleted, unpacked};
 pub use digests::Digests;

@@ -9,7 +9,7 @@ use muster_raft::Purpose;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::dhcp_notes;
 use muster_site::param_schemas::Declared;
-use muster_site::prepare::{misspelt_params, seal_secret};
+use muster_site::prepare::{check_bios_passwords, misspelt_params, seal_secret};
 use muster_storage::access::Permissions;
 use muster_storage::model::{HIDDEN, MachineClaim, Sealed};
 use muster_storage::state::INSTALL_MEDIUM;
@@ -114,10 +114,12 @@ fn typed_values(app: &App, values: Values) -> Result<Values, Problem> {
         }
         app.cluster
             .read(|state| muster_site::prepare::check_param_name(state, &name))?;
-        match schemas.typed(&name, value) {
-            Ok(value) => Ok((name, value)),
-            Err((field, why)) => Err(Problem::invalid(&field, why)),
-        }
+        let value = schemas
+            .typed(&name, value)
+            .map_err(|(field, why)| Problem::invalid(&field, why))?;
+        app.cluster
+            .read(|state| check_bios_passwords(state, &name, &value))?;
+        Ok::<_, Problem>((name, value))
     });
     typed.collect()
 }

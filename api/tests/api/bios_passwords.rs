@@ -188,6 +188,28 @@ async fn a_new_password_that_cannot_be_encrypted_is_refused() {
 }
 
 #[tokio::test]
+async fn a_claim_or_a_job_takes_a_password_only_if_the_param_is_secure() {
+    let api = crate::claims::site(1).await;
+    let given = json!({"bios-settings": {"SysPwd": "hush"}});
+    let claim = json!({"pool": "ci", "holder": "db", "params": given});
+    let job = json!({"run": "release", "machines": ["m2"], "params": given});
+    let requests = [("/api/v1/claims", claim), ("/api/v1/jobs", job)];
+    for (path, body) in &requests {
+        let refusal = api.post(path, body).await.expect(422).text;
+        assert!(
+            refusal.contains("stored unencrypted") && !refusal.contains("hush"),
+            "{path}: {refusal}"
+        );
+    }
+    api.apply(&json!([{"kind": "param", "name": "bios-settings", "secure": true}]))
+        .await
+        .expect(200);
+    for (path, body) in &requests {
+        api.post(path, body).await.expect(200);
+    }
+}
+
+#[tokio::test]
 async fn a_stored_unencrypted_password_may_stay_and_is_hidden_from_readers() {
     let api = site().await;
     let machine = json!({"name": "m1", "macs": [mac(1)],

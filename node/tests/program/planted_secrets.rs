@@ -121,10 +121,10 @@ fn no_output_has_a_planted_secret() {
     search(line, &user.check(line, 1, ""));
     user.done(&format!("revert profile p --to {}", first["revision"]));
     assert_eq!(profile()["params"], first["params"]);
-    let settings = format!("--param bios-settings=AdminPassword:{MARK}");
-    user.done(&format!("run ask m1 {settings}"));
+    let param = format!("--param source-url=http://ana:{MARK}@host/");
+    user.done(&format!("run ask m1 {param}"));
     user.done("machines offer m2 --pool ci");
-    user.done(&format!("machines claim --pool ci --holder db {settings}"));
+    user.done(&format!("machines claim --pool ci --holder db {param}"));
     apply(&user, &[json!({"kind": "profile", "name": LAST})]);
 
     for line in [

@@ -8,6 +8,20 @@ use serde_json::Value;
 
 use super::check::{FoundProblem, step_params};
 
+const UNENCRYPTED: &str =
+    "has a password that would be stored unencrypted; remove it, or move it into a secure param";
+
+/// Checks a param of a claim or a job. These are encrypted as a whole, or not at all.
+pub fn check_bios_passwords(state: &State, name: &str, value: &Value) -> Result<(), Problem> {
+    if name != BIOS_PARAM || state.is_secure(name) {
+        return Ok(());
+    }
+    match passwords_in(&format!("params.{name}"), value, false).first() {
+        Some((field, _)) => Err(Problem::invalid(field, UNENCRYPTED)),
+        None => Ok(()),
+    }
+}
+
 /// Checks objects that are written together.
 pub(super) fn check(state: &State, objects: &[Object]) -> Vec<FoundProblem> {
     let mut declared = objects.iter().filter_map(Param::of);
@@ -22,8 +36,7 @@ pub(super) fn check(state: &State, objects: &[Object]) -> Vec<FoundProblem> {
         let known = stored.map_or_else(Vec::new, |record| unencrypted(&record.object));
         let is_new = |password: &Value| known.iter().all(|(_, known)| *known != password);
         let (field, _) = found.iter().find(|(_, password)| is_new(password))?;
-        let why = "has a password that would be stored unencrypted; remove it, or move it into a secure param";
-        Some(Problem::invalid(field, why))
+        Some(Problem::invalid(field, UNENCRYPTED))
     };
     let numbered = objects.iter().enumerate();
     numbered

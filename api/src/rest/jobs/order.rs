@@ -7,7 +7,7 @@ use axum::extract::State;
 use muster_raft::Keyring;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::param_schemas::Declared;
-use muster_site::prepare::{check_outputs, seal_secret, user_data_text};
+use muster_site::prepare::{check_bios_passwords, check_outputs, seal_secret, user_data_text};
 use muster_site::view;
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::model;
@@ -311,6 +311,8 @@ fn read(app: &App, caller: &Caller, keyring: &Keyring, new: NewJob) -> Result<Jo
             let sealed = seal_secret(keyring, &model::Job::place(&name), &value)?;
             order.sealed.insert(name, sealed);
         } else {
+            app.cluster
+                .read(|state| check_bios_passwords(state, &name, &value))?;
             order.params.insert(name, value);
         }
     }
