@@ -135,6 +135,20 @@ async fn mistakes_in_scripts_come_first_and_those_of_a_shared_template_only_once
 }
 
 #[tokio::test]
+async fn the_error_of_a_script_hides_the_credentials_in_a_url() {
+    let api = site().await;
+    let params = json!({"params": {"repo": "http://ana:hush@repo/os"}});
+    api.change("m1", params).await;
+    let task = json!({"script": "{{ throw(message=params.repo) }}"});
+    let order = write(&api, task, vec![json!({})]).await;
+    let refusal = api.post(DRY_RUN, &order).await.expect(409).text;
+    assert!(
+        refusal.contains("http://ana:<secure>@repo/os") && !refusal.contains("hush"),
+        "{refusal}"
+    );
+}
+
+#[tokio::test]
 async fn a_step_with_a_condition_may_use_params_that_the_machine_lacks() {
     let api = site().await;
     // The output keeps the order from deciding the condition.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use muster_input::secrets::hidden_text;
 use muster_render::template::{self, NodeView, RenderContext, StepScript, nodes_for};
 use muster_storage::command::StepReport;
 use muster_storage::model::{Job, Run};
@@ -79,7 +80,8 @@ pub(super) async fn render(
     };
     agents.logs.remove(start.0);
     let why = if script.secrets.is_empty() || problem.is_public() {
-        problem.to_string()
+        // Whoever reads the job sees this, and it may quote a URL with a password.
+        hidden_text(&problem.to_string())
     } else {
         let line = problem.line.unwrap_or(1);
         format!("line {line}; the reason is hidden, because it may have secrets")

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use muster_input::secrets::hidden_code;
+use muster_input::secrets::{hidden_code, hidden_text};
 
 use super::context::{OUTPUTS, PARAMS};
 use super::tags::{Tag, fields_of, is_in_word, tags};
@@ -77,7 +77,7 @@ pub fn preview_all(previews: Vec<Preview>) -> Vec<Result<Previewed, Problem>> {
                         open.push((number, preview));
                         continue;
                     }
-                    mended => mended.map(|_| None),
+                    mended => mended.map(|_| None).map_err(without_credentials),
                 },
             };
             let lacking = preview.lacking;
@@ -86,6 +86,14 @@ pub fn preview_all(previews: Vec<Preview>) -> Vec<Result<Previewed, Problem>> {
     }
     ended.sort_by_key(|(number, _)| *number);
     ended.into_iter().map(|(_, result)| result).collect()
+}
+
+/// The messages of the engine and of `throw` quote values.
+fn without_credentials(problem: Problem) -> Problem {
+    Problem {
+        message: hidden_text(&problem.message),
+        ..problem
+    }
 }
 
 impl Preview {
