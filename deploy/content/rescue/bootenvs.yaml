@@ -9,4 +9,5 @@ kernel_args: >-
   {% include "common/initrd-args" %}
 files:
   - {path: machine.sh, template: rescue/machine.sh}
+  - {path: root-password-hash, template: rescue/root-password-hash}
 checks: rescue/checks
