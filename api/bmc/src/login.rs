@@ -64,13 +64,17 @@ fn is_acceptable(text: &str) -> bool {
 /// How many logins a BMC has refused to all sessions of one node, and when the last. The cluster learns of a refusal
 /// only when its session ends, and never without a quorum. Clones share it.
 #[derive(Clone, Default)]
-pub struct NodeRefusals(Arc<Mutex<Option<(u8, Instant)>>>);
+pub struct NodeRefusals {
+    refused: Arc<Mutex<Option<(u8, Instant)>>>,
+    /// The id of the password that the BMC has accepted, if it has refused none since.
+    accepted: Arc<Mutex<Option<Sha256>>>,
+}
 
 impl NodeRefusals {
     /// How many count now.
     pub fn recent(&self) -> u8 {
         let pause = Duration::from_secs(RefusedLogins::PAUSE_SECS);
-        self.0
+        self.refused
             .lock()
             .filter(|(_, at)| at.elapsed() < pause)
             .map_or(0, |(count, _)| count)
@@ -78,7 +82,8 @@ impl NodeRefusals {
 
     fn add_one(&self) {
         let count = self.recent().saturating_add(1);
-        *self.0.lock() = Some((count, Instant::now()));
+        *self.refused.lock() = Some((count, Instant::now()));
+        *self.accepted.lock() = None;
     }
 }
 
@@ -136,6 +141,11 @@ impl Logins {
         Self { of_node, ..self }
     }
 
+    /// Whether the last login of this node has succeeded with the password that the cluster has first.
+    pub fn is_first_proven(&self) -> bool {
+        *self.of_node.accepted.lock() == Some(self.first)
+    }
+
     /// After all others, tries a password that may have been generated since the backup of a restored cluster.
     pub fn add_derived(&mut self, password: Password, kept: KeptPassword) {
         self.others.push(password);
@@ -190,6 +200,7 @@ impl Logins {
     pub(crate) fn note_success(&mut self) {
         (self.is_accepted, self.current.has_worked) = (true, true);
         self.current.is_generated |= self.others.iter().any(|other| self.is_original(other));
+        *self.of_node.accepted.lock() = Some(self.current.id);
         self.forget_refusals();
     }
 
@@ -206,7 +217,7 @@ impl Logins {
 
     pub(crate) fn forget_refusals(&mut self) {
         self.refused = 0;
-        *self.of_node.0.lock() = None;
+        *self.of_node.refused.lock() = None;
         self.refused_before = self.refused_before.and(Some(0));
     }
 
@@ -260,7 +271,26 @@ impl Logins {
 mod tests {
     use std::collections::BTreeSet;
 
-    use super::Password;
+    use super::{Logins, NodeRefusals, Password, Sha256};
+
+    #[test]
+    fn a_password_is_proven_for_later_sessions_until_a_login_is_refused() {
+        let of_node = NodeRefusals::default();
+        let session = |id: u8| {
+            let first = Password {
+                text: String::new(),
+                id: Sha256([id; 32]),
+                is_generated: true,
+                has_worked: true,
+            };
+            Logins::new(first, Vec::new()).sharing(of_node.clone())
+        };
+        assert!(!session(1).is_first_proven());
+        session(1).note_success();
+        assert!(session(1).is_first_proven() && !session(2).is_first_proven());
+        session(1).note_refusal();
+        assert!(!session(1).is_first_proven());
+    }
 
     #[test]
     fn the_password_of_a_seed_never_changes() {

@@ -79,8 +79,16 @@ pub(crate) async fn for_action(cluster: &Cluster, machine: &Machine) -> Result<B
         .ok_or_else(|| failed("the BMC has no password; run `muster machines bmc set`"))??;
     let of_node = node_refusals(cluster, machine);
     let mut logins = Logins::new(first, passwords.flatten().collect()).sharing(of_node.clone());
-    for derived in derived_passwords::since_backup(cluster, machine)? {
-        logins.add_derived(derived.password, derived.kept);
+    let was_refused = cluster.read(|state| {
+        let power = state.power(machine.uuid);
+        power.is_some_and(|power| power.refused_logins.is_some())
+    });
+    // A search reads the passwords of all machines, which is too slow for every poll. A restore starts a new process,
+    // so a success that this node knows is from after it.
+    if was_refused || !logins.is_first_proven() {
+        for derived in derived_passwords::since_backup(cluster, machine)? {
+            logins.add_derived(derived.password, derived.kept);
+        }
     }
     let mut target = target_with(cluster, bmc, logins)?;
     cluster.read(|state| {
