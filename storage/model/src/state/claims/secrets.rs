@@ -68,7 +68,14 @@ impl State {
         match found.from.kind {
             ObjectKind::MachinePool => true,
             ObjectKind::Machine => {
-                pooled.kept.contains(name) || self.host_key_param() == Some(name)
+                // The trial of a claim puts its inputs on a copy of the machine.
+                let stored = self.machine_with_uuid(pooled.machine);
+                let stored = stored.and_then(|machine| machine.params.get(name));
+                let is_tried = found
+                    .value
+                    .plain()
+                    .is_some_and(|value| Some(value) != stored);
+                is_tried || pooled.kept.contains(name) || self.host_key_param() == Some(name)
             }
             _ => false,
         }
