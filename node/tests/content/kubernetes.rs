@@ -374,6 +374,8 @@ fn a_job_that_would_fail_after_its_installs_is_refused() {
             record,
             "--machine",
             "b1",
+            "--override-in-use",
+            "b1",
         ]);
         let why = install("create b1 b2").unwrap_err();
         assert!(why.contains(expected), "{record}: {why}");

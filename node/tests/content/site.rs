@@ -138,11 +138,23 @@ impl ContentTestSite {
             self.replace(merged(machine, &bootenv));
             return None;
         }
-        self.replace(merged(machine, &json!({"bootenv": "local"})));
         let order = || {
             ApiCall::new(Method::POST, &["machines", MACHINE, "install"])
+                .query("reinstall", "true")
+                .query("give_up", MACHINE)
                 .payload(Payload::Json(bootenv.clone()))
         };
+        let mut machine = merged(machine, &json!({"bootenv": "local"}));
+        // Otherwise the user data would count as that of the OS before, which may be Talos.
+        if let Some(user_data) = machine["params"]
+            .as_object_mut()
+            .and_then(|params| params.remove("user-data"))
+        {
+            self.replace(machine.clone());
+            self.send(order().query("force", "true")).unwrap();
+            machine["params"]["user-data"] = user_data;
+        }
+        self.replace(machine);
         let refusal = self.send(order()).err()?;
         self.send(order().query("force", "true")).unwrap();
         Some(refusal)
