@@ -191,7 +191,8 @@ class Tester:
     def example_parameters(self, operation):
         found = {"path": {}, "query": {}, "header": {}}
         for it in map(self.node.resolve, operation.definition.raw.get("parameters", [])):
-            if it["required"] or it["in"] == "query" and "examples" in it["schema"]:
+            # The example of `reviewed` is the digest of no real plan.
+            if it["required"] or it["in"] == "query" and "examples" in it["schema"] and it["name"] != "reviewed":
                 found[it["in"]][it["name"]] = str(it["schema"]["examples"][0])
         return {"path_parameters": found["path"], "query": found["query"], "headers": found["header"]}
 

@@ -100,7 +100,8 @@ class Node:
         self.call("DELETE", f"{API}/machines/{NEW_MAC}?force=true", check=False)
         self.call("DELETE", f"{API}/discovered/{NEW_MAC}", check=False)
         self.call("PUT", f"{API}/subnets/lo?force=true", json={"cidr": "127.0.0.0/24", "mode": "proxy", "discovery": True})
-        report = {"mac": NEW_MAC, "secret": "any", "hardware": {"disks": [{"name": "sda"}], "cards": [{"mac": NEW_MAC}]}}
+        hardware = {"disks": [{"name": "sda", "blank": True}], "cards": [{"mac": NEW_MAC}]}
+        report = {"mac": NEW_MAC, "secret": "any", "hardware": hardware}
         self.call("POST", "/agent/v1/report", json=report)
 
     def offer_new_machine(self) -> None:
@@ -140,11 +141,11 @@ class Node:
         """Deletes the machines of pools. No release succeeds here, so they would never be free again."""
         for item in self.call("GET", f"{API}/pooled").json()["items"]:
             self.call("DELETE", f"{API}/machines/{item['uuid']}/lock", check=False)
-            released = self.call("POST", f"{API}/claims/release", json={"machines": [item["uuid"]]}).json()["items"]
+            released = self.call("POST", f"{API}/claims/release?override_in_use=*", json={"machines": [item["uuid"]]}).json()["items"]
             for job in (it["job"] for it in released if it["phase"] == "releasing"):
                 self.call("POST", f"{API}/jobs/{job}/steer", json={"action": "cancel"})
             self.call("DELETE", self.example_path("reservations"), check=False)
-            self.call("DELETE", f"{API}/machines/{item['uuid']}?force=true")
+            self.call("DELETE", f"{API}/machines/{item['uuid']}?force=true&override_in_use=*")
 
     def restore(self):
         """Undoes what earlier requests did to the example objects."""
@@ -169,6 +170,8 @@ class Node:
         # The example has the name of a built-in pack, and must not be older than that.
         site["content"].update(version="99.0.0")
         site["param"].update(schema=None)
+        # Otherwise an offer would have to erase the machines, whose disks are not known.
+        site["pool"].update(allow_unerased_disks=True)
         site["reservation"].update(dict.fromkeys(["mac", "client_id", "uuid", "circuit_id", "remote_id"]))
         site["subnet"].update(pools=["10.77.0.100-10.77.0.199"], classes=[{"name": "all"}])
         if self.call("GET", self.example_path("users"), check=False).ok:
