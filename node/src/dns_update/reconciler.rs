@@ -262,9 +262,6 @@ impl Reconciler {
             _ if self.has_made(name, address, wanted) => NameStanding::Usable,
             Some(zone) if zone.conflicts.contains(name) => NameStanding::Foreign,
             Some(zone) if zone.refused.contains(name) => NameStanding::Unanswered,
-            Some(zone) if lacks_spelling_with_underscore(zone, name, wanted) => {
-                NameStanding::Unanswered
-            }
             _ => NameStanding::Usable,
         }
     }
@@ -481,16 +478,4 @@ impl Reconciler {
         status.without_transfer = untransferred(TransferFailure::Refused);
         status.broken_transfers = untransferred(TransferFailure::Broken);
     }
-}
-
-/// The refusal of such a name is not noted while its host also has the name with hyphens, which another host can take.
-fn lacks_spelling_with_underscore(
-    zone: &ServerZone,
-    name: &DnsKey,
-    wanted: &WantedRecords,
-) -> bool {
-    matches!(name, DnsKey::Name(text) if text.contains('_'))
-        && wanted.get(name).is_some()
-        && !zone.markers.contains_key(name)
-        && !zone.duplicates.contains(name)
 }

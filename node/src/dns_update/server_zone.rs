@@ -39,7 +39,7 @@ pub struct ServerZone {
     /// Keys that may have other records than `markers` says. They are read before they are changed.
     pub unsure: BTreeSet<DnsKey>,
     pub conflicts: BTreeSet<DnsKey>,
-    pub duplicates: BTreeSet<DnsKey>,
+    duplicates: BTreeSet<DnsKey>,
     pub refused: BTreeSet<DnsKey>,
     /// The names of another DHCP server that Muster does not know. Only a zone that adopts looks for them.
     pub unknown: BTreeSet<DnsKey>,

@@ -511,16 +511,7 @@ fn a_machine_has_its_primary_address_and_the_name_of_its_os(make: DnsProduct) ->
         }
         expect(&server, &zones, "the machine", &[&records])?;
         wait_idle(&cluster)?;
-        doctor(&cluster, "dns-updates", false)?;
-
-        // No address of the machine may lead to the host that takes its name.
-        reserve(&cluster, "gpu-01", 22)?;
-        let mut records = host("gpu-01", [10, 77, 0, 22]);
-        if make != DnsProduct::Bind {
-            records.extend(host("gpu_01", [10, 77, 0, 21]));
-            records.push("21.1.77.10.in-addr.arpa. 60 PTR gpu_01.lab.example.org.".to_owned());
-        }
-        expect(&server, &zones, "the other host", &[&records])
+        doctor(&cluster, "dns-updates", false)
     })
 }
 
