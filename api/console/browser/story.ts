@@ -96,17 +96,19 @@ async function uploadsAnIso(tab: Tab) {
     cwd: folder,
     stdio: 'pipe',
   });
-  // The second piece is lost once. The upload goes on after the first.
-  const offsets: string[] = [];
+  // The second piece is lost once. The upload goes on after the first, which a busy host may have to send again before that.
+  const offsetsSinceLoss: string[] = [];
   tab.expected = /\/uploads\//;
   await tab.page.route(/\/uploads\/[0-9a-f-]{36}/, (route) => {
-    offsets.push(route.request().headers()['upload-offset'] ?? '');
-    return offsets.length === 2 ? route.abort() : route.continue();
+    const offset = route.request().headers()['upload-offset'] ?? '';
+    if (offset === '0' && !offsetsSinceLoss.length) return route.continue();
+    return offsetsSinceLoss.push(offset) === 1 ? route.abort() : route.continue();
   });
   await tab.press('Content');
   await tab.page.locator('input[type=file]').setInputFiles(`${folder}/rocky dvd.iso`);
   await tab.sees(/This is rocky-9 for x86_64, version 9.6/);
-  assert.deepEqual(offsets, ['0', '8388608', '8388608']);
+  assert.deepEqual(offsetsSinceLoss.slice(0, 2), ['8388608', '8388608']);
+  assert.ok(!offsetsSinceLoss.includes('0'));
   tab.expected = undefined;
   await tab.press('Add the install media…');
   await tab.confirms('Add', 'muster media import');

@@ -13,6 +13,7 @@ use crate::clients::dhcp::LabDhcpClient;
 use crate::clients::fleet::racks::Racks;
 use crate::faults::network::{self, NetworkFault};
 use crate::lab::cluster::LabCluster;
+use crate::lab::ipv6;
 use crate::lab::node::LabNode;
 
 /// How long a cluster may take to recover.
@@ -22,6 +23,8 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub fn run(cluster: &LabCluster, script: &str) -> Result<()> {
     let console = crate::project::file("api/console");
     let desk = cluster.lab().host("desk", Some([10, 77, 0, 3].into()))?;
+    // Chromium ends its requests when the host gets an address.
+    ipv6::wait_link_local(&desk, "eth0")?;
     let first = cluster.node(0);
     let mut child = desk
         .command("node")
