@@ -96,6 +96,12 @@ impl OneName<'_> {
             match self.send(plan, Some(marker)).await? {
                 (Some(marker), KeyOutcome::Done) => return self.hand_back_if_due(marker).await,
                 (None, KeyOutcome::Done) => {}
+                (_, refused @ KeyOutcome::Refused(_)) => {
+                    let left = self
+                        .remove_replaced(marker, found, target, keeps_name)
+                        .await?;
+                    return Ok((left, refused));
+                }
                 settled => return Ok(settled),
             }
         } else if let Some(adoptable) = adoptable
@@ -113,6 +119,30 @@ impl OneName<'_> {
             (_, KeyOutcome::Conflict) if is_duplicate => (None, KeyOutcome::Duplicate),
             settled => settled,
         })
+    }
+
+    /// Deletes the records that a refused update would have replaced, and returns the marker that is left.
+    ///
+    /// A server refuses a whole update for one new record, as BIND does for a PTR record to a name with an underscore. A
+    /// missing answer is better than a wrong one.
+    async fn remove_replaced(
+        &mut self,
+        marker: &Marker,
+        found: &FoundRecords,
+        target: &[RecordValue],
+        keeps_name: bool,
+    ) -> Result<Option<Marker>, DnsConnectionError> {
+        let mut kept = marker.records.to_vec();
+        kept.retain(|record| target.contains(record));
+        let is_replacement = kept.len() < marker.records.len() && kept.len() < target.len();
+        if !is_replacement {
+            return Ok(Some(marker.clone()));
+        }
+        let plan = self
+            .planner
+            .change(marker, &found.records, &kept, keeps_name);
+        let (left, _) = self.send(plan, Some(marker)).await?;
+        Ok(left)
     }
 
     /// None if the records are not to be adopted.

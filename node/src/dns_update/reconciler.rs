@@ -273,10 +273,10 @@ impl Reconciler {
         };
         let has = |records: &Records| addresses(records).any(|own| own == address);
         let is_secondary = || {
+            // `gpu-01` and `gpu_01` can be the names of two hosts.
+            let leads_to = |name: &DnsKey| wanted.leads_to(address, name);
             wanted.get(name).is_some_and(|records| !has(records))
-                && wanted
-                    .addresses_of(name)
-                    .contains(&DnsKey::Address(address))
+                && (leads_to(name) || wanted.with_hyphens(name).as_ref().is_some_and(leads_to))
         };
         has(&marker.records) || !marker.records.is_empty() && is_secondary()
     }
@@ -296,7 +296,8 @@ impl Reconciler {
         let target = self.target(key, marker, wanted);
         let planner = Planner::new(&self.owner, self.ttl, key)?;
         let Some(marker) = marker else {
-            let only_gives_up = wanted.withdraws(key) || wanted.hands_back();
+            let lacks_name = target.is_empty() && wanted.get(key).is_some();
+            let only_gives_up = wanted.withdraws(key) || wanted.hands_back() || lacks_name;
             return match only_gives_up {
                 // Without a transfer, only a query finds what an earlier task has published.
                 true => zone.transfer_failure.is_none().then(DnsUpdatePlan::default),
@@ -364,7 +365,7 @@ impl Reconciler {
         Ok(())
     }
 
-    /// `Refused` holds for all plans. If only some may be the reason, the verdict is `Outdated`.
+    /// `Refused` holds for the whole zone. If single records may be the reason, the verdict is `Outdated`.
     async fn send_together(
         &mut self,
         apex: &Name,
@@ -374,7 +375,7 @@ impl Reconciler {
             return Ok(DnsUpdateVerdict::Applied);
         }
         let verdict = self.connection.update(apex, plans).await?;
-        if plans.len() == 1 || !matches!(verdict, DnsUpdateVerdict::Refused(_)) {
+        if !matches!(verdict, DnsUpdateVerdict::Refused(_)) {
             return Ok(verdict);
         }
         // An empty update shows whether the zone takes any.

@@ -149,15 +149,18 @@ impl WantedRecords {
 
     /// Whether a record has an address of the host with this name, also one that is not its primary address.
     pub fn is_address_of(&self, key: &DnsKey, record: &RecordValue) -> bool {
-        let (DnsKey::Name(name), Some(records)) = (key, self.get(key)) else {
+        let (DnsKey::Name(_), Some(records)) = (key, self.get(key)) else {
             return false;
         };
-        let to_name = [RecordValue::Ptr(name.to_string())];
-        let leads_to_name = |address| {
-            let reverse = self.records.get(&DnsKey::Address(address));
-            reverse.is_some_and(|reverse| **reverse == to_name)
-        };
+        let leads_to_name = |address: IpAddr| self.leads_to(address, key);
         records.contains(record) || addresses(std::slice::from_ref(record)).any(leads_to_name)
+    }
+
+    /// Whether the PTR record of an address should lead to this name, in this spelling.
+    pub fn leads_to(&self, address: IpAddr, name: &DnsKey) -> bool {
+        let reverse = self.records.get(&DnsKey::Address(address));
+        let target = reverse.and_then(|reverse| ptr_target(reverse));
+        target.as_ref() == Some(name)
     }
 
     /// Whether a record has an IPv4 address in the zone's subnets.
@@ -354,6 +357,12 @@ impl WantedRecords {
             self.touched
                 .extend(addresses(&records).map(DnsKey::Address));
         }
+        // The server may have refused this spelling unnoticed, while the host also had the one with hyphens.
+        let with_underscore = ptr_target(&records).filter(|name| {
+            matches!(name, DnsKey::Name(text) if text.contains('_'))
+                && self.records.contains_key(name)
+        });
+        self.changed.extend(with_underscore);
         match records.is_empty() {
             true => self.records.remove(&key),
             false => self.records.insert(key.clone(), records.into()),

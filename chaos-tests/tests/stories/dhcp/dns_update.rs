@@ -511,7 +511,21 @@ fn a_machine_has_its_primary_address_and_the_name_of_its_os(make: DnsProduct) ->
         }
         expect(&server, &zones, "the machine", &[&records])?;
         wait_idle(&cluster)?;
-        doctor(&cluster, "dns-updates", false)
+        doctor(&cluster, "dns-updates", false)?;
+
+        // No address of the machine may lead to the host that takes its name.
+        reserve(&cluster, "gpu-01", 22)?;
+        let mut taken = host("gpu-01", [10, 77, 0, 22]);
+        if make == DnsProduct::Bind {
+            doctor(&cluster, "example.org for gpu_01.lab.example.org", true)?;
+        } else {
+            taken.extend(host("gpu_01", [10, 77, 0, 21]));
+            taken.push("21.1.77.10.in-addr.arpa. 60 PTR gpu_01.lab.example.org.".to_owned());
+        }
+        expect(&server, &zones, "the other host", &[&taken])?;
+
+        unreserve(&cluster, 22)?;
+        expect(&server, &zones, "the machine again", &[&records])
     })
 }
 

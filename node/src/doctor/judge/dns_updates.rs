@@ -115,6 +115,9 @@ fn refused(server: &str, names: &Unpublished) -> Finding {
     if names.examples.iter().any(|name| name.contains('_')) {
         next.push_str("; BIND also refuses a name with an underscore, so rename that host, or set `check-names warn;`");
     }
+    if names.is_reverse {
+        next.push_str("; BIND also refuses a PTR record to a name with an underscore, unless that zone has `check-names warn;`");
+    }
     found(
         Severity::Warning,
         CHECK,

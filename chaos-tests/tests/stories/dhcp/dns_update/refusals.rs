@@ -87,6 +87,44 @@ fn a_refused_name_keeps_its_ptr_record(make: DnsProduct) -> Result<()> {
 
 #[test]
 #[ignore = "needs the lab"]
+fn a_ptr_record_is_removed_if_bind_refuses_its_replacement() -> Result<()> {
+    let cluster = LabCluster::found(1)?;
+    with_logs(&cluster, || {
+        let zones = [FORWARD, REVERSE];
+        let mut server = DnsServer::new(cluster.lab(), DnsProduct::Bind)?;
+        server.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
+        cluster.apply(&format!("{}---\n{}", content::SUBNET, zone()))?;
+        reserve(&cluster, "web", 21)?;
+        reserve(&cluster, "db", 22)?;
+        let (web, db) = (host("web", [10, 77, 0, 21]), host("db", [10, 77, 0, 22]));
+        expect(&server, &zones, "the names", &[&web, &db])?;
+
+        let [of_web, of_db] = [21, 22].map(|last| {
+            format!("{{name: 10.77.0.{last}, type: PTR, value: new_name.example.net}}")
+        });
+        patch_zone(&cluster, &format!("records: [{of_web}]"))?;
+        let web = web[..1].to_vec();
+        expect(&server, &zones, "the refusal", &[&web, &db])?;
+        doctor(&cluster, "PTR record to a name with an underscore", true)?;
+
+        // Without a transfer, a new task does not know the old record.
+        pause(&cluster)?;
+        server.start("hmac-sha256", &zones.map(|zone| (zone, NO_TRANSFERS)))?;
+        patch_zone(
+            &cluster,
+            &format!("{{publish: all, records: [{of_web}, {of_db}]}}"),
+        )?;
+        expect(
+            &server,
+            &zones,
+            "the second refusal",
+            &[&web, &db[..1].to_vec()],
+        )
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
 fn doctor_says_what_bind_refuses_and_the_rest_is_published() -> Result<()> {
     let cluster = LabCluster::found(1)?;
     with_logs(&cluster, || {
