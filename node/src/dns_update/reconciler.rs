@@ -9,8 +9,7 @@ use std::time::Duration;
 
 use hickory_proto::op::ResponseCode;
 use hickory_proto::rr::Name;
-use muster_storage::model::Pool;
-use muster_storage::state::DnsKey;
+use muster_storage::state::{DnsKey, UnknownLeases};
 use rand::seq::IndexedRandom as _;
 use tokio::time::Instant;
 
@@ -39,8 +38,7 @@ pub struct Reconciler {
     pub queue: Queue,
     owner: Owner,
     ttl: u32,
-    /// The pools whose clients may not have renewed their leases since a restore.
-    unknown_leases: Vec<Pool>,
+    unknown_leases: UnknownLeases,
     /// The apex of the server's zone for each domain that has been asked for. None if it has none.
     apexes: BTreeMap<Name, Option<Name>>,
     /// By their apexes.
@@ -67,7 +65,7 @@ impl Reconciler {
             queue: Queue::default(),
             owner,
             ttl,
-            unknown_leases: Vec::new(),
+            unknown_leases: UnknownLeases::default(),
             apexes: BTreeMap::new(),
             zones: BTreeMap::new(),
             homeless: BTreeMap::new(),
@@ -75,9 +73,9 @@ impl Reconciler {
         }
     }
 
-    /// Sets the pools whose names are kept after a restore, and looks again at the names that may have been kept so far.
-    pub fn set_unknown_leases(&mut self, pools: Vec<Pool>, wanted: &WantedRecords) {
-        if std::mem::replace(&mut self.unknown_leases, pools) != self.unknown_leases {
+    /// Sets where names are kept after a restore, and looks again at the names that may have been kept so far.
+    pub fn set_unknown_leases(&mut self, unknown: UnknownLeases, wanted: &WantedRecords) {
+        if std::mem::replace(&mut self.unknown_leases, unknown) != self.unknown_leases {
             let published = self.zones.values().flat_map(|zone| zone.markers.keys());
             self.queue
                 .extend(published.filter(|key| wanted.get(key).is_none()).cloned());
@@ -242,10 +240,12 @@ impl Reconciler {
 
     /// Whether the records of an unwanted key may be those of a client whose lease the restored cluster does not know yet.
     fn awaits_renewal(&self, key: &DnsKey, marker: &Marker, wanted: &WantedRecords) -> bool {
-        let may_be_leased = |address: IpAddr| {
-            let mut pools = self.unknown_leases.iter();
-            matches!(address, IpAddr::V4(address) if pools.any(|pool| pool.contains(address)))
-                && !wanted.has_name_for(address)
+        let may_be_leased = |address: IpAddr| match address {
+            IpAddr::V4(ipv4) if !wanted.has_name_for(address) => {
+                let is_reserved = wanted.is_reserved_without_name(ipv4);
+                self.unknown_leases.may_include(ipv4, is_reserved)
+            }
+            _ => false,
         };
         let is_unwanted = wanted.get(key).is_none() && !wanted.withdraws(key);
         is_unwanted

@@ -39,6 +39,8 @@ pub struct WantedRecords {
     adopts: bool,
     /// The DHCP clients of the addresses. Only a zone that hands back has them.
     clients: BTreeMap<Ipv4Addr, DnsClient>,
+    /// The reserved addresses that have no name. Their clients can bring one.
+    reserved_without_name: BTreeSet<Ipv4Addr>,
     /// The zone's IPv4 subnets, by their first addresses.
     subnets: BTreeMap<Ipv4Addr, Ipv4Net>,
     /// The names that stand for each address. A change does not say which name an address had before.
@@ -73,6 +75,11 @@ impl WantedRecords {
     /// Whether a host with a name has this address, whatever the mode.
     pub fn has_name_for(&self, address: IpAddr) -> bool {
         self.records.contains_key(&DnsKey::Address(address))
+    }
+
+    /// Whether an address is reserved, and has a name neither from the site nor from its client.
+    pub fn is_reserved_without_name(&self, address: Ipv4Addr) -> bool {
+        self.reserved_without_name.contains(&address)
     }
 
     /// Whether the mode allows a key no records.
@@ -335,6 +342,7 @@ impl WantedRecords {
             DnsKey::Address(address) => {
                 self.touch_names_at(state, zone, *address);
                 self.read_client(state, zone, *address, now);
+                self.read_reservation(state, *address, &records);
             }
             DnsKey::Name(name) if name.len() > NAME_MAX => return,
             DnsKey::Name(_) => {}
@@ -397,6 +405,15 @@ impl WantedRecords {
             match state.dns_client_at(zone, address, now) {
                 Some(client) => self.clients.insert(address, client),
                 None => self.clients.remove(&address),
+            };
+        }
+    }
+
+    fn read_reservation(&mut self, state: &State, address: IpAddr, records: &[RecordValue]) {
+        if let IpAddr::V4(address) = address {
+            match records.is_empty() && state.reservation_at(address).is_some() {
+                true => self.reserved_without_name.insert(address),
+                false => self.reserved_without_name.remove(&address),
             };
         }
     }

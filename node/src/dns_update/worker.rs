@@ -10,8 +10,8 @@ use muster_client::guard;
 use muster_raft::Cluster;
 use muster_site::prepare;
 use muster_storage::State;
-use muster_storage::model::{Object, Pool, Subnet, Subnet6, Zone};
-use muster_storage::state::DnsKey;
+use muster_storage::model::{Object, Subnet, Subnet6, Zone};
+use muster_storage::state::{DnsKey, UnknownLeases};
 use tokio::time::{Instant, sleep};
 
 use super::connection::{DnsConnectionError, ZoneConnection};
@@ -99,10 +99,10 @@ pub async fn run(cluster: Cluster, settings: Zone, status: SharedStatus) {
     }
 }
 
-fn unknown_leases(cluster: &Cluster, zone: &str) -> Vec<Pool> {
+fn unknown_leases(cluster: &Cluster, zone: &str) -> UnknownLeases {
     let now = cluster.now();
-    let pools = cluster.read(|state| Some(state.pools_with_unknown_leases(state.get(zone)?, now)));
-    pools.unwrap_or_default()
+    let unknown = cluster.read(|state| Some(state.unknown_leases(state.get(zone)?, now)));
+    unknown.unwrap_or_default()
 }
 
 pub fn owner_for(cluster: &Cluster, zone: &Zone) -> Owner {

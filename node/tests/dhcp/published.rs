@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use muster_node::dns_update::wanted::WantedRecords;
-use muster_storage::command::{Bind, DhcpClient, MachineRename, PutMode, Traits};
-use muster_storage::model::{Mac, ObjectKind, RecordValue, Zone};
+use muster_storage::command::{Bind, DhcpClient, MachineRename, PutMode, Refounding, Traits};
+use muster_storage::journal::Origin;
+use muster_storage::model::{Mac, ObjectKind, Octets, RecordValue, Zone};
 use muster_storage::state::DnsKey;
 use muster_storage::{Command, Revision};
 use rand::rngs::StdRng;
@@ -211,4 +212,40 @@ fn each_ipv6_address_of_a_machine_has_its_ptr_record_and_the_name_only_the_first
         let to_name = RecordValue::Ptr(format!("db1.{ZONE}"));
         assert_eq!(follower.sent[&DnsKey::Address(address.into())], [to_name]);
     }
+}
+
+/// A restore with a schema before 9 has left the same rows as the migration of several nodes does.
+#[test]
+fn leases_are_unknown_for_one_lease_time_after_a_restore_that_stored_no_time() {
+    let mut world = World::of(&format!("[{{kind: zone, name: {ZONE}}}]"));
+    let unknown = |world: &World| {
+        let zone = world.state.get::<Zone>(ZONE).unwrap();
+        world.state.unknown_leases(zone, world.now)
+    };
+    assert!(unknown(&world).is_empty(), "a new cluster knows all");
+
+    world.pass(86_400);
+    let refounding = Refounding {
+        cluster_id: uuid::Uuid::from_u128(2),
+        ca_key_sealed: Octets::default(),
+        next_ca_key_sealed: None,
+        keyring: Vec::new(),
+        member: world.state.members().next().unwrap().clone(),
+    };
+    let revision = Revision::new(Refounding::SKIPPED_ENTRIES + 10, 0);
+    let state = &mut world.state;
+    state
+        .refound_migrated(revision, world.now, Origin::default(), refounding)
+        .unwrap();
+    assert_eq!(state.cluster().unwrap().restored_at, None);
+
+    world.pass(3599);
+    for (last, is_reserved, expected) in [(100, false, true), (21, true, true), (21, false, false)]
+    {
+        let address = Ipv4Addr::new(10, 77, 0, last);
+        let found = unknown(&world).may_include(address, is_reserved);
+        assert_eq!(found, expected, "{address}, reserved: {is_reserved}");
+    }
+    world.pass(1);
+    assert!(unknown(&world).is_empty());
 }

@@ -7,6 +7,8 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 
 use flate2::read::GzDecoder;
+use muster_raft::Inspection;
+use muster_storage::model::Zone;
 use serde_json::{Value, json};
 
 use super::answer::{lacks, steady};
@@ -180,6 +182,30 @@ fn a_removed_node_that_0_7_0_waited_for_is_still_unconfirmed() {
     let socket = UnixStream::connect(data.join("muster.sock")).unwrap();
     let cluster = exchange(socket, "GET /api/v1/cluster");
     assert_eq!(cluster["body"]["unconfirmed_nodes"], json!(["n2"]));
+}
+
+/// Restores the backup of a version into `dir`, and starts no node.
+fn restore_in(dir: &Path, version: &str) -> Inspection {
+    unpack(version, dir);
+    let [backup, passphrase, restored] =
+        ["backup", "passphrase", "restored"].map(|name| dir.join(name));
+    fs::write(&passphrase, "correct horse\n").unwrap();
+    Operator::of(&restored).done(&[
+        "restore",
+        backup.to_str().unwrap(),
+        "--passphrase-file",
+        passphrase.to_str().unwrap(),
+    ]);
+    Inspection::open(&restored).unwrap()
+}
+
+#[test]
+fn dns_names_wait_for_renewals_after_the_restore_of_a_backup_of_0_7_0() {
+    let scratch = tempfile::tempdir().unwrap();
+    let restored = restore_in(scratch.path(), "0.7.0");
+    let state = restored.state();
+    let zone = state.get::<Zone>("lab.test").unwrap();
+    assert!(!state.unknown_leases(zone, state.time()).is_empty());
 }
 
 /// A migration rewrites these objects at the revision of the last write. `finalize` had a revision of its own.

@@ -4,5 +4,6 @@ pub(super) mod host_names;
 mod ipv6;
 pub(super) mod moves;
 pub(super) mod published;
+pub(super) mod restored;
 pub(super) mod zone_names;
 pub(super) mod zones;

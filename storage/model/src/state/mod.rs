@@ -47,6 +47,7 @@ pub use dhcp::without_quorum::{BlockedAddress, LEASE_WITHOUT_QUORUM_SECS, Remove
 pub use discovery::{DISCOVERED_MAX, DISCOVERED_PER_MINUTE, DISCOVERY, Judgement, MachineMatch};
 pub use dns::host_names::{first_label, os_host_name, with_os_label};
 pub use dns::published::{DnsClient, DnsKey};
+pub use dns::restored::UnknownLeases;
 pub use dns::zone_names::{ListedName, NameOwner, NameSource};
 pub use dns::zones::parents;
 pub use dry_run::DryRunState;

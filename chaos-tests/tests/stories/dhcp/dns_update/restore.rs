@@ -3,7 +3,8 @@
 use std::fs;
 
 use anyhow::{Result, ensure};
-use muster_chaos::clients::dhcp::Port;
+use dhcproto::v4::DhcpOption;
+use muster_chaos::clients::dhcp::{LabDhcpClient, Port};
 use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::content;
 use muster_chaos::lab::dns_server::{DnsProduct, DnsServer, OPEN};
@@ -45,19 +46,28 @@ fn a_restored_cluster_keeps_the_names_of_unknown_leases_for_one_lease_time() -> 
         let (zones, node) = ([FORWARD, REVERSE], cluster.node(0));
         server.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
         cluster.apply(&format!("{}---\n{}", content::SUBNET, zone()))?;
+        cluster.apply("{kind: reservation, address: 10.77.0.23, mac: '02:00:00:00:00:23'}")?;
         back_up(&cluster)?;
 
         let port = Port::direct(&cluster.lab().host("clients", None)?)?;
         let laptop = host("laptop", lease(&port, 1, "laptop")?);
+        let mut fixed = LabDhcpClient::new([2, 0, 0, 0, 0, 0x23]);
+        fixed.options.push(DhcpOption::Hostname("nas".to_owned()));
+        let nas = host("nas", port.bind(&fixed)?.address());
         let reused = lease(&port, 2, "former")?;
         reserve(&cluster, "later", 21)?;
         let (former, later) = (host("former", reused), host("later", [10, 77, 0, 21]));
-        expect(&server, &zones, "the names", &[&laptop, &former, &later])?;
+        expect(
+            &server,
+            &zones,
+            "the names",
+            &[&laptop, &nas, &former, &later],
+        )?;
 
         node.stop(TIMEOUT)?;
         restore(&cluster, &[])?;
         cluster.cli(&["cluster", "resume"])?.ok()?;
-        expect(&server, &zones, "the restore", &[&laptop, &former])?;
+        expect(&server, &zones, "the restore", &[&laptop, &nas, &former])?;
 
         let [.., last] = reused.octets();
         reserve(&cluster, "next", last)?;
@@ -66,7 +76,7 @@ fn a_restored_cluster_keeps_the_names_of_unknown_leases_for_one_lease_time() -> 
             &server,
             &zones,
             "a new name of an address",
-            &[&laptop, &next],
+            &[&laptop, &nas, &next],
         )?;
         patch(&cluster, "subnets", "lab", "lease_secs: 1")?;
         expect(&server, &zones, "the end of the lease time", &[&next])

@@ -9,15 +9,10 @@ use std::sync::Arc;
 use super::host_names::{first_label, label_of, name_of, with_os_label};
 use super::zone_names::{NAMESAKES_MAX, NameOwner, NameSource};
 use crate::state::table::State;
-use crate::{
-    ClientKey, Lease, Object, Pool, PublishMode, RecordValue, Reservation, Subnet, Timestamp, Zone,
-};
+use crate::{ClientKey, Lease, Object, PublishMode, RecordValue, Reservation, Timestamp, Zone};
 
 /// The most leases of one client that are looked at after a change.
 const LEASES_OF_CLIENT_MAX: usize = 64;
-
-/// The longest time after a restore in which clients are expected to renew. Some sites lease addresses for ever.
-const RENEWAL_WAIT_MAX_SECS: u32 = 7 * 86_400;
 
 /// Something that can have published records. Names sort before addresses.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,30 +53,6 @@ impl State {
         records.sort_unstable();
         records.dedup();
         records
-    }
-
-    /// The address pools of a zone in which clients may still have leases that only the cluster before a restore knew of.
-    pub fn pools_with_unknown_leases(&self, zone: &Zone, now: Timestamp) -> Vec<Pool> {
-        let restored_at = self.cluster().and_then(|cluster| cluster.restored_at);
-        let is_within = |secs: u32| restored_at.is_some_and(|at| now < at.plus_secs(secs.into()));
-        // A withdrawal or a hand-back must leave none of Muster's records.
-        let keeps_names = matches!(
-            zone.publish.unwrap_or_default(),
-            PublishMode::All | PublishMode::Forward
-        );
-        if !keeps_names || !is_within(RENEWAL_WAIT_MAX_SECS) {
-            return Vec::new();
-        }
-        let mut pools = Vec::new();
-        for subnet in self.all::<Subnet>().filter(|subnet| zone.covers(subnet)) {
-            let usual = subnet.lease_secs.unwrap_or(self.settings().lease_secs);
-            let of_classes = subnet.classes.iter().filter_map(|class| class.lease_secs);
-            if is_within(of_classes.fold(usual, u32::max)) {
-                pools.extend(&subnet.pools);
-                pools.extend(subnet.classes.iter().flat_map(|class| &class.pools));
-            }
-        }
-        pools
     }
 
     /// Wildcards and the zone's own name are left to those who run the server.
