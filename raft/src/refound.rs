@@ -43,6 +43,8 @@ pub struct Refounded {
     pub revision: Revision,
     /// What the old cluster had pending that can erase machines. It waits for a person.
     pub pending: Vec<PendingAction>,
+    /// The zones that no longer adopt the names of another DHCP server.
+    pub ended_adoptions: Vec<String>,
 }
 
 /// Who is to be the one member. It tells its present address itself when it is started.
@@ -109,7 +111,7 @@ pub fn refound(
     last: u64,
     keyring: &Sealer,
     NewMember(member): NewMember,
-    occasion: Occasion,
+    mut occasion: Occasion,
 ) -> Result<Refounded, ClusterError> {
     let corrupt = |what: String| ClusterError::Corrupt(what);
     let cluster = state.cluster().cloned();
@@ -141,6 +143,7 @@ pub fn refound(
             ..member
         },
     };
+    let ended_adoptions = end_adoptions(&state, &mut occasion);
     let member = apply(&mut state, index, origin, refounding, occasion)?;
     let files = Files::open(dir)?;
     let identity = Identity {
@@ -169,7 +172,20 @@ pub fn refound(
         node_id: member.id,
         revision: state.revision(),
         pending: state.pending_after_restore(),
+        ended_adoptions,
     })
+}
+
+/// Puts [`State::ends_of_adoption`] before the other commands of a loss. Returns the names of the zones.
+fn end_adoptions(state: &State, occasion: &mut Occasion) -> Vec<String> {
+    let Occasion::Loss(commands) = occasion else {
+        return Vec::new();
+    };
+    let (zones, writes): (Vec<String>, Vec<Command>) = state.ends_of_adoption().unzip();
+    if !writes.is_empty() {
+        commands.insert(0, Command::Many(writes));
+    }
+    zones
 }
 
 /// Makes the state a new cluster's. Returns its member as it is recorded.

@@ -89,7 +89,7 @@ impl OneName<'_> {
         adoptable: Option<Adoptable>,
     ) -> Result<Settled, DnsConnectionError> {
         if let Some(marker) = &found.marker {
-            let keeps_name = self.wanted.adopts() && found.has_only_foreign_ipv6(marker);
+            let keeps_name = self.may_keep(marker) && found.has_only_foreign_ipv6(marker);
             let plan = self
                 .planner
                 .change(marker, &found.records, target, keeps_name);
@@ -119,6 +119,12 @@ impl OneName<'_> {
             (_, KeyOutcome::Conflict) if is_duplicate => (None, KeyOutcome::Duplicate),
             settled => settled,
         })
+    }
+
+    /// Whether a marker may outlast its records. One that does so already also outlasts the adoption, which a restore ends.
+    fn may_keep(&self, marker: &Marker) -> bool {
+        let gives_up = self.wanted.withdraws(self.key) || self.wanted.hands_back();
+        self.wanted.adopts() || marker.records.is_empty() && !gives_up
     }
 
     /// Deletes the records that a refused update would have replaced, and returns the marker that is left.

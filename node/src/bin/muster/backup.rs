@@ -49,6 +49,7 @@ pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result
         );
     }
     tell_of_users(users, restored.header.at);
+    tell_of_adoptions(&restored.refounded.ended_adoptions);
     let missing: Vec<&String> = restored.missing.iter().map(|note| &note.path).collect();
     printer.object(&json!({
         "data_dir": dir,
@@ -82,6 +83,18 @@ pub fn report_pending(pending: &[PendingAction]) -> Vec<String> {
     pending.iter().map(PendingAction::to_string).collect()
 }
 
+/// Says how to turn on again what the restore or the recovery has turned off.
+pub fn tell_of_adoptions(zones: &[String]) {
+    for zone in zones {
+        muster_cli::tell(
+            format_args!(
+                "muster: zone `{zone}` no longer adopts names, because they may have been handed back since; if they were not, run `muster zones adopt {zone}` after `cluster resume`"
+            ),
+            "\n",
+        );
+    }
+}
+
 fn tell_of_users(users: Vec<String>, at: Timestamp) {
     let users = shortened(users, USERS_NAMED_MAX, "");
     muster_cli::tell(
@@ -108,6 +121,8 @@ fn removals_of_receivers(state: &State) -> Vec<Command> {
     let zones = publishing.map(|zone| Command::Put {
         object: Object::Zone(Zone {
             publish: Some(PublishMode::Paused),
+            // Otherwise this write would undo the end of adoption, with which each restore begins.
+            adopt_names: false,
             ..zone.clone()
         }),
         mode: PutMode::Apply,

@@ -22,6 +22,7 @@ pub fn run(printer: Printer, dir: &Path, accepted: bool) -> Result<(), DataError
     }
     super::keep_private();
     let (refounded, aside) = survivor.recover()?;
+    super::backup::tell_of_adoptions(&refounded.ended_adoptions);
     printer.object(&json!({
         "data_dir": dir,
         "cluster_id": refounded.cluster_id,

@@ -18,7 +18,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
             "power",
             finding,
             "it powers no machine on or off, runs no job, applies no rule, and sends no DNS updates, webhooks or syslog messages",
-            "make sure that the old cluster is gone, then run `muster cluster resume`; first pause the zones that you have handed back since the backup",
+            "make sure that the old cluster is gone, then run `muster cluster resume`",
         )
     });
     let problems = facts.problems.iter().map(|(cause, (names, first))| {

@@ -208,6 +208,21 @@ fn dns_names_wait_for_renewals_after_the_restore_of_a_backup_of_0_7_0() {
     assert!(!state.unknown_leases(zone, state.time()).is_empty());
 }
 
+#[test]
+fn a_restore_ends_the_adoption_of_names() {
+    let scratch = tempfile::tempdir().unwrap();
+    let restored = restore_in(scratch.path(), "0.8.0");
+    let zone = restored.state().get::<Zone>("adopted.test").unwrap();
+    assert!(!zone.adopt_names);
+}
+
+/// A restore writes the zone `adopted.test`, which is the first.
+fn is_end_of_adoption(difference: &str) -> bool {
+    let place = difference.split(' ').next().unwrap_or_default();
+    let field = place.strip_prefix(".restored.zones[0].");
+    matches!(field, Some("adopt_names" | "revision" | "updated_at"))
+}
+
 /// A migration rewrites these objects at the revision of the last write. `finalize` had a revision of its own.
 fn is_revision_of_migration(difference: &str) -> bool {
     let place = difference.split(' ').next().unwrap_or_default();
@@ -258,6 +273,7 @@ fn what_a_release_stored_is_opened_and_restored_whole() {
             is_revision_of_migration,
             is_count_of_sealed_files,
             is_param_of_tenant,
+            is_end_of_adoption,
         ];
         let lacking = lacks(&before, &now).filter(|it| !expected.iter().any(|is_so| is_so(it)));
         gone.extend(lacking.map(|what| format!("{version}: {what}")));

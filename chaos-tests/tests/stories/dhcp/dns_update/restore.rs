@@ -10,7 +10,8 @@ use muster_chaos::lab::content;
 use muster_chaos::lab::dns_server::{DnsProduct, DnsServer, OPEN};
 
 use super::{
-    FORWARD, REVERSE, doctor, expect, host, large_site, lease, metric, patch, reserve, zone,
+    FORWARD, REVERSE, doctor, expect, host, large_site, lease, metric, patch, patch_zone, reserve,
+    unreserve, zone,
 };
 use crate::{TIMEOUT, with_logs};
 
@@ -80,6 +81,42 @@ fn a_restored_cluster_keeps_the_names_of_unknown_leases_for_one_lease_time() -> 
         )?;
         patch(&cluster, "subnets", "lab", "lease_secs: 1")?;
         expect(&server, &zones, "the end of the lease time", &[&next])
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_restored_cluster_leaves_the_names_that_were_handed_back_since_the_backup() -> Result<()> {
+    let cluster = LabCluster::found(1)?;
+    with_logs(&cluster, || {
+        let mut server = DnsServer::new(cluster.lab(), DnsProduct::Bind)?;
+        let zones = [FORWARD, REVERSE];
+        server.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
+        cluster.apply(&format!("{}---\n{}", content::SUBNET, zone()))?;
+        patch_zone(&cluster, "adopt_names: true")?;
+        reserve(&cluster, "web", 21)?;
+        let web = host("web", [10, 77, 0, 21]);
+        expect(&server, &zones, "the name", &[&web])?;
+        back_up(&cluster)?;
+        let hand_back = ["zones", "hand-back", "lab.example.org", "--to", "kea"];
+        cluster.cli(&hand_back)?.ok()?;
+        let mut claim = Vec::from_iter(server.records(FORWARD)?);
+        claim.retain(|record| record.contains(" DHCID "));
+        ensure!(claim.len() == 1, "{claim:?}");
+
+        cluster.node(0).stop(TIMEOUT)?;
+        restore(&cluster, &[])?;
+        cluster.cli(&["cluster", "resume"])?.ok()?;
+        reserve(&cluster, "next", 22)?;
+        let next = host("next", [10, 77, 0, 22]);
+        expect(&server, &zones, "the restore", &[&web, &claim, &next])?;
+        unreserve(&cluster, 21)?;
+        unreserve(&cluster, 22)?;
+        expect(&server, &zones, "the end of both hosts", &[&web, &claim])?;
+
+        reserve(&cluster, "web", 21)?;
+        cluster.cli(&["zones", "adopt", "lab.example.org"])?.ok()?;
+        expect(&server, &zones, "the adoption", &[&web])
     })
 }
 

@@ -4,9 +4,9 @@ use std::net::Ipv4Addr;
 
 use ipnet::Ipv4Net;
 
-use crate::command::Refounding;
+use crate::command::{Command, PutMode, Refounding};
 use crate::state::table::State;
-use crate::{Pool, PublishMode, Revision, Subnet, Timestamp, Zone};
+use crate::{Object, Pool, PublishMode, Revision, Subnet, Timestamp, Zone};
 
 /// The longest time after a restore in which clients are expected to renew. Some sites lease addresses for ever.
 const RENEWAL_WAIT_MAX_SECS: u32 = 7 * 86_400;
@@ -57,6 +57,20 @@ impl State {
             }
         }
         unknown
+    }
+
+    /// The zones that adopt names, each with the write that ends this. A restored cluster begins with these, because the
+    /// names may have been handed back since the backup, and then look like those that were never adopted.
+    pub fn ends_of_adoption(&self) -> impl Iterator<Item = (String, Command)> {
+        let adopting = self.all::<Zone>().filter(|zone| zone.adopt_names);
+        adopting.map(|zone| {
+            let object = Object::Zone(Zone {
+                adopt_names: false,
+                ..zone.clone()
+            });
+            let mode = PutMode::Apply;
+            (zone.name.clone(), Command::Put { object, mode })
+        })
     }
 
     /// The latest time at which a restore can have created the cluster.
