@@ -1,5 +1,6 @@
 //! What all resources have in common: what is kept of them, and how they are planned and changed.
 
+use crate::protocol::Diagnostic;
 use crate::value::Value;
 
 /// A resource in the state.
@@ -28,6 +29,8 @@ pub struct ResourcePlan {
     pub replaced_by: Vec<&'static str>,
     /// What people should know before they agree.
     pub warnings: Vec<String>,
+    /// The warning that says which disks it erases.
+    pub erasure: Option<Diagnostic>,
 }
 
 impl ResourcePlan {
@@ -39,6 +42,7 @@ impl ResourcePlan {
             state,
             replaced_by,
             warnings: Vec::new(),
+            erasure: None,
         }
     }
 }

@@ -8,9 +8,10 @@ mod claims;
 mod plan;
 mod progress;
 mod rebuild;
+mod rebuild_plan;
 mod timeouts;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
@@ -42,6 +43,8 @@ pub struct Instances {
     stopped: CancellationToken,
     /// The pools and holders of those that were planned.
     planned: RefCell<BTreeSet<(String, String)>>,
+    /// Whether this run changes a profile or another object. Those that an instance depends on are planned before it.
+    changes_objects: Cell<bool>,
 }
 
 impl Instances {
@@ -50,7 +53,13 @@ impl Instances {
         Self {
             stopped,
             planned: RefCell::default(),
+            changes_objects: Cell::new(false),
         }
+    }
+
+    /// Notes that the plan has a change of an object.
+    pub fn note_changed_object(&self) {
+        self.changes_objects.set(true);
     }
 
     /// The plan. There is no client while the login is unknown.
@@ -72,7 +81,10 @@ impl Instances {
                 plan.warnings = checks::try_out(client, &plan.state, config, replaced).await?;
             }
         } else if plan.replaced_by.is_empty() && plan::is_rebuild(&prior.state, &plan.state) {
-            plan.warnings = rebuild::check(client, &plan.state, config).await?;
+            let changes_objects = self.changes_objects.get();
+            plan =
+                rebuild::completed_plan(client, &prior.state, plan.state, config, changes_objects)
+                    .await?;
         } else if let Some(client) = client.filter(|_| plan.replaced_by.contains(&"holder")) {
             checks::check_holder_is_free(client, config).await?;
         }
@@ -159,8 +171,9 @@ impl Instances {
                 site::told(error)
             )),
         }
+        let created = plan::with_claim(planned, &claim, &machine);
         Ok(Applied {
-            kept: ResourceState::of(plan::with_claim(planned, &claim, &machine)),
+            kept: ResourceState::of(rebuild_plan::refreshed(client, created).await),
             warnings,
             error: ready.err(),
         })

@@ -204,7 +204,11 @@ impl Provider {
                     true => instance::private_data(&plan.state),
                     false => request.private,
                 },
-                diagnostics: plan.warnings.into_iter().map(Diagnostic::warning).collect(),
+                diagnostics: plan
+                    .erasure
+                    .into_iter()
+                    .chain(plan.warnings.into_iter().map(Diagnostic::warning))
+                    .collect(),
             },
             Err(why) => PlanAnswer {
                 diagnostics: vec![Diagnostic::error("Cannot plan this resource", why)],
@@ -221,6 +225,9 @@ impl Provider {
             INSTANCE => self.instances.plan(client, &prior, &config).await?,
             name => self.objects(name)?.plan(client, &prior, &config).await,
         };
+        if request.type_name != INSTANCE && plan.state != prior.state {
+            self.instances.note_changed_object();
+        }
         let destroys = config.is_null() || !plan.replaced_by.is_empty();
         if let Some(client) = client.filter(|_| destroys && !prior.state.is_null()) {
             plan.warnings.extend(match request.type_name.as_str() {

@@ -45,7 +45,7 @@ pub struct History {
     pub setback: Option<String>,
 }
 
-/// The servers `p0`, `p1` …, each with one disk and a BMC. Their label `rack` is `r0` to `r4`.
+/// The servers `p0`, `p1` …, each with one disk, the USB stick `STICK000`, `STICK001` … and a BMC. Their label `rack` is `r0` to `r4`.
 #[derive(Debug)]
 pub struct Hall {
     /// Their BMCs, with the same numbers.
@@ -124,9 +124,10 @@ impl Hall {
     fn report(&self, number: usize) -> String {
         let bmc = self.bmcs.get(number);
         let disk = json!({"name": "sda", "size_mb": 960_000, "serial": disk_serial(number), "blank": true});
+        let stick = json!({"name": "sdb", "size_mb": 64_000, "serial": format!("STICK{number:03}"), "blank": true, "removable": true});
         let hardware = json!({
             "vendor": "Contoso", "model": "R100", "serial": bmc.serial, "arch": "x86_64", "firmware": "bios",
-            "memory_gb": 512, "disks": [disk], "cards": [{"name": "eth0", "mac": bmc.mac}],
+            "memory_gb": 512, "disks": [disk, stick], "cards": [{"name": "eth0", "mac": bmc.mac}],
         });
         json!({"mac": bmc.mac, "secret": format!("p{number}"), "hardware": hardware}).to_string()
     }

@@ -1,7 +1,6 @@
 //! OpenTofu erases only the machine of its own claim, and only when its plan has said so.
 
 use anyhow::{Context, Result, ensure};
-use serde_json::Value;
 
 use super::site::TerraformSite;
 
@@ -16,16 +15,6 @@ fn create(site: &TerraformSite) -> Result<String> {
     site.desk.init(GUARDED)?;
     site.desk.run("tofu apply")?;
     site.held()?.remove("web").context("web holds nothing")
-}
-
-/// Makes the state one that has no id of the claim, as older providers wrote it.
-fn forget_claim_id(site: &TerraformSite) -> Result<()> {
-    let mut state: Value = serde_json::from_str(&site.desk.read("terraform.tfstate")?)?;
-    let attributes = state["resources"][0]["instances"][0]["attributes"].as_object_mut();
-    attributes
-        .and_then(|all| all.remove("claim_id"))
-        .context("the state has no id")?;
-    site.desk.write("terraform.tfstate", &state.to_string())
 }
 
 #[test]
@@ -62,7 +51,7 @@ fn an_old_state_does_not_release_a_later_claim_of_its_holder() -> Result<()> {
         site.muster("users add ben --robot --roles admin")?;
         desk.run("MUSTER_TOKEN=$(muster tokens create ben --name own) muster machines claim --pool lab --holder web")?;
         desk.run("cp old.tfstate terraform.tfstate; tofu destroy -refresh=false; cp old.tfstate terraform.tfstate")?;
-        forget_claim_id(site)?;
+        site.forget_attribute("claim_id")?;
         desk.run_in_vain("tofu destroy", "has made the present claim")?;
         ensure!(
             site.held()?.contains_key("web"),
@@ -90,7 +79,7 @@ fn a_state_without_the_id_of_its_claim_has_an_empty_plan_and_can_be_destroyed() 
                 .replace("user_data ", "# "),
         )?;
         desk.run("tofu import muster_instance.web web")?;
-        forget_claim_id(site)?;
+        site.forget_attribute("claim_id")?;
         desk.plans(&[])?;
         desk.run("tofu destroy")?;
         site.check_all_free()

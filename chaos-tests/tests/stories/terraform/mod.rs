@@ -1,6 +1,7 @@
 //! Real OpenTofu, with `muster` as its provider, against three nodes and a hall of simulated servers.
 
 mod changes;
+mod erased_disks;
 mod example;
 mod faults;
 mod identity;

@@ -76,6 +76,18 @@ impl TerraformSite {
         Ok(held)
     }
 
+    /// Takes an attribute out of the state of the only instance, as older providers wrote it.
+    pub fn forget_attribute(&self, name: &str) -> Result<()> {
+        let mut state: Value = serde_json::from_str(&self.desk.read("terraform.tfstate")?)?;
+        let mut resources = state["resources"].as_array_mut().into_iter().flatten();
+        resources
+            .find(|resource| resource["type"] == "muster_instance")
+            .and_then(|resource| resource["instances"][0]["attributes"].as_object_mut())
+            .and_then(|attributes| attributes.remove(name))
+            .with_context(|| format!("the state has no {name}"))?;
+        self.desk.write("terraform.tfstate", &state.to_string())
+    }
+
     /// The sum of a count of all machines.
     pub fn total(&self, count: impl Fn(&History) -> usize) -> usize {
         self.hall.histories().iter().map(count).sum()

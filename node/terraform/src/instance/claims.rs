@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 
 use super::plan::{self, claim_id, text};
+use super::rebuild_plan;
 use crate::change::{Applied, ResourceState};
 use crate::site;
 use crate::value::Value;
@@ -113,7 +114,7 @@ pub async fn read(client: &ApiClient, instance: &Value) -> Result<ResourceState,
         Holding::Own(claim, machine) => {
             // Its create could not say so. A user who may only read cannot either, and the next read tries again.
             let _ = finish(client, &claim).await;
-            plan::with_claim(instance, &claim, &machine)
+            rebuild_plan::refreshed(client, plan::with_claim(instance, &claim, &machine)).await
         }
         Holding::OtherUser(_) | Holding::Hidden => instance.clone(),
         Holding::Ended => Value::Null,

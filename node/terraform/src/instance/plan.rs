@@ -35,7 +35,11 @@ const CONDITIONS: [&str; 2] = ["labels", "where"];
 /// Those of them that a rebuild can change.
 pub const INPUTS: [&str; 4] = ["bootenv", "ssh_keys", "user_data", "params"];
 
-const IN_PLACE: &str = "rebuild_in_place";
+/// The attribute that turns a replacement into a rebuild.
+pub const IN_PLACE: &str = "rebuild_in_place";
+
+/// The attribute that says what a rebuild erases.
+pub const REBUILD_PLAN: &str = "rebuild_plan";
 
 /// OpenTofu does not taint a resource whose update has failed. This attribute makes the next plan try again.
 pub const NEEDS_REBUILD: &str = "needs_rebuild";
@@ -51,6 +55,14 @@ pub fn attributes() -> Vec<Attribute> {
     let got =
         |name: &str, kind: Type, about: &str| Attribute::new(name, kind, Role::Computed, about);
     let labels = Type::Map(Box::new(Type::Text));
+    let rebuild_plan = Type::Object(vec![
+        got(
+            "erases",
+            Type::texts(),
+            "The serials of the disks, if Muster can tell them.",
+        ),
+        got("digest", Type::Text, "It changes if the disks do."),
+    ]);
     vec![
         needed("pool", "The pool that the machine comes from."),
         needed("holder", "A name that only this instance has."),
@@ -87,6 +99,11 @@ pub fn attributes() -> Vec<Attribute> {
             NEEDS_REBUILD,
             Type::Bool,
             "True while its last rebuild has not succeeded.",
+        ),
+        got(
+            REBUILD_PLAN,
+            rebuild_plan,
+            "With rebuild_in_place: what a rebuild erases.",
         ),
         got("expires_at", Type::Text, "When the claim expires."),
         got("id", Type::Text, "The holder."),
@@ -322,7 +339,9 @@ fn with_machine(instance: &Value, claim_id: u64, machine: &ClaimedMachine) -> Va
     }
     shown["claim_id"] = claim_id.into();
     shown["id"] = text(instance, "holder").into();
+    let rebuild_plan = instance.get(REBUILD_PLAN);
     Value::object(&attributes(), |it| match it.role {
+        _ if it.name == REBUILD_PLAN && rebuild_plan.is_known() => rebuild_plan.clone(),
         Role::Computed => Value::of(&shown[&it.name], &it.kind),
         _ => instance.get(&it.name).clone(),
     })
@@ -443,6 +462,20 @@ mod tests {
                 "{phase} {in_place}"
             );
         }
+    }
+
+    #[test]
+    fn the_plan_of_a_rebuild_outlasts_a_read_and_is_no_change_itself() {
+        let in_place = config(json!({IN_PLACE: true}));
+        let shown = Value::Map([("erases".to_owned(), Value::Null)].into());
+        for stored in [Value::Null, shown] {
+            let prior = created()
+                .with(IN_PLACE, Value::Bool(true))
+                .with(REBUILD_PLAN, stored);
+            assert_eq!(with_machine(&prior, 7, &ClaimedMachine::default()), prior);
+            assert_eq!(planned(&prior, &in_place).unwrap().state, prior);
+        }
+        assert!(created().is_known());
     }
 
     #[test]

@@ -2,43 +2,61 @@
 
 use muster_client::{ApiCall, ApiClient, ClientError};
 use muster_model::HIDDEN;
+use muster_types::Code;
 use muster_types::claims::{Claim, REBUILD_CLAIM, Rebuild};
 use serde_json::Value as Json;
 
 use super::checks::is_wrong_input;
 use super::claims::{self, Holding, only_machine};
-use super::plan::{self, INPUTS, text};
-use crate::site;
+use super::plan::{self, INPUTS, REBUILD_PLAN, text};
+use super::rebuild_plan;
+use crate::change::ResourcePlan;
+use crate::site::{self, has_code};
 use crate::value::Value;
 
-/// The warnings of a plan. A mistake fails it, but not what may pass, such as maintenance: that would block all other changes.
-pub async fn check(
+/// Adds the disks and the warnings to the plan of a rebuild. A mistake fails it, but not what may pass, such as
+/// maintenance: that would block all other changes. With `changes_objects`, the same apply may also mend an install that
+/// cannot be rendered.
+pub async fn completed_plan(
     client: Option<&ApiClient>,
-    planned: &Value,
+    prior: &Value,
+    mut planned: Value,
     config: &Value,
-) -> Result<Vec<String>, String> {
-    let name = text(planned, "name");
-    let mut warnings = vec![format!(
-        "the update in place rebuilds machine `{name}`: its OS disk is erased"
-    )];
-    let order = order(planned, config)?;
-    let is_known = INPUTS.iter().all(|name| config.get(name).is_known());
-    if let Some(client) = client.filter(|_| is_known) {
-        match client.ask(call(&order).dry_run()).await {
+    changes_objects: bool,
+) -> Result<ResourcePlan, String> {
+    let order = order(&planned, config)?;
+    let mut warnings = Vec::new();
+    if let Some(client) = client {
+        rebuild_plan::check_unchanged(client, prior).await?;
+        let is_known = INPUTS.iter().all(|name| config.get(name).is_known());
+        let dry_run = match (is_known, config.get("bootenv").is_known()) {
+            (true, _) => call(&order).dry_run(),
+            (false, true) => rebuild_plan::dry_run(&planned),
+            (false, false) => rebuild_plan::dry_run(prior),
+        };
+        match client.ask(dry_run).await {
             Ok(claim) => {
                 only_machine(&claim)?;
-                warnings.extend(claim.warnings);
+                planned = planned.with(REBUILD_PLAN, rebuild_plan::of_answer(&claim));
+                warnings = claim.warnings;
             }
-            Err(error) if is_wrong_input(&error) => {
-                return Err(refusal(planned, error));
+            Err(error) => {
+                let may_be_mended = changes_objects && has_code(&error, Code::Unrenderable.word());
+                if is_known && is_wrong_input(&error) && !may_be_mended {
+                    return Err(refusal(&planned, error));
+                }
+                warnings.push(refusal(&planned, error));
             }
-            Err(error) => warnings.push(refusal(planned, error)),
         }
     }
-    Ok(warnings)
+    Ok(ResourcePlan {
+        warnings,
+        erasure: Some(rebuild_plan::warning(&planned)),
+        ..ResourcePlan::new(prior, planned, &[])
+    })
 }
 
-/// Requests the rebuild.
+/// Requests the rebuild, which erases the disks of its plan or none.
 pub async fn start(client: &ApiClient, planned: &Value, config: &Value) -> Result<Claim, String> {
     let Holding::Own(claim, _) = claims::holding(client, planned).await? else {
         return Err(format!(
@@ -52,10 +70,18 @@ pub async fn start(client: &ApiClient, planned: &Value, config: &Value) -> Resul
         claim: Some(claim.id),
         ..order(planned, config)?
     };
-    client
-        .ask(call(&order))
-        .await
-        .map_err(|error| refusal(planned, error))
+    let refused = |error| refusal(planned, error);
+    let shown = planned.get(REBUILD_PLAN);
+    if shown.is_null() {
+        // The dry run of the plan was refused. This one says why, unless that has passed.
+        client.ask(call(&order).dry_run()).await.map_err(refused)?;
+        return Err(rebuild_plan::changed(planned));
+    }
+    let request = match shown.get("digest").text() {
+        Some(digest) => call(&order).query("reviewed", digest),
+        None => call(&order),
+    };
+    client.ask(request).await.map_err(refused)
 }
 
 fn call(order: &Rebuild) -> ApiCall<Claim, Rebuild> {
@@ -63,6 +89,9 @@ fn call(order: &Rebuild) -> ApiCall<Claim, Rebuild> {
 }
 
 fn refusal(instance: &Value, error: ClientError) -> String {
+    if has_code(&error, Code::PlanChanged.word()) {
+        return rebuild_plan::changed(instance);
+    }
     format!(
         "cannot rebuild machine `{}`: {}",
         text(instance, "name"),
@@ -117,6 +146,18 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_rebuild_that_would_erase_other_disks_says_to_plan_again() {
+        let changed = ClientError::Problem {
+            status: 409,
+            code: Code::PlanChanged.word().to_owned(),
+            detail: "try again".to_owned(),
+            body: Json::Null,
+        };
+        let told = refusal(&Value::Null, changed);
+        assert!(told.contains("nothing was erased; plan again"), "{told}");
+    }
 
     #[test]
     fn the_rebuild_of_an_imported_instance_loses_no_secret() {
