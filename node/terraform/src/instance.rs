@@ -1,10 +1,11 @@
 //! The resource `muster_instance`: a claim of one machine.
 //!
-//! The state holds the id of the claim, and only that claim is ever released. A create says when it has finished. Until
-//! then, the next apply can take its claim over, so no machine is lost with a state that was never saved.
+//! The state holds the id of the claim, and only that claim is ever released. A create finishes its claim before the state
+//! gets it, because a node lets other creations take an unfinished one over.
 
 mod checks;
 mod claims;
+mod creation;
 mod plan;
 mod progress;
 mod rebuild;
@@ -15,11 +16,10 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use muster_client::{ApiCall, ApiClient, ClientError};
+use muster_client::{ApiCall, ApiClient};
 use muster_types::Code;
 use muster_types::claims::{
-    CLAIM_MACHINES, Claim, ClaimedMachine, LIST_POOLED, NewClaim, PooledMachine, RELEASE_MACHINES,
-    Release,
+    Claim, ClaimedMachine, LIST_POOLED, NewClaim, PooledMachine, RELEASE_MACHINES, Release,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -29,6 +29,7 @@ use crate::value::Value;
 pub use checks::release_warnings;
 use claims::{Holding, claims_of, items, only_machine, query};
 pub use claims::{import, read};
+use creation::{CreationToken, send_claim};
 pub use plan::attributes;
 use plan::text;
 use progress::InstanceProgress;
@@ -152,29 +153,24 @@ impl Instances {
     async fn create(&self, client: &ApiClient, planned: &Value) -> Result<Applied, String> {
         let deadline = Instant::now() + Wait::CREATE.of(planned)?;
         let claim_deadline = deadline.min(Instant::now() + Wait::CLAIM.of(planned)?);
-        let order = NewClaim {
-            creation: Some(uuid::Uuid::new_v4()),
-            ..plan::order(planned)
-        };
+        let mut order = plan::order(planned);
+        let token = CreationToken::of(&order);
+        order.creation = Some(token.id);
         let claim = self.claim(client, &order, claim_deadline).await?;
         let mut machine = only_machine(&claim)?.clone();
-        // From here on the state has the machine, whatever goes wrong, unless the claim is no longer ours.
+        // From here on the state has the machine, whatever goes wrong, if only the claim can be finished.
         let ready = self
             .until_ready(client, &claim, &mut machine, deadline)
             .await;
-        let mut warnings = claim.warnings.clone();
         match claims::finish(client, &claim).await {
-            Ok(()) => {}
+            Ok(()) => token.discard(),
             Err(error) if has_code(&error, Code::Conflict.word()) => return Err(lost(&machine)),
-            Err(error) => warnings.push(format!(
-                "until the next plan, another create with this holder can take the claim over: {}",
-                site::told(error)
-            )),
+            Err(error) => return Err(unfinished(&claim.holder, &site::told(error))),
         }
         let created = plan::with_claim(planned, &claim, &machine);
         Ok(Applied {
             kept: ResourceState::of(rebuild_plan::refreshed(client, created).await),
-            warnings,
+            warnings: claim.warnings,
             error: ready.err(),
         })
     }
@@ -208,7 +204,7 @@ impl Instances {
                         return Err(failure.text);
                     }
                     let why = format!(
-                        "{}. The claim may have been made; the next apply finds it",
+                        "{}. The claim may have been made; the next apply in this directory finds it",
                         failure.text
                     );
                     self.pause(deadline + PATIENCE, &why).await?;
@@ -343,24 +339,17 @@ fn is_replacement(prior: &ResourceState) -> bool {
     prior.state.is_null() && !prior.private.is_empty()
 }
 
-/// Sends a claim once. None if its holder has a claim that is not ours.
-async fn send_claim(
-    client: &ApiClient,
-    order: &NewClaim,
-    is_dry_run: bool,
-) -> Result<Option<Claim>, ClientError> {
-    let call = ApiCall::to(&CLAIM_MACHINES, &[]).body(order);
-    let call = if is_dry_run { call.dry_run() } else { call };
-    match client.ask(call).await {
-        Err(error) if has_code(&error, Code::Exists.word()) => Ok(None),
-        result => result.map(Some),
-    }
-}
-
 fn taken(holder: &str) -> String {
     format!(
         "holder `{holder}` already has a claim, which another state or a person may use. Give this instance another holder, \
          also with `create_before_destroy`, in a test and in each workspace. To manage that claim here, run \
+         `tofu import ADDRESS {holder}`"
+    )
+}
+
+fn unfinished(holder: &str, why: &str) -> String {
+    format!(
+        "{why}. The claim of `{holder}` exists, but is not in the state; apply again in this directory, or run \
          `tofu import ADDRESS {holder}`"
     )
 }

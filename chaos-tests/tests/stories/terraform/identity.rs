@@ -43,6 +43,33 @@ fn a_test_another_workspace_and_create_before_destroy_leave_the_machine_alone() 
 
 #[test]
 #[ignore = "needs the lab"]
+fn only_its_own_workspace_goes_on_with_the_claim_of_a_create_that_has_failed() -> Result<()> {
+    TerraformSite::run(2, |site| {
+        let desk = &site.desk;
+        site.offer_all()?;
+        desk.init(GUARDED)?;
+        desk.run("muster tokens create ops --name short >short.token")?;
+        site.hall.hold_installers(true);
+        let mut failing = desk.start("! MUSTER_TOKEN=$(cat short.token) tofu apply")?;
+        failing.wait_for("the machine is claimed", || {
+            site.held().is_ok_and(|held| !held.is_empty())
+        })?;
+        site.muster("tokens revoke short --user ops")?;
+        failing.succeed()?;
+        let held = site.held()?;
+        desk.plans(&["create muster_instance.web"])?;
+
+        site.hall.hold_installers(false);
+        desk.run_in_vain("tofu workspace new other; tofu apply", TAKEN)?;
+        desk.run("tofu destroy; tofu workspace select default; tofu apply")?;
+        desk.plans(&[])?;
+        ensure!(site.held()? == held, "the claim has another machine");
+        site.check_totals(1, 0)
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
 fn an_old_state_does_not_release_a_later_claim_of_its_holder() -> Result<()> {
     TerraformSite::run(1, |site| {
         let desk = &site.desk;
