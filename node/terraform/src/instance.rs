@@ -254,8 +254,7 @@ impl Instances {
             Holding::Hidden => {
                 return Err(format!(
                     "you may not release the claim of `{holder}`, so its machine would stay claimed. Destroy it as the user \
-                     who has made the claim, or as one who may read the machine and write its pool. If the claim has ended, \
-                     remove the instance with `tofu state rm`"
+                     who has made the claim. If the claim has ended, remove the instance with `tofu state rm`"
                 ));
             }
             Holding::Ended => {}
