@@ -21,7 +21,7 @@ use serde_json::json;
 
 use crate::requests::{items, read, tell, told_in, warn};
 use crate::resource::consent::{Consent, Review};
-use crate::resource::disk_consent::DiskConsent;
+use crate::resource::disk_flags::DiskFlags;
 use crate::resource::{Mode, plan};
 use crate::{CliError, Context, confirm};
 
@@ -33,18 +33,18 @@ pub enum PendingVerb {
     /// Let work from before the restore go on.
     ///
     /// First find out who uses its machines now. The old cluster may have finished the work after the backup.
-    Confirm(DecisionOptions),
+    Confirm(PendingOptions),
     /// End work from before the restore.
     ///
     /// Cancelling a claim releases its machines, which erases them.
-    Cancel(DecisionOptions),
+    Cancel(PendingOptions),
 }
 
 /// What `confirm` and `cancel` take.
 #[derive(Debug, Args)]
 // Whoever confirms an install or an offer accepts that it erases.
 #[command(mut_arg("reinstall", |flag| flag.hide(true)))]
-pub struct DecisionOptions {
+pub struct PendingOptions {
     /// Entries, as in the first column of `muster cluster pending list`.
     #[arg(value_name = "ID", required = true)]
     entries: Vec<String>,
@@ -52,13 +52,13 @@ pub struct DecisionOptions {
     #[arg(long)]
     erase: bool,
     #[command(flatten)]
-    disks: DiskConsent,
+    disks: DiskFlags,
     #[command(flatten)]
     mode: Mode,
 }
 
 /// A decision about one entry.
-struct Decision<'a> {
+struct PendingDecision<'a> {
     work: &'a PendingWork,
     effect: &'a str,
     erases: bool,
@@ -85,12 +85,12 @@ pub async fn run(context: &Context, verb: PendingVerb) -> Result<(), CliError> {
     }
 }
 
-impl DecisionOptions {
+impl PendingOptions {
     fn decisions<'a>(
         &self,
         pending: &'a [PendingWork],
-        decide: impl Fn(&'a PendingWork) -> Result<Decision<'a>, CliError>,
-    ) -> Result<Vec<Decision<'a>>, CliError> {
+        decide: impl Fn(&'a PendingWork) -> Result<PendingDecision<'a>, CliError>,
+    ) -> Result<Vec<PendingDecision<'a>>, CliError> {
         let mut decisions = Vec::new();
         for id in BTreeSet::from_iter(&self.entries) {
             let work = pending.iter().find(|work| work.id == *id).ok_or_else(|| {
@@ -107,7 +107,7 @@ impl DecisionOptions {
     async fn carry_out(
         &self,
         context: &Context,
-        mut decisions: Vec<Decision<'_>>,
+        mut decisions: Vec<PendingDecision<'_>>,
         done: &str,
     ) -> Result<(), CliError> {
         let review = foresee(context, &mut decisions).await?;
@@ -141,7 +141,10 @@ impl DecisionOptions {
 }
 
 /// What the dry runs of all requests show. Each request is held to its plan.
-async fn foresee(context: &Context, decisions: &mut [Decision<'_>]) -> Result<Review, CliError> {
+async fn foresee(
+    context: &Context,
+    decisions: &mut [PendingDecision<'_>],
+) -> Result<Review, CliError> {
     let mut review = Review::default();
     for decision in decisions {
         review
@@ -151,7 +154,7 @@ async fn foresee(context: &Context, decisions: &mut [Decision<'_>]) -> Result<Re
             let answer = context.client.json(request.clone().dry_run()).await?;
             let planned: Option<Vec<PlannedMachine>> = read(&answer["plan"])?;
             let planned = planned.unwrap_or_default();
-            *request = DiskConsent::default()
+            *request = DiskFlags::default()
                 .held_to(&planned)
                 .add_to(request.clone());
             review.plan.extend(planned);
@@ -174,7 +177,10 @@ fn ask(review: &Review) -> Result<(), CliError> {
     )))
 }
 
-fn confirmation<'a>(work: &'a PendingWork, disks: &DiskConsent) -> Result<Decision<'a>, CliError> {
+fn confirmation<'a>(
+    work: &'a PendingWork,
+    disks: &DiskFlags,
+) -> Result<PendingDecision<'a>, CliError> {
     let requests = match (&work.kind, work.job) {
         (PendingKind::Install, _) => vec![disks.add_to(install(work))],
         (PendingKind::Release | PendingKind::Job, Some(job)) => {
@@ -209,7 +215,7 @@ fn confirmation<'a>(work: &'a PendingWork, disks: &DiskConsent) -> Result<Decisi
         }
         (PendingKind::Job | PendingKind::Other(_), _) => return Err(unknown(work)),
     };
-    Ok(Decision {
+    Ok(PendingDecision {
         work,
         effect: &work.confirm,
         erases: work.confirm_erases,
@@ -217,7 +223,7 @@ fn confirmation<'a>(work: &'a PendingWork, disks: &DiskConsent) -> Result<Decisi
     })
 }
 
-fn cancellation(work: &PendingWork) -> Result<Decision<'_>, CliError> {
+fn cancellation(work: &PendingWork) -> Result<PendingDecision<'_>, CliError> {
     let request = match (&work.kind, work.job) {
         (PendingKind::Install, _) => ApiCall::to(&CANCEL_INSTALL, &[work.key.as_str()]).cast(),
         (PendingKind::Release | PendingKind::Offer, _) => {
@@ -236,7 +242,7 @@ fn cancellation(work: &PendingWork) -> Result<Decision<'_>, CliError> {
     // Otherwise the machine would stay in the paused job.
     let release_job = work.job.filter(|_| work.kind == PendingKind::Release);
     let stop = release_job.map(|job| steer(job, Steering::Cancel, &[]));
-    Ok(Decision {
+    Ok(PendingDecision {
         work,
         effect: &work.cancel,
         erases: work.cancel_erases,

@@ -17,7 +17,7 @@ use super::skipped::{self, SkipFlag};
 use super::{step_name, steps, wait};
 use crate::duration::duration;
 use crate::resource::consent::{Consent, Review};
-use crate::resource::disk_consent::DiskConsent;
+use crate::resource::disk_flags::DiskFlags;
 use crate::resource::{Machines, Mode, plan};
 use crate::{CliError, Context, confirm, content};
 
@@ -52,7 +52,7 @@ pub struct RunOptions {
     #[arg(long, value_name = "TIME", value_parser = duration, requires = "wait")]
     wait_timeout: Option<Duration>,
     #[command(flatten)]
-    disks: DiskConsent,
+    disks: DiskFlags,
     #[command(flatten)]
     consent: Consent,
 }
@@ -106,7 +106,7 @@ async fn plan(
     context: &Context,
     order: &NewJob,
     consent: Consent,
-    disks: &mut DiskConsent,
+    disks: &mut DiskFlags,
 ) -> Result<JobAnswer, CliError> {
     let answer = match disks.foresee(context, consent, call(order).dry_run()).await {
         Err(error @ ClientError::Problem { status: 404, .. }) => {

@@ -22,7 +22,7 @@ use crate::requests::{forced, if_allowed, warn};
 use crate::resource::Machines;
 use crate::resource::bulk::Many;
 use crate::resource::consent::{Consent, Review};
-use crate::resource::disk_consent::DiskConsent;
+use crate::resource::disk_flags::DiskFlags;
 use crate::resource::outcomes::Outcomes;
 use crate::{CliError, Context, media, progress};
 use follow::FollowedInstall;
@@ -64,7 +64,7 @@ pub struct InstallOptions {
     #[arg(long)]
     force: bool,
     #[command(flatten)]
-    disks: DiskConsent,
+    disks: DiskFlags,
     #[command(flatten)]
     pace: Pace,
     #[command(flatten)]

@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::changes::Targets;
 use crate::requests::{if_allowed, items, warn};
 use crate::resource::consent::Review;
-use crate::resource::disk_consent::DiskConsent;
+use crate::resource::disk_flags::DiskFlags;
 use crate::resource::{Machines, Mode, plan, stored};
 use crate::{CliError, Context, confirm, content};
 
@@ -37,7 +37,7 @@ pub struct OfferOptions {
     #[command(flatten)]
     targets: Targets,
     #[command(flatten)]
-    disks: DiskConsent,
+    disks: DiskFlags,
 }
 
 /// What `claims` takes.

@@ -21,7 +21,7 @@ use crate::output::{friendly, shown};
 use crate::requests::{pages, read, tell, told_in};
 use crate::resource::bulk::Many;
 use crate::resource::consent::{Consent, Review};
-use crate::resource::disk_consent::DiskConsent;
+use crate::resource::disk_flags::DiskFlags;
 use crate::resource::list::search;
 use crate::resource::outcomes::Outcomes;
 use crate::resource::write::Mode;
@@ -97,12 +97,12 @@ pub struct PowerTargets {
     #[command(flatten)]
     pace: Pace,
     #[arg(skip)]
-    disks: DiskConsent,
+    disks: DiskFlags,
 }
 
 impl PowerTargets {
     /// The same for an action that may erase these disks.
-    pub fn erasing(self, disks: DiskConsent) -> Self {
+    pub fn erasing(self, disks: DiskFlags) -> Self {
         Self { disks, ..self }
     }
 

@@ -9,7 +9,7 @@ use muster_types::values::to_json;
 use serde_json::Value;
 
 use super::power::{ASK_WAIT, PowerTargets, with_bmc};
-use crate::resource::disk_consent::DiskConsent;
+use crate::resource::disk_flags::DiskFlags;
 use crate::resource::{Machines, MachinesOrAll, each};
 use crate::{CliError, Context};
 
@@ -59,7 +59,7 @@ pub enum RaidCommand {
         #[arg(long)]
         erase: bool,
         #[command(flatten)]
-        disks: DiskConsent,
+        disks: DiskFlags,
     },
 }
 

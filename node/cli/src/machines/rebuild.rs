@@ -9,7 +9,7 @@ use super::claim::{self, ClaimInputs};
 use crate::duration::Timeout;
 use crate::requests::{forced, read, warn};
 use crate::resource::consent::{Consent, Review};
-use crate::resource::disk_consent::DiskConsent;
+use crate::resource::disk_flags::DiskFlags;
 use crate::resource::{MachinesOrAll, plan};
 use crate::{CliError, Context};
 
@@ -44,7 +44,7 @@ pub struct RebuildOptions {
     #[arg(long)]
     force: bool,
     #[command(flatten)]
-    disks: DiskConsent,
+    disks: DiskFlags,
     #[command(flatten)]
     consent: Consent,
     #[command(flatten)]

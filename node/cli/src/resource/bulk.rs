@@ -12,7 +12,7 @@ use muster_types::values::to_json;
 use serde::Serialize;
 use serde_json::json;
 
-use super::disk_consent::{DiskConsent, is_data_loss};
+use super::disk_flags::{DiskFlags, is_data_loss};
 use super::outcomes::Outcomes;
 use super::{Selection, impact};
 use crate::requests::{Sent, items, singular};
@@ -35,13 +35,13 @@ pub struct Many<'a> {
     /// Whether a person is asked even about objects that they have named, and that nobody uses.
     pub is_disruptive: bool,
     /// What the change may erase.
-    pub disks: DiskConsent,
+    pub disks: DiskFlags,
 }
 
 /// The objects of one request, and what it may erase.
-struct Piece {
+struct BulkPiece {
     keys: Vec<String>,
-    disks: DiskConsent,
+    disks: DiskFlags,
 }
 
 /// What a person is shown of the disks of many machines.
@@ -54,7 +54,7 @@ struct ShownDisks {
 
 impl ShownDisks {
     /// Machines with data get requests of their own, so that the others do not get `reinstall`.
-    fn pieces(&self, keys: Vec<String>, disks: &DiskConsent) -> Vec<Piece> {
+    fn pieces(&self, keys: Vec<String>, disks: &DiskFlags) -> Vec<BulkPiece> {
         let (with_data, others): (Vec<_>, Vec<_>) = keys
             .into_iter()
             .partition(|key| self.with_data.contains(key));
@@ -62,7 +62,7 @@ impl ShownDisks {
         for (keys, reinstall) in [(others, disks.reinstall), (with_data, true)] {
             for keys in keys.chunks(PIECE_MAX) {
                 let plan = keys.iter().filter_map(|key| self.plans.get(key));
-                pieces.push(Piece {
+                pieces.push(BulkPiece {
                     keys: keys.to_vec(),
                     disks: disks.with_reinstall(reinstall).held_to(plan),
                 });
@@ -80,7 +80,7 @@ impl<'a> Many<'a> {
             verb,
             consent,
             is_disruptive: false,
-            disks: DiskConsent::default(),
+            disks: DiskFlags::default(),
         }
     }
 
@@ -249,10 +249,10 @@ async fn send_pieces<T: Clone + Serialize>(
     context: &Context,
     call: &ApiCall<BulkResult, Bulk<T>>,
     mut body: Bulk<T>,
-    pieces: Vec<Piece>,
+    pieces: Vec<BulkPiece>,
 ) -> Result<Outcomes, CliError> {
     let (mut outcomes, mut failure) = (Vec::new(), None);
-    for Piece { keys, disks } in pieces {
+    for BulkPiece { keys, disks } in pieces {
         let call = disks.add_to(call.clone());
         let left = keys
             .iter()

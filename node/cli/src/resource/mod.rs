@@ -5,7 +5,7 @@ mod apply;
 pub mod bulk;
 pub mod consent;
 pub mod diff;
-pub mod disk_consent;
+pub mod disk_flags;
 pub mod each;
 pub mod edit;
 mod export;

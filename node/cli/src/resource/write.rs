@@ -24,7 +24,7 @@ use crate::requests::{
     forced, items, list_of, matching, pages, show, singular, tell, tell_of_trial, told_in, warn,
 };
 use crate::resource::consent::Consent;
-use crate::resource::disk_consent::DiskConsent;
+use crate::resource::disk_flags::DiskFlags;
 use crate::resource::node_removal;
 use crate::{CliError, Context};
 
@@ -149,7 +149,7 @@ impl WriteTarget {
             verb,
             consent: self.consent,
             is_disruptive: true,
-            disks: DiskConsent::default(),
+            disks: DiskFlags::default(),
         })
     }
 

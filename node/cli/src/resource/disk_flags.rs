@@ -13,7 +13,7 @@ use crate::{CliError, Context};
 
 /// The flags of a command that erases disks.
 #[derive(Clone, Debug, Default, Args)]
-pub struct DiskConsent {
+pub struct DiskFlags {
     /// Erase machines that have an OS or other known data. Without this, they are refused unless you agree on a terminal.
     #[arg(long)]
     pub reinstall: bool,
@@ -26,7 +26,7 @@ pub struct DiskConsent {
     reviewed: BTreeSet<String>,
 }
 
-impl DiskConsent {
+impl DiskFlags {
     pub fn with_reinstall(&self, reinstall: bool) -> Self {
         Self {
             reinstall,
