@@ -192,7 +192,7 @@ async fn provide(
 
 /// A script needs --yes to destroy data. For a reboot only a person is asked.
 fn review(job: &JobAnswer, machines: &[String]) -> Review {
-    let destroys = job.steps.iter().any(|step| step.destroys) || plan::erases_os(&job.plan);
+    let destroys = job.steps.iter().any(|step| step.destroys) || plan::loses_data(&job.plan);
     if !destroys && !job.steps.iter().any(|step| step.disrupts) {
         return Review::default();
     }

@@ -50,7 +50,7 @@ impl Review {
     }
 
     fn is_harmless(&self) -> bool {
-        self.effects.is_empty() && self.warnings.is_empty() && !plan::erases_os(&self.plan)
+        self.effects.is_empty() && self.warnings.is_empty() && !plan::loses_data(&self.plan)
     }
 }
 

@@ -41,7 +41,7 @@ pub fn tell<'a>(plan: impl IntoIterator<Item = &'a PlannedMachine>) {
 }
 
 /// Whether a machine of a plan loses an OS or other known data.
-pub fn erases_os(plan: &[PlannedMachine]) -> bool {
+pub fn loses_data(plan: &[PlannedMachine]) -> bool {
     plan.iter().any(|planned| {
         matches!(
             planned.effect,
