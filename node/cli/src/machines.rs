@@ -22,6 +22,7 @@ mod install;
 mod interfaces;
 mod known_hosts;
 mod lifecycle;
+mod offer;
 mod os_inputs;
 mod pools;
 mod power;
@@ -117,7 +118,7 @@ pub enum MachineVerb {
     ///
     /// A machine that may have data is first erased by the pool's release workflow, and loses its own keys and user data.
     /// A pool that does not exist is created.
-    Offer(pools::OfferOptions),
+    Offer(offer::OfferOptions),
     /// Take machines that nobody has claimed out of their pools.
     Withdraw(Targets),
     /// Take free machines from a pool: all that are asked for, or none.
@@ -245,7 +246,7 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), CliError> {
         MachineVerb::Bmc(verb) => bmc::run(context, verb).await,
         MachineVerb::Import(options) => import::run(context, options).await,
         MachineVerb::Discovery(verb) => discovered::run(context, verb).await,
-        MachineVerb::Offer(options) => pools::offer(context, options).await,
+        MachineVerb::Offer(options) => offer::run(context, options).await,
         MachineVerb::Withdraw(options) => pools::withdraw(context, options).await,
         MachineVerb::Claim(options) => claim::run(context, *options).await,
         MachineVerb::Extend(options) => claim_changes::extend(context, options).await,
