@@ -131,6 +131,33 @@ fn with_work_of_each_kind() -> (Workstation, WorkstationSite) {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
+fn a_claim_that_a_colleague_confirms_during_the_question_is_not_cancelled() {
+    let (user, site) = with_work_of_each_kind();
+    user.done("backup backup.tar --passphrase-file password --artifacts");
+    drop(site);
+    user.done("--data-dir new restore backup.tar --passphrase-file password");
+    let dir = user.path("new");
+    let _node = started(&mut serve(&dir), &dir);
+    let pending =
+        |words: &str| format!("--data-dir new cluster pending {words} --override-in-use m1");
+    user.done(&pending("cancel rule/all"));
+    user.done("--data-dir new cluster resume");
+
+    let mut terminal = user.terminal(&format!("muster {}", pending("cancel claim/db")));
+    terminal.shows("[y/N]");
+    user.done(&pending("confirm claim/db"));
+    terminal.press("y\n");
+    terminal.shows("has changed since it was shown");
+    assert_eq!(terminal.exit_code(), 4);
+    user.check(
+        "--data-dir new machines claims --holder db -o json",
+        0,
+        "\"held\"",
+    );
+}
+
+#[test]
 fn one_list_has_all_work_from_before_a_restore_until_it_is_confirmed_or_cancelled() {
     let (user, site) = with_work_of_each_kind();
     user.done("backup backup.tar --passphrase-file password --artifacts");
