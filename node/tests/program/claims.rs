@@ -116,6 +116,41 @@ fn a_release_asks_on_a_terminal_and_a_claim_waits_for_it() {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
+fn a_release_spares_a_machine_that_the_holder_gets_during_the_question() {
+    let (user, _site) = offered();
+    user.done("machines claim --pool ci --holder db");
+    let mut terminal = user.terminal("muster machines release --holder db");
+    assert!(terminal.shows("[y/N]").contains("m10 of db"));
+    user.done("machines claim --pool ci --holder db --count 2");
+    terminal.press("y\n");
+    assert_eq!(terminal.exit_code(), 0);
+    let with_phase = |phase| {
+        user.done(&format!(
+            "machines list -o name --where claim.phase={phase}"
+        ))
+    };
+    assert_eq!(with_phase("releasing"), "m10\n");
+    assert_eq!(with_phase("held"), "m11\n");
+}
+
+#[test]
+#[ignore = "needs script, for a terminal"]
+fn a_release_does_nothing_if_its_machine_gets_another_holder_during_the_question() {
+    let (user, _site) = offered();
+    user.done("machines claim --pool ci --holder db");
+    let mut terminal = user.terminal("muster machines release m10");
+    assert!(terminal.shows("[y/N]").contains("m10 of db"));
+    user.done("machines release m10");
+    user.done("jobs approve 1");
+    user.check("machines claim --pool ci --holder web", 0, "m10");
+    terminal.press("y\n");
+    terminal.shows("nothing was done");
+    assert_eq!(terminal.exit_code(), 4);
+    user.check("machines claims --holder web -o json", 0, "\"held\"");
+}
+
+#[test]
 fn a_new_pool_gets_the_default_workflow_and_a_failed_release_is_told() {
     let (user, _site) = logged_in();
     // The site has no rescue system.

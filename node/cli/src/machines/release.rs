@@ -9,6 +9,7 @@ use muster_types::claims::{
     Release,
 };
 use muster_types::selector::quoted;
+use serde_json::json;
 
 use super::pools;
 use crate::duration::Timeout;
@@ -45,14 +46,10 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), CliEr
         holder: options.holder,
         claim: None,
     };
-    let call = ApiCall::to(&RELEASE_MACHINES, &[]).body(&release);
     if is_selected && !options.consent.asks() {
         options.consent.require(effect(&release.machines))?;
     }
-    options
-        .consent
-        .review(context, call.clone().dry_run(), review)
-        .await?;
+    let call = agreed_request(context, options.consent, &release).await?;
     let (
         PooledMachinePage {
             page,
@@ -85,6 +82,45 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), CliEr
         failures.len(),
         failures.join("\nmuster: "),
     )
+}
+
+/// Asks on a terminal. Returns the request for what the person has seen, and for nothing else.
+async fn agreed_request(
+    context: &Context,
+    consent: Consent,
+    release: &Release,
+) -> Result<ApiCall<PooledMachinePage, Release>, CliError> {
+    let call = |release: &Release| ApiCall::to(&RELEASE_MACHINES, &[]).body(release);
+    let reviewed = consent.review(context, call(release).dry_run(), review);
+    let Some(shown) = reviewed.await? else {
+        return Ok(call(release));
+    };
+    // A request without machines is for all that the holder has by then.
+    if shown.page.items.is_empty() {
+        return Ok(call(release).dry_run());
+    }
+    let machines = shown.page.items.iter().map(|pooled| pooled.uuid.clone());
+    let agreed = call(&Release {
+        machines: machines.collect(),
+        ..release.clone()
+    });
+    // The plan of a release has no digest, so no node can compare it.
+    let now = context.client.ask(agreed.clone().dry_run()).await?;
+    if !consequences(&now).is_subset(&consequences(&shown)) {
+        return Err(CliError::Conflict(
+            "the machines, their holders or their uses have changed since they were shown, so nothing was done; try again".to_owned(),
+        ));
+    }
+    Ok(agreed)
+}
+
+/// Who loses which machine by this dry run, what is on it, and which uses end.
+fn consequences(foreseen: &PooledMachinePage) -> BTreeSet<String> {
+    let holders = foreseen.page.items.iter();
+    let holders = holders.map(|it| json!([it.uuid, it.holder, it.user]).to_string());
+    let contents = foreseen.plan.iter().map(|line| json!(line).to_string());
+    let uses = foreseen.warnings.iter().cloned();
+    holders.chain(contents).chain(uses).collect()
 }
 
 /// The named machines, or the claimed ones that a selector chooses. It is empty only if neither was given.
