@@ -11,6 +11,9 @@ use serde::de::DeserializeOwned;
 use super::consent::{Consent, Review};
 use crate::{CliError, Context};
 
+/// Stands for a plan that erases nothing. That has no digest, and a write without any may have any plan.
+const EMPTY_PLAN: &str = "none";
+
 /// The flags of a command that erases disks.
 #[derive(Clone, Debug, Default, Args)]
 pub struct DiskFlags {
@@ -81,8 +84,13 @@ impl DiskFlags {
     /// Asks about a review. If a person is there, the write is held to its plan.
     pub fn ask(&mut self, consent: Consent, review: &Review) -> Result<(), CliError> {
         consent.ask(review)?;
-        if consent.asks() {
-            *self = self.clone().held_to(&review.plan);
+        if !consent.asks() {
+            return Ok(());
+        }
+        *self = self.clone().held_to(&review.plan);
+        // Without these flags, a node refuses to erase known data anyway.
+        if self.reviewed.is_empty() && (self.reinstall || !self.give_up.is_empty()) {
+            self.reviewed.insert(EMPTY_PLAN.to_owned());
         }
         Ok(())
     }

@@ -92,6 +92,20 @@ fn nothing_is_erased_if_the_plan_changes_before_the_answer() {
 
 #[test]
 #[ignore = "needs script, for a terminal"]
+fn a_question_that_has_shown_no_erase_allows_none() {
+    let rack = Rack::new().with_pool();
+    let mut terminal = rack.start("offer --where name=web1 --pool ci --reinstall");
+    assert!(!terminal.shows(QUESTION).contains("erases"));
+    rack.desk.done("machines install web1 --bootenv os");
+    rack.boot(1, "done");
+    terminal.press("y\n");
+    terminal.shows("since the plan was shown");
+    assert_eq!(terminal.exit_code(), 4);
+    assert_eq!(rack.names("status=installed"), "web1\n");
+}
+
+#[test]
+#[ignore = "needs script, for a terminal"]
 fn a_kept_disk_is_erased_only_if_it_is_given_up() {
     let rack = with_installed_machine();
     Operator::of(&rack.site.dir).apply(WITH_LAYOUT);
