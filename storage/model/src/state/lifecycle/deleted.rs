@@ -118,6 +118,10 @@ impl State {
             let (known, former) = (known.to_mut(), deleted.lifecycle.clone());
             (known.disk, known.disks, known.kept_by) = (former.disk, former.disks, former.kept_by);
         }
+        let mut deleted = self.deleted_with_macs_of(machine);
+        if deleted.any(|deleted| deleted.lifecycle.has_lost_volumes) {
+            known.to_mut().has_lost_volumes = true;
+        }
         known
     }
 
@@ -144,6 +148,12 @@ impl State {
                 is_pruned: false,
                 lifecycle: deleted.lifecycle.without_passphrases(),
                 ..deleted
+            });
+        }
+        // Discovery cannot find this out again, so it must outlast the grace period.
+        if self.known_disks(machine).has_lost_volumes {
+            self.change_disks(machine.uuid, |lifecycle, _| {
+                lifecycle.has_lost_volumes = true
             });
         }
     }
