@@ -42,7 +42,7 @@ pub fn is_in(seed: u64, mutant: Option<Mutant>) -> bool {
 pub fn site() -> Vec<Command> {
     let task = json!({"name": "wipe", "script": "true"});
     let workflow = json!({"name": "give-back", "steps": [{"task": "wipe"}]});
-    let pool = json!({"name": POOL, "release_workflow": "give-back"});
+    let pool = json!({"name": POOL, "release_workflow": "give-back", "allow_unerased_disks": true});
     let mut writes = vec![
         put(from_value(task).map(Object::Task)),
         put(from_value(workflow).map(Object::Workflow)),

@@ -111,7 +111,9 @@ fn shown_act(
         kind: act.kind.clone(),
         key: secrets::hidden_text(&act.key),
         outcome: act.outcome.into(),
-        detail: secrets::hidden_text(&act.detail) + &in_detail(&params),
+        detail: secrets::hidden_text(&act.detail)
+            + &view::release_failure_in(act)
+            + &in_detail(&params),
         count: act.count,
         object: object.map(masked).map(OpenFields),
         changes,

@@ -16,6 +16,7 @@ mod nodes;
 mod placed;
 mod status_flag;
 mod storage;
+mod unerased;
 
 pub use claims::{pool_usage, pooled};
 pub use disk_plan::{lost, overwritten, planned, spared};
@@ -28,6 +29,7 @@ pub use nodes::{node_status, nodes, rooms};
 pub use placed::{placed, placement};
 pub use status_flag::{FLAG_SOURCES, status_flag};
 pub use storage::storage;
+pub use unerased::{coming_release_failure, missing_erase, release_failure, release_failure_in};
 
 use std::sync::Arc;
 
@@ -565,7 +567,13 @@ fn alert(state: &State, alert: &Alert) -> Value {
             json!({"node": node, "machine": machine_name(state, *machine), "uuid": machine,
                 "holder": holder, "pool": pool, "user": user, "expires_at": time(*at)})
         }
-        AlertKind::ReleaseFailed { machine, pool, why } => {
+        AlertKind::ReleaseFailed {
+            machine,
+            pool,
+            why,
+            unerased,
+        } => {
+            let why = release_failure(why, unerased.as_deref());
             json!({"node": node, "machine": machine_name(state, *machine), "uuid": machine, "pool": pool, "why": why})
         }
         AlertKind::WrongHost { machine, why } => {

@@ -17,7 +17,8 @@ pub const KEY: &str =
 pub async fn site(count: usize) -> Api {
     let api = Api::with_machines(count + 1).await;
     let workflow = json!({"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]});
-    api.apply(&json!([workflow])).await.expect(200);
+    let pool = json!({"kind": "pool", "name": "ci", "allow_unerased_disks": true});
+    api.apply(&json!([workflow, pool])).await.expect(200);
     let machines = Vec::from_iter((1..=count).map(|number| format!("m{number}")));
     let offer = json!({"pool": "ci", "machines": machines});
     api.post("/api/v1/pooled/offer", &offer).await.expect(200);
@@ -102,6 +103,8 @@ async fn claims_that_come_at_once_get_different_machines() {
 async fn dry_runs_name_the_machines_and_write_nothing() {
     let api = site(2).await;
     claim(&api, "a", json!({})).await.expect(200);
+    let pool = json!({"kind": "pool", "name": "new", "allow_unerased_disks": true});
+    api.apply(&json!([pool])).await.expect(200);
     let before = api.revision();
     let foreseen = api
         .post("/api/v1/dry-run/claims", &order("b", json!({})))
@@ -394,6 +397,7 @@ async fn an_offer_is_refused_if_its_release_would_not_erase_a_disk() {
     let objects = json!([
         {"kind": "task", "name": "wipe", "script": "wipe", "destroys": true, "erases_disks": true},
         {"kind": "workflow", "name": "release", "steps": [{"task": "wipe"}]},
+        {"kind": "pool", "name": "ci", "allow_unerased_disks": false},
     ]);
     api.apply(&objects).await.expect(200);
     api.report_disks(2, &["OS", "DATA"]).await;
@@ -406,6 +410,35 @@ async fn an_offer_is_refused_if_its_release_would_not_erase_a_disk() {
     let (_, detail) = answer.problem(409);
     assert!(detail.contains("would not erase disk `OS`"), "{detail}");
     assert_eq!(phases(&api).await, "free");
+}
+
+#[tokio::test]
+async fn a_pool_whose_release_erases_nothing_says_so_wherever_it_refuses() {
+    const WHY: &str = "because workflow `release` runs no task with `erases_disks: true`";
+    let api = site(2).await;
+    claim(&api, "a", json!({})).await.expect(200);
+    let pool = json!({"kind": "pool", "name": "ci", "allow_unerased_disks": false});
+    let written = api.apply(&json!([pool])).await.expect(200).text;
+    assert!(written.contains(WHY), "{written}");
+    let (code, detail) = claim(&api, "b", json!({})).await.problem(409);
+    assert_eq!(code, "no_machines");
+    assert!(detail.contains(WHY), "{detail}");
+
+    api.post("/api/v1/claims/release", &json!({"holder": "a"}))
+        .await
+        .expect(200);
+    let expected = format!("it would not erase the disks of machine `m1`, {WHY}");
+    for (path, field) in [
+        ("pooled?holder=a", "why"),
+        (
+            "search/machines?where=name=m1&fields=name,status_reason",
+            "status_reason",
+        ),
+        ("audit?kind=claim&action=failed", "detail"),
+    ] {
+        let page = api.get(&format!("/api/v1/{path}")).await.expect(200).json();
+        assert!(column(&page, field).contains(&expected), "{page}");
+    }
 }
 
 #[tokio::test]

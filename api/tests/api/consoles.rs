@@ -54,7 +54,8 @@ async fn a_console_needs_its_own_permission_and_is_audited() {
 async fn the_console_goes_with_the_claim() {
     let api = site().await;
     let workflow = json!({"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]});
-    api.apply(&json!([workflow])).await.expect(200);
+    let pool = json!({"kind": "pool", "name": "ci", "allow_unerased_disks": true});
+    api.apply(&json!([workflow, pool])).await.expect(200);
     let offer = json!({"pool": "ci", "machines": ["m1"]});
     api.post("/api/v1/pooled/offer", &offer).await.expect(200);
     let rules = json!([{"verbs": ["claim", "console"], "kinds": ["pools"]}]);

@@ -242,7 +242,7 @@ async fn site_at_schema_9() -> Api {
     let api = Api::with_machines_on(Cluster::solo_at(9).await, 3).await;
     let objects = json!([
         {"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]},
-        {"kind": "pool", "name": "ci"},
+        {"kind": "pool", "name": "ci", "allow_unerased_disks": true},
     ]);
     api.apply(&objects).await.expect(200);
     let offer = json!({"pool": "ci", "machines": ["m2"]});
@@ -301,6 +301,9 @@ async fn the_upgrade_names_the_pools_and_pending_installs_that_need_action() {
     let objects = json!([
         {"kind": "task", "name": "wipe", "script": "wipe", "destroys": true, "erases_disks": true},
         {"kind": "workflow", "name": "release", "steps": [{"task": "wipe"}]},
+        {"kind": "pool", "name": "ci", "allow_unerased_disks": false},
+        {"kind": "workflow", "name": "ask", "steps": [{"approve": "Clean?"}]},
+        {"kind": "pool", "name": "lent", "release_workflow": "ask"},
         {"kind": "profile", "name": "global", "params": {"secret": "classified"}},
         {"kind": "param", "name": "member", "purpose": {"text": "a member of"}},
     ]);
@@ -310,6 +313,7 @@ async fn the_upgrade_names_the_pools_and_pending_installs_that_need_action() {
     let after = warnings().await;
     for words in [
         "pool `ci` will refuse claims and releases",
+        "pool `lent` will refuse claims and releases",
         "pool `ci` no longer get the site's secrets `secret`",
         "will cancel the pending install of m1: the machine is now a member of `prod`",
     ] {

@@ -16,7 +16,7 @@ async fn hosts_come_in_pages_with_what_their_reader_may_read() {
         {"kind": "machine", "name": "b", "macs": [mac(2)]},
         {"kind": "reservation", "address": "10.77.0.50", "machine": "a"},
         {"kind": "workflow", "name": "ask", "steps": [{"approve": "Clean"}]},
-        {"kind": "pool", "name": "ci", "release_workflow": "ask"},
+        {"kind": "pool", "name": "ci", "release_workflow": "ask", "allow_unerased_disks": true},
     ]);
     api.apply(&objects).await.expect(200);
     let offer = json!({"pool": "ci", "machines": ["a"]});
@@ -60,6 +60,7 @@ async fn only_its_user_gets_the_params_of_a_claim() {
     let objects = json!([
         {"kind": "machine", "name": "a", "macs": [mac(1)], "params": {"port": 80}},
         {"kind": "workflow", "name": "release", "steps": [{"approve": "Clean"}]},
+        {"kind": "pool", "name": "ci", "allow_unerased_disks": true},
     ]);
     api.apply(&objects).await.expect(200);
     let offer = json!({"pool": "ci", "machines": ["a"]});

@@ -19,6 +19,7 @@ async fn site() -> Api {
         {"kind": "param", "name": "member", "purpose": {"text": "a member of", "labels": ["cluster"]}},
         {"kind": "bootenv", "name": "ram", "kernel": "vmlinuz"},
         {"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]},
+        {"kind": "pool", "name": "ci", "allow_unerased_disks": true},
     ]);
     api.apply(&objects).await.expect(200);
     api.change(

@@ -101,7 +101,7 @@ async fn a_param_that_the_installed_pack_is_too_old_for_gets_no_first_value() {
 }
 
 #[tokio::test]
-async fn a_machine_that_takes_the_mac_of_an_installed_one_gets_a_warning() {
+async fn a_machine_that_has_taken_the_mac_of_an_installed_one_is_installed_only_with_reinstall() {
     let api = Api::with_machines(2).await;
     api.install("m1").await;
     api.finish_install("m1", InstallStatus::Done, "").await;
@@ -115,14 +115,11 @@ async fn a_machine_that_takes_the_mac_of_an_installed_one_gets_a_warning() {
         swapped
             .push(json!({"kind": "machine", "name": name, "partial": true, "macs": other["macs"]}));
     }
+    api.apply(&swapped.into()).await.expect(200);
     let answer = api
-        .apply(&swapped.into())
-        .await
-        .expect(200)
-        .json()
-        .to_string();
-    assert!(
-        answer.contains("an install of `m2` will erase that OS"),
-        "{answer}"
-    );
+        .post("/api/v1/machines/m2/install", &json!({"bootenv": "deb"}))
+        .await;
+    let (code, detail) = answer.problem(409);
+    assert_eq!(code, "data_loss");
+    assert!(detail.contains("the OS of machine `m1`"), "{detail}");
 }

@@ -164,9 +164,11 @@ async fn no_install_configures_the_address_of_another_host() {
 #[tokio::test]
 async fn a_claim_reports_its_static_address_and_takes_none_from_others() {
     let api = Api::with_machines(4).await;
-    let workflow =
-        json!([{"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]}]);
-    api.apply(&workflow).await.expect(200);
+    let objects = json!([
+        {"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]},
+        {"kind": "pool", "name": "ci", "allow_unerased_disks": true},
+    ]);
+    api.apply(&objects).await.expect(200);
     let offer = json!({"pool": "ci", "machines": ["m1", "m2", "m3"]});
     api.post("/api/v1/pooled/offer", &offer).await.expect(200);
     api.change("m4", with_network(fixed(4))).await;

@@ -126,7 +126,8 @@ async fn ipv6_addresses_have_fields_of_their_own() {
     assert_eq!(column(&timeline, "address"), "-");
 
     let workflow = json!({"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]});
-    api.apply(&json!([workflow])).await.expect(200);
+    let pool = json!({"kind": "pool", "name": "ci", "allow_unerased_disks": true});
+    api.apply(&json!([workflow, pool])).await.expect(200);
     let offer = json!({"pool": "ci", "machines": [address(1)]});
     api.post("/api/v1/pooled/offer", &offer).await.expect(200);
     let claim = api

@@ -89,7 +89,8 @@ async fn secrets_and_the_bmc_password_open_after_a_rename() {
 async fn a_renamed_machine_stays_with_its_holder() {
     let api = Api::with_machines(1).await;
     let workflow = json!({"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]});
-    api.apply(&json!([workflow])).await.expect(200);
+    let pool = json!({"kind": "pool", "name": "ci", "allow_unerased_disks": true});
+    api.apply(&json!([workflow, pool])).await.expect(200);
     post(
         &api,
         "pooled/offer",

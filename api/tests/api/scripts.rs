@@ -322,7 +322,7 @@ async fn a_job_that_misses_the_param_of_a_claim_warns() {
     let objects = json!([
         {"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]},
         {"kind": "param", "name": "color", "default": "grey"},
-        {"kind": "pool", "name": "ci"},
+        {"kind": "pool", "name": "ci", "allow_unerased_disks": true},
     ]);
     api.apply(&objects).await.expect(200);
     api.post(

@@ -18,6 +18,7 @@ async fn site(count: usize) -> Api {
     let api = Api::with_machines(count).await;
     let objects = json!([
         {"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]},
+        {"kind": "pool", "name": "ci", "allow_unerased_disks": true},
         {"kind": "template", "name": "data", "contents": r#"{{ params["user-data"] | json }}"#},
     ]);
     api.apply(&objects).await.expect(200);

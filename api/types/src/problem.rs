@@ -109,8 +109,8 @@ impl From<&Rejection> for Code {
         match rejection {
             Rejection::NotFound { .. } => Self::NotFound,
             Rejection::Exists { .. } => Self::Exists,
-            Rejection::Conflict(_) => Self::Conflict,
-            Rejection::NoMachines(_) => Self::NoMachines,
+            Rejection::Conflict(_) | Rejection::Unerasable(_) => Self::Conflict,
+            Rejection::NoMachines(_) | Rejection::NoErasableMachines(_) => Self::NoMachines,
             Rejection::Protected { .. } => Self::Protected,
             Rejection::DataLoss { .. } => Self::DataLoss,
             Rejection::PlanChanged => Self::PlanChanged,
@@ -308,6 +308,8 @@ impl From<Rejection> for Problem {
             | Rejection::Exists { .. }
             | Rejection::Conflict(_)
             | Rejection::NoMachines(_)
+            | Rejection::NoErasableMachines(_)
+            | Rejection::Unerasable(_)
             | Rejection::Protected { .. }
             | Rejection::DataLoss { .. }
             | Rejection::PlanChanged

@@ -153,9 +153,8 @@ fn set_aside(state: &State) -> Vec<(String, String)> {
 fn failing_releases(state: &State) -> Vec<(String, String)> {
     let failure = |pooled: &Pooled| {
         let machine = state.machine_with_uuid(pooled.machine)?;
-        let disks = state.lifecycle(machine.uuid);
-        let why = state.spared_by_pool(state.get(&pooled.pool)?, machine, &disks, true)?;
-        Some((machine.name.clone(), why))
+        let disks = state.unerased_by_release(state.get(&pooled.pool)?, machine)?;
+        Some((machine.name.clone(), view::coming_release_failure(&disks)))
     };
     let held = state.all_pooled().filter(|pooled| pooled.is_held());
     held.filter_map(failure)
@@ -315,7 +314,7 @@ impl Machines {
                 .filter_map(|it| {
                     Some((
                         state.machine_with_uuid(it.machine)?.name.clone(),
-                        it.why.clone(),
+                        view::release_failure(&it.why, it.unerased.as_deref()),
                     ))
                 })
                 .collect(),

@@ -234,7 +234,7 @@ fn a_script_on_a_claimed_machine_gets_only_the_secrets_that_its_pool_shares() {
 - {kind: task, name: print, script: "echo {{ params.pin }}"}
 - {kind: task, name: need, needs: [pin], script: "true"}
 - {kind: workflow, name: ask, steps: [{approve: Clean}]}
-- {kind: pool, name: ci, release_workflow: ask}
+- {kind: pool, name: ci, release_workflow: ask, allow_unerased_disks: true}
 - {kind: user, name: ann, robot: true, roles: [admin]}
 "#,
     );
@@ -257,7 +257,7 @@ fn a_script_on_a_claimed_machine_gets_only_the_secrets_that_its_pool_shares() {
         );
     }
 
-    operator.apply("{kind: pool, name: ci, release_workflow: ask, shared_secrets: [key]}");
+    operator.apply("{kind: pool, name: ci, release_workflow: ask, allow_unerased_disks: true, shared_secrets: [key]}");
     lab.desk.done("run use web3");
     assert_eq!(agent.script()["text"], "echo nine-grey-cranes");
 }

@@ -9,7 +9,7 @@ use crate::site_files::{logged_in, machines};
 /// A release in this pool waits for a person.
 const OBJECTS: &str = "\
 - {kind: workflow, name: ask, steps: [{approve: Clean}]}
-- {kind: pool, name: ci-eu, release_workflow: ask}
+- {kind: pool, name: ci-eu, release_workflow: ask, allow_unerased_disks: true}
 - {kind: bootenv, name: os, kernel: vmlinuz, installs: true}
 ---
 ";

@@ -35,7 +35,10 @@ fn an_empty_file_is_refused_as_a_param_and_warned_of_as_user_data() {
     );
     apply(
         &user,
-        &[json!({"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]})],
+        &[
+            json!({"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]}),
+            json!({"kind": "pool", "name": "ci", "allow_unerased_disks": true}),
+        ],
     );
     user.done("machines offer a-1 --pool ci");
     user.check(

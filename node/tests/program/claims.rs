@@ -17,6 +17,7 @@ steps: [{approve: Clean}]
 kind: pool
 name: ci
 release_workflow: ask
+allow_unerased_disks: true
 ";
 
 /// A site with `m9` in rack `r0`, and `m10` and `m11` in `r1`. All are in the pool `ci`.

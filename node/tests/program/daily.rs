@@ -24,7 +24,7 @@ const SITE: &str = "
 /// Its release erases nothing, so an offered machine without known data is free at once.
 const POOL: &str = "
 - {kind: workflow, name: ask, steps: [{approve: Clean}]}
-- {kind: pool, name: ci, release_workflow: ask}
+- {kind: pool, name: ci, release_workflow: ask, allow_unerased_disks: true}
 ";
 
 const REASON: &str =

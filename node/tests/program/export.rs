@@ -141,7 +141,9 @@ impl Generator {
             }
             ObjectKind::Workflow => json!([{"name": "ask", "steps": [{"approve": "Clean"}]},
                 {"name": "w", "steps": [{"task": "tell", "params": {"proxy": [self.text()]}}]}]),
-            ObjectKind::MachinePool => json!([{"name": "ci", "release_workflow": "ask"}]),
+            ObjectKind::MachinePool => {
+                json!([{"name": "ci", "release_workflow": "ask", "allow_unerased_disks": true}])
+            }
             ObjectKind::DiscoveryRule => {
                 json!([{"name": "dell", "match": {"vendor": "Dell"}, "machine_name": "{serial}"}])
             }

@@ -106,7 +106,7 @@ fn with_work_of_each_kind() -> (Workstation, WorkstationSite) {
     let objects = "\
 {kind: workflow, name: ask, steps: [{approve: Clean}]}
 ---
-{kind: pool, name: ci, release_workflow: ask}
+{kind: pool, name: ci, release_workflow: ask, allow_unerased_disks: true}
 ---
 {kind: rule, name: all, bootenv: deb, overwrite: true}
 ";

@@ -14,6 +14,7 @@ steps: [{approve: Clean}]
 kind: pool
 name: ci
 release_workflow: ask
+allow_unerased_disks: true
 ";
 
 #[test]

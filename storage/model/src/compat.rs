@@ -36,7 +36,8 @@ features! {
     /// BMC passwords are derived and counted, and a restored cluster searches for them.
     DerivedBmcPasswords = 10,
     /// Installs and erases have grants, machines in use are always protected, an offer of a used machine is a release, a
-    /// release erases all built-in disks, and a transfer takes the former user's keys and secrets away.
+    /// release erases all built-in disks, and a transfer takes the former user's keys and secrets away. The rules about
+    /// disks that this replaces are in `state/schema_9`.
     DiskGrants = 10,
     /// A write is refused if it changes the bootenv that an install or a job needs, and a run keeps any configured bootenv.
     WritesAbortNothing = 10,

@@ -34,6 +34,7 @@ mod raid;
 mod sealed;
 mod timeline;
 mod token;
+mod unerased_disks;
 
 pub use agent::{AgentHost, AgentProcess, Agents, Credential};
 pub use alert::{Alert, AlertKind};
@@ -83,6 +84,7 @@ pub use timeline::{
     BootStep, ExternalLease, FACTS_MAX, Fact, Seen, Timeline, TimelineStep, UnderWay,
 };
 pub use token::{ProviderKeys, SignOnSession, Token};
+pub use unerased_disks::{UnerasedCause, UnerasedDisks};
 
 use serde::{Deserialize, Serialize};
 

@@ -15,7 +15,7 @@ async function prepare(pool: string, names: string[]) {
     ...names.map((name) => ({ kind: 'machine', name, macs: [nextMac()] })),
     { kind: 'task', name: `clean-${pool}`, script: 'echo clean\n' },
     { kind: 'workflow', name: `give-back-${pool}`, steps: [{ task: `clean-${pool}` }] },
-    { kind: 'pool', name: pool, release_workflow: `give-back-${pool}` },
+    { kind: 'pool', name: pool, release_workflow: `give-back-${pool}`, allow_unerased_disks: true },
   ]);
 }
 

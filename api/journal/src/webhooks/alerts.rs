@@ -65,7 +65,9 @@ pub fn detail(trouble: &AlertKind, shown: &Value) -> String {
             at,
             ..
         } => format!("pool {pool}, holder {holder}: the claim of user {user} expires at {at}"),
-        AlertKind::ReleaseFailed { pool, why, .. } => format!("pool {pool}: {why}"),
+        AlertKind::ReleaseFailed { pool, .. } => {
+            format!("pool {pool}: {}", shown["why"].as_str().unwrap_or_default())
+        }
     }
 }
 

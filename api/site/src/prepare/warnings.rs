@@ -16,7 +16,7 @@ use muster_types::fields;
 use super::param_typos::ParamTypos;
 use super::size::too_large;
 use super::{bootenv, dhcp, install_params, newer_params, ratcheting, records, steps};
-use crate::visible;
+use crate::{view, visible};
 
 /// How many warnings one answer includes.
 const TOLD_MAX: usize = 100;
@@ -79,6 +79,14 @@ fn wrong_raid_volumes(_: &State, object: &Object) -> Vec<String> {
     Vec::from_iter(problem.map(|why| format!("{RAID_PARAM}: {why}")))
 }
 
+fn has_no_erase(state: &State, object: &Object) -> Vec<String> {
+    let Object::MachinePool(pool) = object else {
+        return Vec::new();
+    };
+    let why = view::missing_erase(state, pool);
+    Vec::from_iter(why.map(|why| format!("no claim gets a machine with disks, because {why}")))
+}
+
 /// Rules that look at one object. To add a rule, add it here: then both writes and the doctor report what it
 /// finds.
 const RULES: &[WarningRule] = &[
@@ -103,6 +111,7 @@ const SITE_RULES: &[WarningRule] = &[
     is_for_removed_nic,
     has_unusable_network,
     has_unfit_media,
+    has_no_erase,
 ];
 
 /// Similar names for names that do not exist. Cached, because many objects may use the same wrong name.

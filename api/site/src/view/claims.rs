@@ -47,7 +47,11 @@ fn why(state: &State, pooled: &Pooled) -> Option<String> {
         Some(bootenv) if pooled.is_set_aside() => Some(format!(
             "set aside and claimed last, because its install of `{bootenv}` has failed; fix the cause, and offer it again"
         )),
-        _ => Some(pooled.why.clone()).filter(|why| !why.is_empty()),
+        _ => Some(super::release_failure(
+            &pooled.why,
+            pooled.unerased.as_deref(),
+        ))
+        .filter(|why| !why.is_empty()),
     }
 }
 

@@ -27,7 +27,7 @@ pub fn lifecycle(state: &State, lifecycle: &Lifecycle) -> Value {
 pub fn lifecycle_field(state: &State, machine: &Machine, name: &str) -> Option<Value> {
     Some(match name {
         STATUS => state.machine_status(machine).0.word().into(),
-        STATUS_REASON => hidden_text(&state.machine_status(machine).1).into(),
+        STATUS_REASON => hidden_text(&status_reason(state, machine)).into(),
         MAINTENANCE => to_json(&state.maintenance(machine.uuid).map(note)),
         RETIRED => to_json(&state.retirement(machine.uuid).map(note)),
         DISK => {
@@ -55,6 +55,13 @@ pub fn lifecycle_field(state: &State, machine: &Machine, name: &str) -> Option<V
         HOST_KEYS => to_json(&state.host_keys(machine.uuid)),
         _ => return None,
     })
+}
+
+fn status_reason(state: &State, machine: &Machine) -> String {
+    let (_, reason) = state.machine_status(machine);
+    let pooled = state.pooled_in_status(machine);
+    let unerased = pooled.and_then(|pooled| pooled.unerased.as_deref());
+    format!("{reason}{}", super::release_failure("", unerased))
 }
 
 fn diskless_os(state: &State, machine: &Machine, boot: &DisklessBoot) -> api::DisklessOs {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use muster_site::visible;
+use muster_site::{view, visible};
 use muster_storage::access::{Permissions, Scope};
 use muster_storage::model::{Feature, Machine, MachinePool};
 use muster_storage::{State, Timestamp, listing};
@@ -33,8 +33,10 @@ pub fn warnings(permissions: &Permissions, state: &State, now: Timestamp) -> Vec
 }
 
 fn failing_release(state: &State, pool: &MachinePool, machines: &[&Machine]) -> Option<String> {
-    let why = machines.iter().find_map(|machine| {
-        state.spared_by_pool(pool, machine, &state.lifecycle(machine.uuid), true)
+    let why = view::missing_erase(state, pool).or_else(|| {
+        let mut machines = machines.iter();
+        let disks = machines.find_map(|machine| state.unerased_by_release(pool, machine))?;
+        Some(view::coming_release_failure(&disks))
     })?;
     Some(format!(
         "pool `{}` will refuse claims and releases in a finalized cluster, because {why}",

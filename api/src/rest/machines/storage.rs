@@ -31,7 +31,7 @@ async fn storage(
         let machine = lookup::machine(permissions, state, &key)?;
         permissions.require(Verb::Read, &AccessTarget::machine(machine).field(fields::HARDWARE))?;
         // The install may have params that the machine lacks now, and these need the permission too.
-        let install = state.pending_installs(machine).into_iter().next();
+        let install = state.next_install(machine);
         let (machine, params) = match &install {
             Some(install) => (&*install.machine, install.params()),
             None => (machine, state.params(Some(machine))),

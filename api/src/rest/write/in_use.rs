@@ -8,7 +8,7 @@ use std::sync::Arc;
 use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
-use muster_site::visible;
+use muster_site::{view, visible};
 use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::command::{ClaimCommand, PowerCommand};
 use muster_storage::model::{BmcChange, ObjectKind, PoolPhase, Pooled, PowerAction};
@@ -79,14 +79,9 @@ impl Assessment {
         let warned = BTreeSet::from_iter(risks.iter().map(|risk| risk.machine));
         let cuts = power_cuts(caller, state, command).into_iter();
         risks.extend(cuts.filter(|cut| !warned.contains(&cut.machine)));
-        let others = [
-            orphaned_claims,
-            taken_macs,
-            releases_by_pxe,
-            unerasable_offers,
-        ]
-        .map(|find| find(permissions, state, command))
-        .concat();
+        let others = [orphaned_claims, releases_by_pxe, unerasable_offers]
+            .map(|find| find(permissions, state, command))
+            .concat();
         if risks.is_empty() {
             return Self {
                 warnings: others,
@@ -110,18 +105,6 @@ impl Assessment {
     }
 }
 
-fn taken_macs(permissions: &Permissions, state: &State, command: &Command) -> Vec<String> {
-    let mut takeovers = state.mac_takeovers(command);
-    takeovers.retain(|takeover| {
-        visible::field(
-            permissions,
-            &AccessTarget::machine(takeover.former),
-            fields::DISK,
-        )
-    });
-    takeovers.iter().map(ToString::to_string).collect()
-}
-
 fn unerasable_offers(permissions: &Permissions, state: &State, command: &Command) -> Vec<String> {
     let Command::Claim(command) = command else {
         return Vec::new();
@@ -133,7 +116,8 @@ fn unerasable_offers(permissions: &Permissions, state: &State, command: &Command
         let machine = state.machine_with_uuid(*uuid).filter(|machine| {
             visible::field(permissions, &AccessTarget::machine(machine), fields::DISKS)
         })?;
-        let why = state.spared_by_pool(state.get(pool)?, machine, &state.lifecycle(*uuid), true)?;
+        let disks = state.unerased_by_release(state.get(pool)?, machine)?;
+        let why = view::coming_release_failure(&disks);
         Some(format!("claims may be refused, because {why}"))
     };
     machines.iter().filter_map(warning).take(TOLD_MAX).collect()

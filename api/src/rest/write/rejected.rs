@@ -2,6 +2,7 @@
 //!
 //! The cluster gives everybody the same reason, as text. In it, a name stands in backticks after the word for its kind.
 
+use muster_site::view;
 use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::{Rejection, State};
 use muster_types::fields::LOCKED;
@@ -10,7 +11,8 @@ use muster_types::{Code, Problem};
 use super::permit::missing;
 
 /// The answer to a write that the cluster has rejected.
-pub fn problem(permissions: &Permissions, state: &State, mut rejection: Rejection) -> Problem {
+pub fn problem(permissions: &Permissions, state: &State, rejection: Rejection) -> Problem {
+    let mut rejection = with_words(rejection);
     match &mut rejection {
         Rejection::NotFound { kind, key } => return missing(permissions, state, kind, key),
         Rejection::Conflict(text) | Rejection::InUse { by: text, .. } => {
@@ -31,6 +33,23 @@ pub fn problem(permissions: &Permissions, state: &State, mut rejection: Rejectio
         _ => {}
     }
     rejection.into()
+}
+
+/// Puts the refusals into words that the cluster gives as types.
+fn with_words(rejection: Rejection) -> Rejection {
+    match rejection {
+        Rejection::NoErasableMachines(disks) => Rejection::NoMachines(format!(
+            "pool `{}` has too few machines that it can erase after this claim; tell an operator that {}",
+            disks.pool,
+            view::coming_release_failure(&disks)
+        )),
+        Rejection::Unerasable(disks) => Rejection::Conflict(format!(
+            "machine `{}` must be erased before another claim gets it, but {}",
+            disks.machine,
+            view::coming_release_failure(&disks)
+        )),
+        other => other,
+    }
 }
 
 /// Replaces the names of hidden things, also in the commands that the text recommends.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use muster_render::kernel::Loaders;
 use muster_render::template::trial::{Overlay, TrialCase, TrialFailure, Tried, run};
 use muster_render::template::{self, NodeView};
-use muster_site::{prepare, visible};
+use muster_site::{prepare, view, visible};
 use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::model::{Bootenv, DiskChoice, Machine, Medium, Object, ObjectKind};
 use muster_storage::{Rejection, State};
@@ -325,9 +325,14 @@ pub async fn try_bootenv(
             ClaimParams::Ignored => Overlay::without_claims(state),
         };
         let texts = cases.of(&overlay, vec![&machine]);
-        let findings = state.check_install(&machine, bootenv, |name| {
+        let mut findings = state.check_install(&machine, bootenv, |name| {
             state.plain_param(Some(&machine), name)
         });
+        let unerased = findings
+            .unerased
+            .as_deref()
+            .map(view::coming_release_failure);
+        findings.errors.extend(unerased);
         Some((machine.name, missing, texts, findings, explains))
     });
     let Some((machine, missing, texts, findings, explains)) = prepared else {

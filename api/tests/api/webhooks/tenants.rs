@@ -13,7 +13,8 @@ async fn site() -> Api {
     machine(&api, 1, "r1").await;
     let steps = json!([{"approve": "Clean?", "when": "machine.name == \"other\""}]);
     let workflow = json!({"kind": "workflow", "name": "release", "steps": steps});
-    api.apply(&json!([workflow])).await.expect(200);
+    let pool = json!({"kind": "pool", "name": "ci", "allow_unerased_disks": true});
+    api.apply(&json!([workflow, pool])).await.expect(200);
     let offer = json!({"pool": "ci", "machines": ["m1"]});
     api.post("/api/v1/pooled/offer", &offer).await.expect(200);
     api

@@ -101,6 +101,7 @@ fn ipmi_sim_is_recorded_and_typed_on_and_the_next_tenant_sees_nothing() -> Resul
 
         machines(cluster, "cancel m1")?.ok()?;
         cluster.apply("kind: workflow\nname: release\nsteps: [{approve: 'Clean?'}]\n")?;
+        cluster.apply("kind: pool\nname: ci\nallow_unerased_disks: true\n")?;
         machines(cluster, "offer m1 --pool ci --yes")?.ok()?;
         fails_with(&machines(cluster, "console m1 --log")?, "no console output")
     })

@@ -81,6 +81,14 @@ impl CalledSite {
         }
     }
 
+    /// The answer to a call, or to the last of those that stand for it.
+    fn ask_adapted(&self, call: &str, adapted: &[(&str, &[&str])]) -> Value {
+        let Some((_, calls)) = adapted.iter().find(|(former, _)| *former == call) else {
+            return self.ask(call);
+        };
+        calls.iter().fold(Value::Null, |_, call| self.ask(call))
+    }
+
     fn socket(&self) -> UnixStream {
         UnixStream::connect(self.dir.join("muster.sock")).unwrap()
     }
@@ -230,7 +238,25 @@ fn unchunked(mut body: &[u8]) -> Vec<u8> {
 }
 
 /// The calls of scripts that were unsafe, each with the calls that follow the steps of the changelog.
-const ADAPTED: [(&str, &[&str]); 3] = [
+const ADAPTED: [(&str, &[&str]); 6] = [
+    (
+        r#"api POST /api/v1/pools {"name": "lab", "release_workflow": "clean"}"#,
+        &[
+            r#"api POST /api/v1/pools {"name": "lab", "release_workflow": "clean", "allow_unerased_disks": true}"#,
+        ],
+    ),
+    (
+        r#"api POST /api/v1/pools {"name": "lab", "release_workflow": "clean", "claim_params": ["color"], "claim_ttl_secs": 86400}"#,
+        &[
+            r#"api POST /api/v1/pools {"name": "lab", "release_workflow": "clean", "claim_params": ["color"], "claim_ttl_secs": 86400, "allow_unerased_disks": true}"#,
+        ],
+    ),
+    (
+        r#"api POST /api/v1/pools {"name": "ready", "release_workflow": "clean", "claim_workflow": "clean", "selector": "pool=ready"}"#,
+        &[
+            r#"api POST /api/v1/pools {"name": "ready", "release_workflow": "clean", "claim_workflow": "clean", "selector": "pool=ready", "allow_unerased_disks": true}"#,
+        ],
+    ),
     (
         "muster machines offer m2 --pool spare --yes",
         &[
@@ -264,15 +290,11 @@ fn conversation<'a>(calls: &'a str, adapted: &[(&str, &[&str])]) -> Vec<(&'a str
         } else if let Some(script) = call.strip_prefix("shell ") {
             site.shell(script);
         } else if let Some(call) = call.strip_prefix("unchecked ") {
-            site.ask(call);
+            site.ask_adapted(call, adapted);
         } else if let Some(call) = call.strip_prefix("until ") {
             until(call, || site.ask(call)["body"]["items"].get(0).is_some());
         } else {
-            let instead = adapted.iter().find(|(former, _)| *former == call);
-            let mut answer = Value::Null;
-            for call in instead.map_or(std::slice::from_ref(&call), |(_, calls)| calls) {
-                answer = site.ask(call);
-            }
+            let mut answer = site.ask_adapted(call, adapted);
             last = answer.to_string();
             site.names
                 .insert("last".to_owned(), answer["body"].to_string());

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::{Install, Lease, NodeId, ObjectKind, Revision};
+use crate::{Install, Lease, NodeId, ObjectKind, Revision, UnerasedDisks};
 
 /// The outcome of a proposal. It is the same on every node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -167,6 +167,12 @@ pub enum Rejection {
     /// A pool has too few free machines that fit a claim; the text says why.
     #[error("{0}")]
     NoMachines(String),
+    /// The same, because their releases would fail. This is about the first of them.
+    #[error("the pool has too few machines that a release would erase")]
+    NoErasableMachines(Box<UnerasedDisks>),
+    /// The machine that is offered or rebuilt could not be released.
+    #[error("a release would not erase all disks of the machine")]
+    Unerasable(Box<UnerasedDisks>),
     /// The command would harm a machine that is in use.
     #[error("machine `{machine}` is in use, and the request does not override that")]
     Protected {
@@ -192,7 +198,7 @@ impl Rejection {
         match self {
             Self::NotFound { .. } => "not_found",
             Self::Exists { .. } => "exists",
-            Self::Conflict(_) => "conflict",
+            Self::Conflict(_) | Self::Unerasable(_) => "conflict",
             Self::Stale { .. } => "stale",
             Self::Invalid { .. } => "invalid",
             Self::InUse { .. } => "in_use",
@@ -206,7 +212,7 @@ impl Rejection {
             Self::KeysFull => "keys_full",
             Self::TooLarge { .. } => "too_large",
             Self::Quota { .. } => "quota",
-            Self::NoMachines(_) => "no_machines",
+            Self::NoMachines(_) | Self::NoErasableMachines(_) => "no_machines",
             Self::Protected { .. } => "protected",
             Self::DataLoss { .. } => "data_loss",
             Self::PlanChanged => "plan_changed",

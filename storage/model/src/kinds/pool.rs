@@ -43,7 +43,7 @@ pub struct MachinePool {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["status=active"]), transform = kept_by_put)]
     pub selector: Option<String>,
-    /// Whether a release succeeds although its erase leaves out a built-in disk, or only clears it. The next holder
+    /// Whether a release succeeds although it leaves out a disk, only clears it, or has no erase. The next holder
     /// then gets the data on it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]), transform = kept_by_put)]

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use uuid::Uuid;
 
-use crate::{Mac, NodeId, PowerAction, Sha256, Timestamp};
+use crate::{Mac, NodeId, PowerAction, Sha256, Timestamp, UnerasedDisks};
 
 /// A problem that a node saw. It becomes an event, and has no other effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -147,6 +147,9 @@ pub enum AlertKind {
         pool: String,
         /// Why, for people.
         why: String,
+        /// Set in place of `why` if that is because of its disks.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        unerased: Option<Box<UnerasedDisks>>,
     },
 }
 

@@ -8,7 +8,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::state::Owner;
-use crate::{Actor, Mac, Revision, Sealed, Timestamp};
+use crate::{Actor, Mac, Revision, Sealed, Timestamp, UnerasedDisks};
 
 const DAY_SECS: u64 = 24 * 3600;
 
@@ -37,6 +37,9 @@ pub struct Pooled {
     pub job: Option<u64>,
     /// Why that job has failed, or why it is withdrawn.
     pub why: String,
+    /// Set in place of `why` if its release waits or has failed because of its disks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unerased: Option<Box<UnerasedDisks>>,
     /// Whether it was withdrawn before its release had succeeded, or by a restore.
     pub is_withdrawn: bool,
     /// Jobs with a lower number were ordered before its claim.

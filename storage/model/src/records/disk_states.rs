@@ -185,7 +185,7 @@ impl DiskState {
     }
 
     /// Gives it new contents. It stays the same disk of its machine.
-    fn replace(&mut self, new: Self) {
+    pub(crate) fn replace(&mut self, new: Self) {
         *self = Self {
             is_for_os: self.is_for_os,
             is_external: self.is_external,
@@ -276,25 +276,17 @@ impl Lifecycle {
         }
     }
 
-    /// The disks that may have the data of the machine's last user. A user has its OS disks even without an install.
-    /// `planned` are those that the params name, which count until an install is on record.
-    pub fn used_disks<'a>(
-        &'a self,
-        hardware: Option<&'a Hardware>,
-        planned: &[&'a Disk],
-    ) -> BTreeSet<&'a str> {
-        let written = self
-            .disks
-            .iter()
-            .filter(|(_, disk)| disk.contents != DiskContents::Erased);
-        let has_install = self.disk.is_in_use() || self.disks.values().any(|disk| disk.is_for_os);
-        let mut used = if has_install || planned.is_empty() {
-            self.os_disks(hardware)
-        } else {
-            planned.iter().map(|disk| disk.key()).collect()
-        };
-        used.extend(written.map(|(serial, _)| serial.as_str()));
-        used
+    /// The disks that may have the OS, and the others that an install or an erase has left with data.
+    pub(crate) fn written_disks<'a>(&'a self, hardware: Option<&'a Hardware>) -> BTreeSet<&'a str> {
+        let mut written = self.os_disks(hardware);
+        written.extend(self.unerased_disks());
+        written
+    }
+
+    /// The serials of the entries whose data can be read.
+    pub(crate) fn unerased_disks(&self) -> impl Iterator<Item = &str> {
+        let serials = self.disks.keys().map(String::as_str);
+        serials.filter(|serial| !self.is_erased(serial))
     }
 
     /// The user of an OS may write to each built-in disk, so none is known to be erased any more.
@@ -306,21 +298,8 @@ impl Lifecycle {
         }
     }
 
-    /// An install at this time may have written to each disk that is not removable.
-    pub fn doubt_fixed_disks(&mut self, hardware: Option<&Hardware>, at: Option<Timestamp>) {
-        let disks = hardware.into_iter().flat_map(|hardware| &hardware.disks);
-        for disk in disks.filter(|disk| !disk.removable) {
-            if let Some(entry) = self.entry_of(disk).filter(|entry| !entry.is_in_use()) {
-                entry.replace(DiskState {
-                    since: at,
-                    ..DiskState::default()
-                });
-            }
-        }
-    }
-
     /// An installer takes a SAN disk like any other, but a USB disk only by its serial or WWN.
-    fn unnamed_candidates<'a>(
+    pub(crate) fn unnamed_candidates<'a>(
         &self,
         hardware: Option<&'a Hardware>,
     ) -> impl Iterator<Item = &'a Disk> + use<'a> {
@@ -364,13 +343,12 @@ impl Lifecycle {
         }
         // Until this install succeeds, the unnamed disk stays, and may be any of the others.
         if self.disk.is_in_use() {
-            self.doubt_disks(hardware);
             self.disk = self.disk.started(Some(bootenv), at);
         }
     }
 
-    /// Counts the disks with these serials as used, because an install whose disks Muster cannot tell names them.
-    pub fn doubt_serials(&mut self, serials: &[String], hardware: Option<&Hardware>) {
+    /// Gives the disks with these serials an entry, so that they count as written until they are erased.
+    pub fn mark(&mut self, serials: &[String], hardware: Option<&Hardware>) {
         for serial in serials {
             self.entry(serial, hardware);
         }
@@ -394,12 +372,7 @@ impl Lifecycle {
     }
 
     /// An installer has succeeded. `os` is the state of its OS disks.
-    pub fn finish_install(
-        &mut self,
-        targets: Option<&InstallDisks<'_>>,
-        hardware: Option<&Hardware>,
-        os: &DiskState,
-    ) {
+    pub fn finish_install(&mut self, targets: Option<&InstallDisks<'_>>, os: &DiskState) {
         let Some(targets) = targets else {
             self.forget_os_disks();
             for disk in self.disks.values_mut() {
@@ -409,15 +382,8 @@ impl Lifecycle {
                 });
             }
             self.disk = os.clone();
-            // A later inventory may lack them.
-            for disk in self.unnamed_candidates(hardware).filter(|disk| disk.remote) {
-                self.entry_of(disk);
-            }
             return;
         };
-        if self.disk.is_in_use() {
-            self.doubt_disks(hardware);
-        }
         self.disk = DiskState::default();
         for disk in self.disks.values_mut() {
             (disk.is_for_os, disk.has_static_addresses) = (false, false);
@@ -445,13 +411,6 @@ impl Lifecycle {
         self.disks
             .values_mut()
             .for_each(|disk| disk.is_for_os = false);
-    }
-
-    /// Gives each disk that may be the unnamed one an entry, so that it counts as used until it is erased.
-    fn doubt_disks(&mut self, hardware: Option<&Hardware>) {
-        for disk in self.unnamed_candidates(hardware) {
-            self.entry_of(disk);
-        }
     }
 
     /// An erase of the disks with these serials has started.
@@ -489,7 +448,7 @@ impl Lifecycle {
     }
 
     /// The RAID volumes that are these disks may be deleted. The unnamed disk may be one of them.
-    pub fn doubt_volumes(&mut self, serials: &[String], at: Timestamp) {
+    pub fn start_volume_loss(&mut self, serials: &[String], at: Timestamp) {
         let named = self
             .disks
             .iter_mut()
@@ -537,7 +496,7 @@ impl Lifecycle {
         });
     }
 
-    fn entry_of(&mut self, disk: &Disk) -> Option<&mut DiskState> {
+    pub(crate) fn entry_of(&mut self, disk: &Disk) -> Option<&mut DiskState> {
         let entry = self.entry(disk.key(), None)?;
         entry.is_external = !disk.is_built_in();
         Some(entry)

@@ -88,7 +88,7 @@ impl State {
         let command = &proposal.command;
         self.check_author(context, command)?;
         self.check_revision(proposal.if_match, command)?;
-        self.check_mac_takeovers(command)?;
+        self.check_macs_of_pending_work(command)?;
         let risks = self.risks(command, context.actor);
         // Read before the command, which may raise the schema.
         let has_grants = self.supports(Feature::DiskGrants);

@@ -5,20 +5,17 @@
 //! `choice` says which ones a claim gets, `holding` gives them to it,
 //! `release` takes them back, and `unerased` remembers those that were deleted before they were erased.
 //! `expiry` ends claims whose time is up, and `transfer` gives them to other users. `handover` runs a pool's claim
-//! workflow, `rebuild` gives a claim new inputs, `spared_disks` checks that a release erases enough, and
-//! `former_holders` keeps old claims from erasing machines.
+//! workflow, `rebuild` gives a claim new inputs, and `former_holders` keeps old claims from erasing machines.
 
 mod choice;
 mod expiry;
 mod former_holders;
 mod handover;
 mod holding;
-mod kept_disks;
 mod offers;
 mod rebuild;
 mod release;
 mod secrets;
-mod spared_disks;
 mod table;
 mod transfer;
 mod unerased;

@@ -1,12 +1,17 @@
 //! A machine loses only the disks that a committed grant lists (invariant 19).
 //!
 //! Here a command is compared with the consent of its sender. `losses` says what is lost with some disks, `lapse` when a
-//! stored grant no longer holds, and `serials` gives installers the granted disks.
+//! stored grant no longer holds, `choice` which disks an install takes, and `serials` gives those to its installer.
+//! `offers` and `releases` keep the data of one user from the next.
 
+mod choice;
 mod lapse;
 mod losses;
+mod offers;
+mod releases;
 mod serials;
 
+pub(super) use choice::disk_selectors;
 pub use lapse::GrantLapse;
 pub use losses::{DiskLoss, KnownData, LossKind};
 
@@ -89,55 +94,40 @@ impl State {
     /// Claims, releases and discovery rules are not in it: each of these says by itself what it erases, and
     /// passes over or refuses a machine that would lose more.
     pub fn disk_plan(&self, command: &Command, by: &Actor) -> DiskPlan {
-        let parts = match command {
-            Command::Many(parts) => parts.as_slice(),
-            single => std::slice::from_ref(single),
-        };
-        let takings = parts.iter().flat_map(|part| self.takings(part, parts, by));
+        let parts = parts_of(command);
+        let requests = parts.iter().filter_map(DiskRequest::of);
+        let takings = requests.flat_map(|request| self.takings(request, parts, by));
         DiskPlan {
             takings: takings.collect(),
         }
     }
 
-    fn takings(&self, command: &Command, bundle: &[Command], by: &Actor) -> Vec<DiskTaking> {
-        match command {
-            Command::OrderInstall {
-                machine, bootenv, ..
-            } => {
+    fn takings(&self, request: DiskRequest<'_>, bundle: &[Command], by: &Actor) -> Vec<DiskTaking> {
+        match request {
+            DiskRequest::Install(uuid, bootenv) => {
                 let mut written = bundle.iter().filter_map(written_machine);
-                let written = written.rfind(|written| written.uuid == *machine);
-                let machine = written.or_else(|| self.machine_with_uuid(*machine));
+                let written = written.rfind(|written| written.uuid == uuid);
+                let machine = written.or_else(|| self.machine_with_uuid(uuid));
                 Vec::from_iter(
                     machine.and_then(|machine| self.install_taking(machine, bootenv, by)),
                 )
             }
-            Command::Job(command) => match &**command {
-                JobCommand::Order(order) => self.job_takings(order, by),
-                _ => Vec::new(),
-            },
-            Command::Claim(command) => match &**command {
-                ClaimCommand::Offer { pool, machines } => machines
-                    .iter()
-                    .filter_map(|uuid| self.offer_taking(pool, self.machine_with_uuid(*uuid)?, by))
-                    .collect(),
-                ClaimCommand::Rebuild(order) => order
-                    .machines
-                    .iter()
-                    .filter_map(|uuid| self.machine_with_uuid(*uuid))
-                    .filter_map(|machine| self.install_taking(machine, &order.bootenv, by))
-                    .map(DiskTaking::of_reinstall)
-                    .collect(),
-                _ => Vec::new(),
-            },
-            Command::Power(command) => {
-                let taking = erasing_raid_change(command).and_then(|(uuid, change)| {
-                    let machine = self.machine_with_uuid(uuid)?;
+            DiskRequest::Job(order) => self.job_takings(order, by),
+            DiskRequest::Offer(pool, machines) => machines
+                .iter()
+                .filter_map(|uuid| self.offer_taking(pool, self.machine_with_uuid(*uuid)?, by))
+                .collect(),
+            DiskRequest::Rebuild(machines, bootenv) => machines
+                .iter()
+                .filter_map(|uuid| self.install_taking(self.machine_with_uuid(*uuid)?, bootenv, by))
+                .map(DiskTaking::of_reinstall)
+                .collect(),
+            DiskRequest::Raid(uuid, change) => {
+                Vec::from_iter(self.machine_with_uuid(uuid).map(|machine| {
                     let disks = self.disks_open_to(machine, change);
-                    Some(self.taking(machine, disks, None, by).of_reinstall())
-                });
-                Vec::from_iter(taking)
+                    self.taking(machine, disks, None, by).of_reinstall()
+                }))
             }
-            _ => Vec::new(),
         }
     }
 
@@ -338,31 +328,60 @@ impl State {
 impl Command {
     /// Whether [`State::disk_plan`] can find anything in it.
     pub fn may_take_disks(&self) -> bool {
-        match self {
-            Self::Many(parts) => parts.iter().any(Self::may_take_disks),
-            Self::OrderInstall { .. } => true,
-            Self::Power(command) => erasing_raid_change(command).is_some(),
-            Self::Job(command) => matches!(**command, JobCommand::Order(_)),
-            Self::Claim(command) => {
-                matches!(
-                    **command,
-                    ClaimCommand::Offer { .. } | ClaimCommand::Rebuild(_)
-                )
-            }
-            _ => false,
-        }
+        parts_of(self)
+            .iter()
+            .any(|part| DiskRequest::of(part).is_some())
     }
 }
 
-/// The machine and the change, if a command may delete RAID volumes.
-fn erasing_raid_change(command: &PowerCommand) -> Option<(Uuid, &RaidChange)> {
+fn parts_of(command: &Command) -> &[Command] {
     match command {
-        PowerCommand::Change {
-            machine,
-            change: BmcChange::Raid(raid),
-            ..
-        } if raid.may_erase => Some((*machine, raid)),
-        _ => None,
+        Command::Many(parts) => parts,
+        single => std::slice::from_ref(single),
+    }
+}
+
+/// A command that can take disks.
+#[derive(Clone, Copy)]
+enum DiskRequest<'a> {
+    /// Of this machine, with this bootenv.
+    Install(Uuid, &'a str),
+    Job(&'a JobOrder),
+    /// In this pool, of these machines.
+    Offer(&'a str, &'a [Uuid]),
+    /// Of these machines, with this bootenv.
+    Rebuild(&'a [Uuid], &'a str),
+    /// A change that may delete volumes of this machine.
+    Raid(Uuid, &'a RaidChange),
+}
+
+impl<'a> DiskRequest<'a> {
+    fn of(command: &'a Command) -> Option<Self> {
+        match command {
+            Command::OrderInstall {
+                machine, bootenv, ..
+            } => Some(Self::Install(*machine, bootenv)),
+            Command::Job(command) => match &**command {
+                JobCommand::Order(order) => Some(Self::Job(order)),
+                _ => None,
+            },
+            Command::Claim(command) => match &**command {
+                ClaimCommand::Offer { pool, machines } => Some(Self::Offer(pool, machines)),
+                ClaimCommand::Rebuild(order) => {
+                    Some(Self::Rebuild(&order.machines, &order.bootenv))
+                }
+                _ => None,
+            },
+            Command::Power(command) => match &**command {
+                PowerCommand::Change {
+                    machine,
+                    change: BmcChange::Raid(raid),
+                    ..
+                } if raid.may_erase => Some(Self::Raid(*machine, raid)),
+                _ => None,
+            },
+            _ => None,
+        }
     }
 }
 

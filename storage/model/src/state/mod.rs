@@ -23,6 +23,7 @@ mod objects;
 mod power;
 mod read;
 mod row;
+mod schema_9;
 mod table;
 mod uses;
 
@@ -58,7 +59,6 @@ pub use interfaces::{
 pub use jobs::{AgentAction, ERASE_DISKS, JobPlan, JobSecret, Unavailable};
 pub use lifecycle::MachineStatus;
 pub use load::{DecodedRow, PartialState};
-pub use objects::mac_takeovers::MacTakeover;
 pub use objects::params::{GLOBAL, Kept, Owner, ParamValue, resolve, value_in};
 pub use power::PAUSED;
 pub use row::{Digest, RowKey, RowWrite, StateRow};

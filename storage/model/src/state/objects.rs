@@ -8,7 +8,6 @@ pub(super) mod label_index;
 pub(super) mod labels;
 mod layouts;
 pub(super) mod mac_swaps;
-pub(super) mod mac_takeovers;
 pub(super) mod params;
 mod rename;
 pub(super) mod sets;

@@ -7,8 +7,11 @@ use super::{ImageSite, SET_UP, STEP, has_all};
 
 const MULTIPART: &str = include_str!("../../../../fixtures/user-data.mime");
 
-/// A pool needs this workflow. The story releases nothing.
-const RELEASE: &str = "kind: workflow\nname: release\nsteps: [{approve: Clean}]\n";
+/// A pool and its workflow. The story releases nothing.
+const POOL: &str = "\
+- {kind: workflow, name: release, steps: [{approve: Clean}]}
+- {kind: pool, name: lab, allow_unerased_disks: true}
+";
 
 /// Commands, and what each must print.
 const FINDINGS: [(&str, &str); 5] = [
@@ -27,7 +30,7 @@ mod long {
     fn cloud_init_carries_out_the_multipart_user_data_of_a_claim() -> Result<()> {
         ImageSite::run(|site| {
             site.add("image")?;
-            site.cluster.apply(RELEASE)?;
+            site.cluster.apply(POOL)?;
             site.muster("machines offer web1 --pool lab")?;
             let parts = MULTIPART.replace("hello", "grüezi").replace('\n', "\r\n");
             std::fs::write(site.file("parts"), parts)?;

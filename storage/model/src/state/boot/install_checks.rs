@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::layout::{INSTALL_STORAGE, StorageLayout};
 use crate::state::lifecycle::encryption::{INSTALL_UNLOCK, binds};
 use crate::state::table::State;
-use crate::{Bootenv, Feature, Machine, ObjectKind};
+use crate::{Bootenv, Feature, Machine, ObjectKind, UnerasedDisks};
 
 /// The file of a medium that is a disk image, which brings its own partitions.
 const DISK_IMAGE: &str = "disk.img.gz";
@@ -16,6 +16,8 @@ const DISK_IMAGE: &str = "disk.img.gz";
 pub struct InstallFindings {
     /// Why it is refused, unless it is forced.
     pub errors: Vec<String>,
+    /// What the release of the machine would leave afterwards. That is an error too.
+    pub unerased: Option<Box<UnerasedDisks>>,
     /// What may be a mistake.
     pub warnings: Vec<String>,
 }
@@ -47,9 +49,15 @@ impl State {
             findings.errors.extend(self.unread_unlock(bootenv, param));
         }
         self.check_layout(machine, bootenv, param, &mut findings);
-        findings
-            .errors
-            .extend(self.spared_after_install(machine, bootenv, param));
+        if self.supports(Feature::DiskGrants) {
+            let pool = self.pool_awaiting_erase(machine.uuid);
+            findings.unerased =
+                pool.and_then(|pool| self.unerased_after(pool, machine, Some(bootenv), param));
+        } else {
+            findings
+                .errors
+                .extend(self.spared_after_install(machine, bootenv, param));
+        }
         findings
     }
 

@@ -1,4 +1,4 @@
-//! The installs that a machine will get without another request.
+//! The install that a machine will get without another request.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -18,52 +18,35 @@ pub struct PendingInstall<'a> {
     pub bootenv: &'a str,
 }
 
-/// What a pending install waits for.
-#[derive(Clone, Copy)]
-enum InstallStage {
-    /// Only for the machine.
-    Active,
-    /// For its step in a job.
-    InJob,
-    /// For the end of the pool's claim workflow.
-    AfterClaimWorkflow,
-}
-
 impl State {
-    /// The pending installs of a machine, in the order in which they happen.
-    pub fn pending_installs<'a>(&'a self, machine: &'a Machine) -> Vec<PendingInstall<'a>> {
-        let mut stages = Vec::new();
-        let active = self.runnable_install(machine.uuid);
-        stages.extend(active.map(|install| (&install.bootenv, InstallStage::Active)));
-        for run in self.open_runs_of(machine.uuid) {
-            for (number, step) in self.steps_left(run) {
-                let is_active = active.is_some() && number == run.step;
-                if let StepWork::Install(bootenv) = &step.work
-                    && !is_active
-                {
-                    stages.push((bootenv, InstallStage::InJob));
-                }
-            }
-        }
-        let of_claim = self
-            .claim_being_prepared(machine)
-            .and_then(|claim| claim.bootenv.as_ref())
-            .filter(|bootenv| !self.is_diskless(bootenv));
-        stages.extend(of_claim.map(|bootenv| (bootenv, InstallStage::AfterClaimWorkflow)));
-        let install = |(bootenv, stage): (&'a String, InstallStage)| {
-            let later_claim = self.later_claim(machine, stage);
-            let mut machine = Cow::Borrowed(machine);
-            if let Some(claim) = later_claim {
-                machine.to_mut().params.extend(claim.params.clone());
-            }
-            PendingInstall {
-                state: self,
-                machine,
-                later_claim,
-                bootenv,
+    /// The first install that waits for a machine, for its step in a job, or for the end of the pool's claim workflow.
+    pub fn next_install<'a>(&'a self, machine: &'a Machine) -> Option<PendingInstall<'a>> {
+        let (uuid, prepared) = (machine.uuid, self.claim_being_prepared(machine));
+        let mut steps = self.open_runs_of(uuid).flat_map(|run| self.steps_left(run));
+        let in_job = steps.find_map(|(_, step)| match &step.work {
+            StepWork::Install(bootenv) => Some(bootenv),
+            _ => None,
+        });
+        let (bootenv, claim) = match (self.runnable_install(uuid), in_job) {
+            (Some(install), _) => (&install.bootenv, None),
+            (None, Some(bootenv)) => (bootenv, self.claim_of(uuid).filter(|_| prepared.is_none())),
+            (None, None) => {
+                let bootenv = prepared?.bootenv.as_ref();
+                (bootenv.filter(|name| !self.is_diskless(name))?, prepared)
             }
         };
-        stages.into_iter().map(install).collect()
+        // A machine can lack the params of its claim now, and have them in a later install.
+        let later_claim = claim.filter(|_| self.claim_with_params(machine).is_none());
+        let mut machine = Cow::Borrowed(machine);
+        if let Some(claim) = later_claim {
+            machine.to_mut().params.extend(claim.params.clone());
+        }
+        Some(PendingInstall {
+            state: self,
+            machine,
+            later_claim,
+            bootenv,
+        })
     }
 
     /// The claim of a machine whose claim workflow can still end in a handover.
@@ -72,17 +55,6 @@ impl State {
         let run = self.run_of(pooled.handover.and(pooled.job)?, machine.uuid)?;
         self.claim_of(machine.uuid)
             .filter(|_| run.phase.is_open() || run.phase == RunPhase::Done)
-    }
-
-    /// A machine can lack the params of its claim now, and have them in a later install: see [`State::claim_with_params`].
-    fn later_claim(&self, machine: &Machine, stage: InstallStage) -> Option<&MachineClaim> {
-        let is_in_claim_workflow = || self.claim_being_prepared(machine).is_some();
-        let claim = match stage {
-            InstallStage::Active => None,
-            InstallStage::InJob if is_in_claim_workflow() => None,
-            InstallStage::InJob | InstallStage::AfterClaimWorkflow => self.claim_of(machine.uuid),
-        };
-        claim.filter(|_| self.claim_with_params(machine).is_none())
     }
 }
 

@@ -7,7 +7,7 @@ use super::release::in_one_line;
 use crate::access::{ADMIN, Permissions};
 use crate::command::{ClaimOrder, JobOrder, Rejection};
 use crate::state::table::{Context, State};
-use crate::{Actor, Handover, Machine, MachineClaim, MachinePool, Pooled, Run, RunPhase};
+use crate::{Actor, Feature, Handover, Machine, MachineClaim, MachinePool, Pooled, Run, RunPhase};
 
 /// A claim gives up when the workflow cannot run on so many machines. Each try plans a job.
 const UNFIT_MAX: usize = 100;
@@ -57,40 +57,39 @@ impl State {
                 None => chosen.push(machine.uuid),
             }
         }
-        match refusals.first().filter(|_| chosen.len() < count) {
-            Some(why) => Err(Rejection::NoMachines(format!(
-                "pool `{}` has too few machines that {why}",
-                order.pool
-            ))),
-            None => Ok(chosen),
+        match refusals.into_iter().next() {
+            Some(first) if chosen.len() < count => Err(first),
+            _ => Ok(chosen),
         }
     }
 
-    /// Completes the sentence "The pool has too few machines that …".
+    /// The refusal of a claim that lacks this machine.
     fn why_unclaimable(
         &self,
         order: &ClaimOrder,
         user: &Actor,
         machine: &Machine,
-    ) -> Option<String> {
-        if let Some(why) = self.spared_after_claim(order, machine) {
-            return Some(format!(
-                "it can erase after this claim; tell an operator that {why}"
-            ));
-        }
-        if let Some(disk) = self.kept_against_claim(order, user, machine) {
-            return Some(format!(
-                "this claim can install; tell an operator that it would erase `{disk}`, which has kept data or another owner"
-            ));
+    ) -> Option<Rejection> {
+        let too_few = |that: &str, why: String| {
+            Rejection::NoMachines(format!(
+                "pool `{}` has too few machines that {that}; tell an operator that {why}",
+                order.pool
+            ))
+        };
+        let for_disks = match self.supports(Feature::DiskGrants) {
+            true => self.disks_against_claim(order, user, machine),
+            false => self
+                .spared_after_claim(order, machine)
+                .map(|why| too_few("it can erase after this claim", why)),
+        };
+        if for_disks.is_some() {
+            return for_disks;
         }
         let job = self.claim_job(order, user, machine)?;
         let why = self
             .plan(&job, &MachinePool::actor(&order.pool), self.time())
             .refusal()?;
-        Some(format!(
-            "its claim workflow can run on; tell an operator that {}",
-            in_one_line(&why)
-        ))
+        Some(too_few("its claim workflow can run on", in_one_line(&why)))
     }
 
     /// Orders the claim workflow for a machine that has just been claimed.

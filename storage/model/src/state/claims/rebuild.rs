@@ -4,7 +4,7 @@ use crate::command::{RebuildOrder, Rejection};
 use crate::rules::invalid;
 use crate::state::PAUSED;
 use crate::state::table::{Context, State};
-use crate::{INSTALL_DISK, InstallPhase, MachineClaim};
+use crate::{Feature, INSTALL_DISK, InstallPhase, Machine, MachineClaim};
 
 impl State {
     pub(super) fn rebuild_claim(
@@ -81,14 +81,21 @@ impl State {
             };
             obstacle.map_or(Ok(()), |why| Err(Rejection::Conflict(why)))?;
             self.check_provides_os(&order.bootenv, name)?;
-            if self.is_diskless(&order.bootenv) && self.spared_after_diskless_os(known).is_some() {
-                return Err(Rejection::Conflict(format!(
-                    "a diskless OS can write to all disks of machine `{name}`, and its release would not erase them all; \
-                     an operator has to list them in `erase-disks`, or renew its inventory"
-                )));
+            if self.is_diskless(&order.bootenv) {
+                self.check_release_after_diskless_os(known)?;
             }
         }
         Ok(())
+    }
+
+    /// No trial of an install asks this for a diskless OS, which can write to all disks.
+    fn check_release_after_diskless_os(&self, machine: &Machine) -> Result<(), Rejection> {
+        if !self.supports(Feature::DiskGrants) {
+            return self.check_diskless_rebuild(machine);
+        }
+        let pool = self.pool_awaiting_erase(machine.uuid);
+        let unerased = pool.and_then(|pool| self.unerased_by_release(pool, machine));
+        unerased.map(Rejection::Unerasable).map_or(Ok(()), Err)
     }
 
     /// The params that choose the disks of an install.

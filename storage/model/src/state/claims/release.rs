@@ -142,11 +142,8 @@ impl State {
             self.supports(Feature::DisklessLeftByClaim) && self.is_diskless(bootenv)
         });
         self.take_from_claim(context, &pooled)?;
-        let (phase, job, why) = self.start_or_defer_release(context, &pooled);
+        let pooled = self.start_or_defer_release(context, pooled);
         let released = Pooled {
-            phase,
-            job,
-            why,
             since: context.at,
             revision: context.revision,
             kept: BTreeSet::new(),
@@ -158,11 +155,12 @@ impl State {
             failed_install,
             ..pooled
         };
-        if phase == PoolPhase::Failed {
+        if released.phase == PoolPhase::Failed {
             // The end of the claim and the failure are two events.
             let begun = Pooled {
                 phase: PoolPhase::Releasing,
                 why: String::new(),
+                unerased: None,
                 ..released.clone()
             };
             self.write_pooled(context, begun);
@@ -171,22 +169,26 @@ impl State {
         Ok(())
     }
 
-    /// The phase of a release, its job, and why it has none.
-    fn start_or_defer_release(
-        &mut self,
-        context: Context<'_>,
-        pooled: &Pooled,
-    ) -> (PoolPhase, Option<u64>, String) {
-        if self.has_open_update(pooled.machine) {
-            return (
-                PoolPhase::Releasing,
-                None,
-                "it waits for the end of a firmware update".to_owned(),
-            );
-        }
-        match self.order_release(context, pooled) {
-            Ok(job) => (PoolPhase::Releasing, Some(job), String::new()),
-            Err(why) => (PoolPhase::Failed, None, in_one_line(&why)),
+    /// The row of a machine with the phase of its release, the job, and why it has none.
+    fn start_or_defer_release(&mut self, context: Context<'_>, pooled: Pooled) -> Pooled {
+        let (phase, job, why, unerased) = if self.has_open_update(pooled.machine) {
+            let why = "it waits for the end of a firmware update".to_owned();
+            (PoolPhase::Releasing, None, why, None)
+        } else {
+            match self.order_release(context, &pooled) {
+                Ok(job) => (PoolPhase::Releasing, Some(job), String::new(), None),
+                Err(Rejection::Unerasable(disks)) => {
+                    (PoolPhase::Failed, None, String::new(), Some(disks))
+                }
+                Err(why) => (PoolPhase::Failed, None, in_one_line(&why), None),
+            }
+        };
+        Pooled {
+            phase,
+            job,
+            why,
+            unerased,
+            ..pooled
         }
     }
 
@@ -204,16 +206,8 @@ impl State {
                 .pooled(machine)
                 .filter(|pooled| pooled.is_release_deferred());
             if let Some(pooled) = waiting.filter(|_| !self.has_open_update(machine)).cloned() {
-                let (phase, job, why) = self.start_or_defer_release(context, &pooled);
-                self.write_started_release(
-                    context,
-                    Pooled {
-                        phase,
-                        job,
-                        why,
-                        ..pooled
-                    },
-                );
+                let started = self.start_or_defer_release(context, pooled);
+                self.write_started_release(context, started);
             }
         }
     }
@@ -318,7 +312,13 @@ impl State {
     fn order_release(&mut self, context: Context<'_>, pooled: &Pooled) -> Result<u64, Rejection> {
         let pool = self.get::<MachinePool>(&pooled.pool);
         let workflow = pool.map_or(MachinePool::DEFAULT_WORKFLOW, MachinePool::workflow);
-        let order = self.release_order(workflow, self.named_machine(pooled.machine)?);
+        let machine = self.named_machine(pooled.machine)?;
+        if let Some(pool) = pool.filter(|_| self.supports(Feature::DiskGrants))
+            && let Some(unerased) = self.unerased_by_release(pool, machine)
+        {
+            return Err(Rejection::Unerasable(unerased));
+        }
+        let order = self.release_order(workflow, machine);
         let actor = MachinePool::actor(&pooled.pool);
         let ordering = Context {
             actor: &actor,
@@ -331,7 +331,7 @@ impl State {
         Ok(job)
     }
 
-    pub(super) fn release_order(&self, workflow: &str, machine: &Machine) -> JobOrder {
+    fn release_order(&self, workflow: &str, machine: &Machine) -> JobOrder {
         JobOrder {
             name: workflow.to_owned(),
             machines: vec![machine.uuid],
@@ -405,9 +405,15 @@ impl State {
             return self.follow_handover(context, &run, pooled);
         }
         let (phase, why) = match run.phase {
+            RunPhase::Done if self.supports(Feature::DiskGrants) => {
+                return self.conclude_release(context, pooled, &run);
+            }
             RunPhase::Done => match self.spared_in_the_end(&run) {
                 Some(why) => (PoolPhase::Failed, why),
-                None => return self.end_release(context, &pooled, &run),
+                None => {
+                    self.note_release(&pooled, &run);
+                    return self.end_release(context, &pooled);
+                }
             },
             RunPhase::Cancelled => (PoolPhase::Failed, format!("job {job} was cancelled")),
             RunPhase::Failed | RunPhase::Interrupted | RunPhase::Dropped => {
@@ -432,6 +438,26 @@ impl State {
         }
     }
 
+    /// The job of a release is done. That frees the machine only if it has left no data.
+    fn conclude_release(&mut self, context: Context<'_>, pooled: Pooled, run: &Run) {
+        let job = self.job(run.job).filter(|_| pooled.unerased.is_none());
+        let Some(job) = job.map(|(job, _)| Job::clone(job)) else {
+            return;
+        };
+        let Some(unerased) = self.unerased_by_job(&pooled, &job, run) else {
+            self.note_released_disks(&job, run);
+            return self.end_release(context, &pooled);
+        };
+        let failed = Pooled {
+            phase: PoolPhase::Failed,
+            why: String::new(),
+            unerased: Some(unerased),
+            since: context.at,
+            ..pooled
+        };
+        self.write_release(context, failed);
+    }
+
     /// Writes a new phase of a release. A failure raises an alert.
     fn write_release(&mut self, context: Context<'_>, pooled: Pooled) {
         self.write_pooled(context, pooled.clone());
@@ -442,6 +468,7 @@ impl State {
                     machine: pooled.machine,
                     pool: pooled.pool,
                     why: pooled.why,
+                    unerased: pooled.unerased,
                 },
             };
             self.changed(context, ChangeAction::Created, Subject::Alert(alert));
@@ -449,9 +476,8 @@ impl State {
     }
 
     /// The holder's agent may have lasted until now. Only it can restart a machine that has no BMC.
-    fn end_release(&mut self, context: Context<'_>, pooled: &Pooled, run: &Run) {
+    fn end_release(&mut self, context: Context<'_>, pooled: &Pooled) {
         self.dismiss_before(pooled.machine, pooled.revision);
-        self.note_release(pooled, run);
         if pooled.is_withdrawn {
             return self.leave_pool(context, pooled.machine);
         }

@@ -75,6 +75,7 @@ impl State {
             is_withdrawn: true,
             job: None,
             why,
+            unerased: None,
             ..former
         };
         self.write_pooled(context, returned);

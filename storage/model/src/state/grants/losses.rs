@@ -6,11 +6,13 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 use uuid::Uuid;
 
+use crate::command::{Command, Rejection};
 use crate::records::HardwareMarks as _;
+use crate::state::objects::mac_swaps::written_machine;
 use crate::state::table::State;
 use crate::{
-    Actor, Disk, DiskState, GrantedDisks, Hardware, Lifecycle, Machine, Mark, Sha256, Timestamp,
-    real_serial,
+    Actor, Disk, DiskState, GrantedDisks, Hardware, Lifecycle, Mac, Machine, Mark, Sha256,
+    Timestamp, real_serial,
 };
 
 /// How many machines with the same serial are looked at. So many have no hardware in common.
@@ -226,21 +228,62 @@ impl State {
         if let Some(disk) = found.find(|disk| !disk.blank && !is_wiped_since(disk)) {
             return loss(Some(disk.key()), KnownData::Found);
         }
-        let former = self.former_owner_of_macs(machine)?;
-        (taken.hardware.is_none() && !lifecycle.has_record())
-            .then(|| DiskLoss::new(former, None, LossKind::Data(KnownData::FormerOwnerOfMac)))
-    }
-
-    /// Another machine with an OS from which one of these MACs was taken.
-    fn former_owner_of_macs(&self, machine: &Machine) -> Option<&Machine> {
-        machine.macs.iter().find_map(|mac| {
-            let former = self.discovery.former.get(&Mark::of_mac(*mac))?;
+        let former = unseen_macs(machine, taken.hardware).find_map(|mac| {
+            let former = self.discovery.former.get(&Mark::of_mac(mac))?;
             self.get::<Machine>(&former.machine)
                 .filter(|former| former.uuid != machine.uuid && self.has_os(former.uuid))
-        })
+        })?;
+        Some(DiskLoss::new(
+            former,
+            None,
+            LossKind::Data(KnownData::FormerOwnerOfMac),
+        ))
     }
 
-    /// The other machines that have one of its NICs or its serial, unless both inventories show different boards.
+    /// Refuses to give a machine with a pending install or erase the MAC of one with an OS. Its grant may accept the loss
+    /// of an OS, and has meant its own.
+    pub(in crate::state) fn check_macs_of_pending_work(
+        &self,
+        command: &Command,
+    ) -> Result<(), Rejection> {
+        if let Command::Many(parts) = command {
+            return parts
+                .iter()
+                .try_for_each(|part| self.check_macs_of_pending_work(part));
+        }
+        let written = written_machine(command);
+        let Some((new, stored)) =
+            written.and_then(|new| Some((new, self.get::<Machine>(&new.name)?)))
+        else {
+            return Ok(());
+        };
+        let is_pending = self.active_install(stored.uuid).is_some()
+            || self
+                .open_runs_of(stored.uuid)
+                .any(|run| self.may_still_erase(run));
+        for mac in new
+            .macs
+            .iter()
+            .filter(|mac| is_pending && !stored.macs.contains(mac))
+        {
+            let with_nic = self.marked_by(&Mark::of_mac(*mac)).next();
+            let former = self
+                .machine_with_mac(*mac)
+                .or_else(|| self.machine_with_uuid(with_nic?));
+            let former = former.filter(|former| former.name != new.name && former.uuid != new.uuid);
+            if let Some(former) = former.filter(|former| self.has_os(former.uuid)) {
+                return Err(Rejection::Conflict(format!(
+                    "machine `{0}` takes the MAC {mac} of machine `{1}`, which has an OS; the pending install or job of \
+                     `{0}` would erase that OS, so cancel it first, with `muster machines cancel {0}` or `muster jobs cancel`",
+                    new.name, former.name
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// The other machines that have one of its NICs or its serial, unless both inventories show different boards. A MAC that
+    /// only the other inventory has boots the other board.
     fn machines_with_same_hardware(&self, taken: &TakenDisks<'_>) -> Vec<&Machine> {
         let (machine, hardware) = (taken.machine, taken.hardware);
         let serial = hardware.and_then(|own| Mark::of_serial(&real_serial(&own.serial)?));
@@ -250,7 +293,12 @@ impl State {
         let by_nic = by_nic.filter_map(|mac| Some(self.machine_with_mac(mac)?.uuid));
         let is_twin = |uuid: &Uuid| {
             let both = hardware.zip(self.hardware(*uuid));
-            *uuid != machine.uuid && !both.is_some_and(|(own, its)| own.has_other_board_than(its))
+            *uuid != machine.uuid
+                && both.is_none_or(|(own, its)| {
+                    !own.has_other_board_than(its)
+                        || unseen_macs(machine, hardware)
+                            .any(|mac| its.macs().any(|nic| nic == mac))
+                })
         };
         let twins = BTreeSet::from_iter(by_inventory.chain(by_nic).filter(is_twin));
         let twins = twins.into_iter();
@@ -304,6 +352,13 @@ impl State {
         }
         losses
     }
+}
+
+/// The MACs of a machine that its inventory does not have.
+fn unseen_macs(machine: &Machine, hardware: Option<&Hardware>) -> impl Iterator<Item = Mac> {
+    let seen = BTreeSet::from_iter(hardware.into_iter().flat_map(Hardware::macs));
+    let macs = machine.macs.iter().copied();
+    macs.filter(move |mac| !seen.contains(mac))
 }
 
 /// An installer that chooses its disks by itself spares the kept ones only with the choice that has kept them.

@@ -1,16 +1,12 @@
-//! Follows installs and erases in the states of a machine's disks, and answers what is on them.
+//! Follows installs, erases and releases in the states of a machine's disks, and answers what is on them.
 
-use serde_json::Value;
 use uuid::Uuid;
 
-use crate::layout::StoragePlan;
-use crate::records::ChooseDisks as _;
 use crate::state::table::State;
 use crate::{
-    BmcChange, Bootenv, CONFIRM_INSTALL, Disk, DiskChoice, DiskContents, DiskGrant, DiskState,
-    Feature, GrantedDisks, Hardware, INSTALL_DISK, Install, InstallDisks, InstallPhase,
-    InstallStatus, InstalledMedium, Job, Lifecycle, Machine, Medium, ObjectKind, PowerAction, Run,
-    Sha256, Task, Timestamp,
+    BmcChange, CONFIRM_INSTALL, DiskContents, DiskGrant, DiskState, Feature, GrantedDisks,
+    Hardware, Install, InstallDisks, InstallPhase, InstallStatus, InstalledMedium, Job, Lifecycle,
+    Machine, Medium, ObjectKind, PowerAction, Run, StepOutcome, Task, Timestamp,
 };
 
 /// The param with the method of an erase.
@@ -82,121 +78,6 @@ impl State {
         }
     }
 
-    /// The disks that an install with these params takes. None if only the installer can tell, or if it would stop.
-    pub fn install_disks<'a>(
-        &'a self,
-        machine: &Machine,
-        bootenv: &Bootenv,
-        param: impl Fn(&str) -> Option<&'a Value> + Copy,
-    ) -> Option<InstallDisks<'a>> {
-        if self.supports(Feature::DiskGrants) {
-            return self.certain_install_disks(machine, bootenv, param);
-        }
-        self.install_disks_in(self.hardware(machine.uuid)?, machine, bootenv, param)
-    }
-
-    /// The same, where a site's own installer that declares nothing may take any disk.
-    pub(in crate::state) fn certain_install_disks<'a>(
-        &'a self,
-        machine: &Machine,
-        bootenv: &Bootenv,
-        param: impl Fn(&str) -> Option<&'a Value> + Copy,
-    ) -> Option<InstallDisks<'a>> {
-        let hardware = self.known_hardware(machine)?;
-        let disks = self.install_disks_in(hardware, machine, bootenv, param)?;
-        let follows_choice = match self.storage_plan(None, param, None) {
-            Some(_) => self.follows_layout(machine, bootenv),
-            None => bootenv
-                .takes_install_disk
-                .unwrap_or_else(|| self.is_like_built_in(bootenv)),
-        };
-        let has_no_other = hardware.driverless.is_empty()
-            && hardware
-                .disks
-                .iter()
-                .all(|disk| disk.removable || disks.os.contains(&disk));
-        (follows_choice || has_no_other).then_some(disks)
-    }
-
-    fn install_disks_in<'a>(
-        &'a self,
-        hardware: &'a Hardware,
-        machine: &Machine,
-        bootenv: &Bootenv,
-        param: impl Fn(&str) -> Option<&'a Value> + Copy,
-    ) -> Option<InstallDisks<'a>> {
-        if self.is_own_param(INSTALL_DISK) {
-            return None;
-        }
-        let medium = self.medium_of(&bootenv.name, Some(machine));
-        let plan = self.storage_plan(None, param, medium).transpose().ok()?;
-        let takes_layout = bootenv
-            .takes_layout
-            .unwrap_or_else(|| self.is_like_built_in(bootenv));
-        let disks = match &plan {
-            Some(plan) if takes_layout => plan.install_disks(hardware)?,
-            Some(_) => return None,
-            None if bootenv.takes_install_disk == Some(false) && param(INSTALL_DISK).is_some() => {
-                return None;
-            }
-            None => match self.disks_without_layout(param, hardware) {
-                DiskChoice::Erases(os) => InstallDisks {
-                    os,
-                    ..InstallDisks::default()
-                },
-                DiskChoice::Stops(_) | DiskChoice::Unknown => return None,
-            },
-        };
-        let chosen = Vec::from_iter(disks.erased().chain(disks.kept.iter().copied()));
-        let are_named = chosen.iter().all(|disk| hardware.is_named_by_serial(disk));
-        let may_be_others = disk_selectors(plan.as_ref(), param(INSTALL_DISK))
-            .into_iter()
-            .any(|selector| hardware.may_mean_another_disk(selector, &chosen));
-        (are_named && !may_be_others).then_some(disks)
-    }
-
-    /// Whether a bootenv is that of a built-in OS, or of a copy of its pack.
-    pub(in crate::state) fn is_like_built_in(&self, bootenv: &Bootenv) -> bool {
-        self.builds_on_common(ObjectKind::Bootenv, &bootenv.name)
-            && self.has_built_in_checks(bootenv)
-    }
-
-    /// Counts the disks as used that these params name by serial or WWN, for an install whose disks Muster cannot tell. The
-    /// inventory need not have them.
-    fn doubt_selected_disks<'a>(
-        &self,
-        lifecycle: &mut Lifecycle,
-        param: impl Fn(&str) -> Option<&'a Value> + Copy,
-    ) {
-        let hardware = self.hardware(lifecycle.machine);
-        let plan = self.storage_plan(None, param, None).and_then(Result::ok);
-        let serial_of = |selector: &Value| {
-            selector.get("serial").or(selector.get("wwn"))?;
-            let found = hardware.and_then(|hardware| hardware.fitting(selector)?.pop());
-            found
-                .map(Disk::key)
-                .or(selector["serial"].as_str())
-                .map(str::to_owned)
-        };
-        let selectors = disk_selectors(plan.as_ref(), param(INSTALL_DISK));
-        let serials = Vec::from_iter(selectors.into_iter().filter_map(serial_of));
-        lifecycle.doubt_serials(&serials, hardware);
-    }
-
-    /// Gives the disks of a machine the states that an install with these params leaves when it succeeds.
-    pub(in crate::state) fn finish_install_on<'a>(
-        &self,
-        lifecycle: &mut Lifecycle,
-        targets: Option<&InstallDisks<'_>>,
-        os: &DiskState,
-        param: impl Fn(&str) -> Option<&'a Value> + Copy,
-    ) {
-        lifecycle.finish_install(targets, self.hardware(lifecycle.machine), os);
-        if targets.is_none() {
-            self.doubt_selected_disks(lifecycle, param);
-        }
-    }
-
     pub(super) fn disks_of_install(&self, install: &Install) -> Option<InstallDisks<'_>> {
         self.present_install_disks(self.machine_with_uuid(install.machine)?, &install.bootenv)
     }
@@ -212,51 +93,15 @@ impl State {
         })
     }
 
-    /// The digest of how an install chooses its disks now, if it keeps some.
-    pub(in crate::state) fn keeping_choice(
-        &self,
-        machine: &Machine,
-        bootenv: &Bootenv,
-    ) -> Option<Sha256> {
-        let param = |name: &str| self.plain_param(Some(machine), name);
-        let plan = self.storage_plan(None, param, None)?.ok()?;
-        (!plan.kept_groups.is_empty() && self.follows_layout(machine, bootenv))
-            .then(|| self.choice_of_disks(machine, bootenv, param))
-    }
-
-    /// The lifecycle of a machine, with the doubts of [`State::doubt_disks_beside_os`].
-    pub(in crate::state) fn lifecycle_with_doubts(&self, machine: Uuid) -> Lifecycle {
-        let mut lifecycle = self.lifecycle(machine).into_owned();
-        self.doubt_disks_beside_os(&mut lifecycle);
-        lifecycle
-    }
-
-    /// A site may say only after an install that its installer ignores the chosen disks. Then any disk may have that OS.
-    pub(in crate::state) fn doubt_disks_beside_os(&self, lifecycle: &mut Lifecycle) {
-        let ignores_choice = |disk: &&DiskState| {
-            let installer = disk.bootenv.as_ref().and_then(|name| self.bootenv(name));
-            installer.is_some_and(|installer| installer.takes_install_disk == Some(false))
-        };
-        let mut os = lifecycle.disks.values().filter(|disk| disk.is_for_os);
-        if let Some(installed_at) = os.find(ignores_choice).map(|disk| disk.since) {
-            lifecycle.doubt_fixed_disks(self.hardware(lifecycle.machine), installed_at);
-        }
-    }
-
-    /// Stores these doubts, because the disks of the OS are about to lose the name of their installer.
-    pub(in crate::state) fn keep_doubts(&mut self, machine: Uuid) {
-        self.put_disks(self.lifecycle_with_doubts(machine));
-    }
-
     /// The work of a grant begins. Its machine takes over the disks of a deleted one, and no longer keeps those given up.
-    fn begin_writing(&mut self, uuid: Uuid, grant: Option<&DiskGrant>) {
-        let Some((machine, grant)) = self.machine_with_uuid(uuid).zip(grant) else {
-            return self.keep_doubts(uuid);
-        };
-        let mut lifecycle = self.known_disks(machine).into_owned();
-        self.doubt_disks_beside_os(&mut lifecycle);
-        lifecycle.give_up(&grant.given_up, &machine.name);
-        self.put_disks(lifecycle);
+    pub(in crate::state) fn begin_writing(&mut self, uuid: Uuid, grant: Option<&DiskGrant>) {
+        if !self.supports(Feature::DiskGrants) {
+            self.keep_doubts(uuid);
+        } else if let Some((machine, grant)) = self.machine_with_uuid(uuid).zip(grant) {
+            let mut lifecycle = self.known_disks(machine).into_owned();
+            lifecycle.give_up(&grant.given_up, &machine.name);
+            self.put_disks(lifecycle);
+        }
     }
 
     /// An installer has got its kernel.
@@ -276,9 +121,12 @@ impl State {
                 order.change.as_deref() == Some(&BmcChange::VirtualMedia)
                     && order.order >= install.order
             });
-        if targets.is_none() {
+        if self.supports(Feature::DiskGrants) {
+            self.mark_uncertain_disks(&mut lifecycle);
+        } else {
             let machine = self.machine_with_uuid(install.machine);
-            self.doubt_selected_disks(&mut lifecycle, |name| self.plain_param(machine, name));
+            let param = |name: &str| self.plain_param(machine, name);
+            self.doubt_started_install(&mut lifecycle, targets.as_ref(), param);
         }
         self.put_disks(lifecycle);
     }
@@ -307,15 +155,18 @@ impl State {
             unlock: machine.and_then(|machine| self.unlock_of_install(machine, install)),
             ..DiskState::new(DiskContents::Os, Some(&install.bootenv), self.time())
         };
-        let param = |name: &str| self.plain_param(machine, name);
         self.end_overwritten_passphrases(&mut lifecycle, install, status, targets.as_ref());
-        let written = self.granted_disks_after_change(install).or(targets);
-        self.finish_install_on(&mut lifecycle, written.as_ref(), &os, param);
         lifecycle.host_keys.clear();
         if self.supports(Feature::DiskGrants) {
+            let written = self.granted_disks_after_change(install).or(targets);
+            lifecycle.finish_install(written.as_ref(), &os);
+            self.mark_uncertain_disks(&mut lifecycle);
             let installed = machine.zip(self.bootenv(&install.bootenv));
             lifecycle.kept_by =
                 installed.and_then(|(machine, bootenv)| self.keeping_choice(machine, bootenv));
+        } else {
+            let param = |name: &str| self.plain_param(machine, name);
+            self.finish_install_on(&mut lifecycle, targets.as_ref(), &os, param);
         }
         self.put_disks(lifecycle);
     }
@@ -450,6 +301,49 @@ impl State {
         }
     }
 
+    /// The job of a release has succeeded. The holder may have written to each disk that this job has left alone.
+    pub(in crate::state) fn note_released_disks(&mut self, job: &Job, run: &Run) {
+        let has_erased = self.has_erased(job, run);
+        let installed_at = self.install(run.machine).map(|install| install.ordered_at);
+        let is_current = |disk: &DiskState| match disk.is_wiped() {
+            true => has_erased && disk.since >= Some(job.ordered_at),
+            false => installed_at.is_some() && disk.since >= installed_at,
+        };
+        self.change_disks(run.machine, |lifecycle, hardware| {
+            if !is_current(&lifecycle.disk) {
+                lifecycle.disk = DiskState::default();
+            }
+            // A disk that the machine no longer has must not stop later releases.
+            lifecycle.disks.retain(|serial, disk| {
+                let is_there =
+                    hardware.is_some_and(|known| known.disk_with_serial(serial).is_some());
+                is_current(disk) || is_there && disk.contents != DiskContents::Erased
+            });
+            // A workflow without an erase may have erased any disk by a task that does not say so.
+            for disk in lifecycle.disks.values_mut() {
+                if !(has_erased || disk.is_kept || is_current(disk)) {
+                    disk.is_for_os = false;
+                    disk.replace(DiskState::default());
+                }
+            }
+            // Otherwise an old inventory would call them blank.
+            let disks = hardware.into_iter().flat_map(|known| &known.disks);
+            for disk in disks.filter(|disk| disk.is_built_in()) {
+                lifecycle.entry_of(disk);
+            }
+        });
+    }
+
+    /// Whether an erase of a run has succeeded. A run may have lost its older results, so this also asks the disks.
+    pub(in crate::state) fn has_erased(&self, job: &Job, run: &Run) -> bool {
+        let lifecycle = self.lifecycle(run.machine);
+        let (mut results, mut disks) = (run.results.iter(), lifecycle.all_disks());
+        results
+            .any(|result| result.outcome == StepOutcome::Done && job.erases_disks(run, result.step))
+            || job.erases_any(run)
+                && disks.any(|disk| disk.is_wiped() && disk.since >= Some(job.ordered_at))
+    }
+
     /// A machine has got a new inventory. With `has_old_disks`, the disks of its report were not taken.
     pub(in crate::state) fn note_inventory(&mut self, machine: Uuid, has_old_disks: bool) {
         // That is how an operator says that missing disks are gone for good.
@@ -475,24 +369,9 @@ impl State {
         self.put_disks(lifecycle);
     }
 
-    fn put_disks(&mut self, lifecycle: Lifecycle) {
+    pub(in crate::state) fn put_disks(&mut self, lifecycle: Lifecycle) {
         if *self.lifecycle(lifecycle.machine) != lifecycle {
             self.put_lifecycle(lifecycle);
         }
-    }
-}
-
-/// What chooses the disks of an install: the groups of its plan, or else the param `install-disk`.
-fn disk_selectors<'a>(
-    plan: Option<&'a StoragePlan>,
-    install_disk: Option<&'a Value>,
-) -> Vec<&'a Value> {
-    match (plan, install_disk) {
-        (Some(plan), _) => {
-            let chosen = plan.groups.iter().flat_map(|group| &group.selectors);
-            chosen.map(|chosen| &chosen.selector).collect()
-        }
-        (None, Some(Value::Array(selectors))) => selectors.iter().collect(),
-        (None, selector) => Vec::from_iter(selector),
     }
 }

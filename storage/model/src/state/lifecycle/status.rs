@@ -92,7 +92,7 @@ impl MachineStatus {
 }
 
 impl State {
-    /// The status of a machine, and the reason for people.
+    /// The status of a machine, and the reason for people. That lacks the words for [`Pooled::unerased`].
     pub fn machine_status(&self, machine: &Machine) -> (MachineStatus, String) {
         let (uuid, lifecycle) = (machine.uuid, self.lifecycle(machine.uuid));
         if let Some(note) = &lifecycle.maintenance {
@@ -102,6 +102,19 @@ impl State {
             .retired
             .as_ref()
             .filter(|_| self.claim_of(uuid).is_none());
+        self.pooled_in_status(machine)
+            .and_then(status_in_pool)
+            .or_else(|| self.active_install(uuid).map(status_of_install))
+            .or_else(|| self.status_of_erase(machine))
+            .or_else(|| retired.map(|note| (MachineStatus::Retired, reason_of(note))))
+            .or_else(|| self.status_of_diskless(machine))
+            .or_else(|| self.status_of_bootenv(machine))
+            .unwrap_or_else(|| self.status_of_disks(machine, &lifecycle))
+    }
+
+    /// The row of a machine in its pool, unless maintenance or a later install says more about it.
+    pub fn pooled_in_status(&self, machine: &Machine) -> Option<&Pooled> {
+        let (uuid, lifecycle) = (machine.uuid, self.lifecycle(machine.uuid));
         let has_new_use = |pooled: &&Pooled| {
             pooled.is_reused
                 && (self.active_install(uuid).is_some()
@@ -110,14 +123,7 @@ impl State {
                         .any(|disk| disk.since >= Some(pooled.since)))
         };
         self.pooled(uuid)
-            .filter(|pooled| !has_new_use(pooled))
-            .and_then(status_in_pool)
-            .or_else(|| self.active_install(uuid).map(status_of_install))
-            .or_else(|| self.status_of_erase(machine))
-            .or_else(|| retired.map(|note| (MachineStatus::Retired, reason_of(note))))
-            .or_else(|| self.status_of_diskless(machine))
-            .or_else(|| self.status_of_bootenv(machine))
-            .unwrap_or_else(|| self.status_of_disks(machine, &lifecycle))
+            .filter(|pooled| lifecycle.maintenance.is_none() && !has_new_use(pooled))
     }
 
     fn status_of_erase(&self, machine: &Machine) -> Option<Explained> {

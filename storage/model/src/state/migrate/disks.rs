@@ -59,7 +59,7 @@ impl State {
             targets.kept.clear();
         }
         let os = std::mem::take(&mut lifecycle.disk);
-        lifecycle.finish_install(Some(&targets), None, &os);
+        lifecycle.finish_install(Some(&targets), &os);
     }
 
     /// Whether a step is known to erase the OS disk. A task that `destroys` may also format only a data disk.

@@ -7,8 +7,8 @@ use uuid::Uuid;
 use crate::state::DiskTaking;
 use crate::state::table::{Context, State};
 use crate::{
-    DiskConsent, DiskContents, DiskGrant, Environment, Install, Machine, MachinePool, Object,
-    PoolPhase, Run, Task,
+    Bootenv, DiskConsent, DiskContents, DiskGrant, Environment, Install, Machine, MachinePool,
+    Object, PoolPhase, Pooled, Run, Task,
 };
 
 impl State {
@@ -17,6 +17,9 @@ impl State {
         for uuid in Vec::from_iter(self.lifecycles.present.keys().copied()) {
             self.doubt_erase(uuid);
             self.note_keeping_layout(uuid);
+        }
+        for bootenv in Vec::from_iter(self.all::<Bootenv>().cloned()) {
+            self.mark_disks_of_installer(&bootenv);
         }
         let used = self
             .all_pooled()
@@ -40,6 +43,16 @@ impl State {
                 }
             }
         }
+    }
+
+    /// Whether a free machine still has the OS that a user has installed, as an offer of schema 9 has left it.
+    pub fn is_free_with_site_os(&self, pooled: &Pooled) -> bool {
+        let install = self.install(pooled.machine);
+        pooled.phase == PoolPhase::Free
+            && !pooled.is_withdrawn
+            && self.has_os(pooled.machine)
+            && install.is_some_and(|install| self.is_user(&install.ordered_by))
+            && self.erases_at_release(&pooled.pool)
     }
 
     /// A pending install with its grant. One from schema 9 gets that when the cluster is finalized.

@@ -6,7 +6,9 @@ use serde_json::Value;
 
 use crate::layout::{INSTALL_STORAGE, LAYOUT_FORMAT, StorageLayout, StoragePlan};
 use crate::records::ChooseDisks as _;
-use crate::{Content, DiskChoice, Hardware, INSTALL_DISK, Machine, Medium, ObjectKind, State};
+use crate::{
+    Content, DiskChoice, Feature, Hardware, INSTALL_DISK, Machine, Medium, ObjectKind, State,
+};
 
 /// The content pack that declares the params of installs.
 const COMMON: &str = "common";
@@ -117,6 +119,7 @@ impl State {
             }
         });
         Some(plan.and_then(|plan| {
+            let machine = machine.filter(|_| !self.supports(Feature::DiskGrants));
             let problem = machine.and_then(|machine| self.kept_beyond_release(machine, &plan));
             problem.map_or(Ok(plan), |problem| Err(vec![problem]))
         }))

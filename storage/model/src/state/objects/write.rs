@@ -9,7 +9,7 @@ use crate::event::{ChangeAction, Subject};
 use crate::rules::{invalid, is_at, not_found};
 use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
-use crate::{Feature, Machine, Object, ObjectKind, Revision, StoredRecord};
+use crate::{Bootenv, Feature, Listed as _, Machine, Object, ObjectKind, Revision, StoredRecord};
 
 impl State {
     pub(in crate::state) fn check_revision(
@@ -176,6 +176,9 @@ impl State {
         );
         if let Object::Machine(machine) = &object {
             self.open_disks_to_holder(machine.uuid);
+        }
+        if let Some(bootenv) = Bootenv::of(&object) {
+            self.mark_disks_of_installer(bootenv);
         }
         self.changed(context, action, Subject::Object(object));
     }

@@ -6,8 +6,7 @@ use crate::command::Rejection;
 use crate::rules::invalid;
 use crate::state::table::State;
 use crate::{
-    Disk, Feature, GrantedDisks, Machine, PoolPhase, PowerOrder, RAID_PARAM, RaidChange,
-    RaidVolume, Sha256,
+    Disk, Feature, GrantedDisks, Machine, PowerOrder, RAID_PARAM, RaidChange, RaidVolume, Sha256,
 };
 
 use serde_json::json;
@@ -91,10 +90,14 @@ impl State {
 
     /// The serials of the disks that had data at the last inventory, or may have got some from an OS since.
     fn disks_with_data(&self, machine: Uuid) -> Vec<String> {
-        let (lifecycle, hardware) = (self.lifecycle_with_doubts(machine), self.hardware(machine));
+        let lifecycle = match self.supports(Feature::DiskGrants) {
+            true => self.lifecycle(machine).into_owned(),
+            false => self.lifecycle_with_doubts(machine),
+        };
+        let hardware = self.hardware(machine);
         let is_installed = self.has_used_disks(machine);
         let is_unseen = self.writes_unseen(machine);
-        let used = lifecycle.used_disks(hardware, &[]);
+        let used = lifecycle.written_disks(hardware);
         let disks = hardware.into_iter().flat_map(|hardware| &hardware.disks);
         let with_data = disks
             .filter(|disk| !disk.blank || is_unseen || is_installed && used.contains(disk.key()));
@@ -125,21 +128,21 @@ impl State {
         };
         let serials = |disk: &Disk| disk.serial.clone();
         let known = Vec::from_iter(volumes.iter().filter_map(disk_of).map(serials));
-        let doubted = match known.len() == volumes.len() {
+        let at_risk = match known.len() == volumes.len() {
             true => known.clone(),
             false => Vec::from_iter(disks.iter().filter(|disk| disk.is_built_in()).map(serials)),
         };
         let owner = self.named_machine(machine)?;
         let obstacle = self
-            .why_volumes_are_kept(owner, &doubted)
+            .why_volumes_are_kept(owner, &at_risk)
             .or_else(|| self.why_release_needs_volumes(owner));
         if let Some(why) = obstacle {
             return Err(invalid(RAID_PARAM, &why));
         }
         let (now, has_grants) = (self.time(), self.supports(Feature::DiskGrants));
-        self.keep_doubts(machine);
+        self.begin_writing(machine, None);
         self.change_disks(machine, |lifecycle, _| {
-            lifecycle.doubt_volumes(&doubted, now);
+            lifecycle.start_volume_loss(&at_risk, now);
             lifecycle.has_lost_volumes |= has_grants;
         });
         order.lost_disks.extend(known);
@@ -184,11 +187,7 @@ impl State {
 
     /// A release erases volumes. The drives of a deleted one would keep the holder's data.
     fn why_release_needs_volumes(&self, machine: &Machine) -> Option<String> {
-        let pool = self.pool_that_erases(machine)?;
-        let pooled = self.pooled(machine.uuid)?;
-        let awaits_erase =
-            pooled.is_held() || pooled.phase != PoolPhase::Free && !pooled.is_withdrawn;
-        awaits_erase.then(|| {
+        self.pool_awaiting_erase(machine.uuid).map(|pool| {
             format!(
                 "a deleted volume would leave the data of a holder on its drives, so nothing was changed; release the machine \
                  first, or run `muster pools patch {} -p 'allow_unerased_disks: true'`",

@@ -10,8 +10,8 @@ use crate::command::{
     ClaimCommand, JobCommand, JobOrder, PowerCommand, Proposal, Rejection, Steering,
 };
 use crate::journal::Act;
-use crate::state::JobPlan;
 use crate::state::table::{Context, State};
+use crate::state::{JobPlan, schema_9};
 use crate::{
     Actor, BmcChange, Command, Feature, LOCAL, Machine, Object, ObjectKind, PoolPhase, Pooled,
     PowerAction, Run, StepWork, Task,
@@ -477,7 +477,10 @@ impl State {
                 risk.harm.effect()
             );
             if is_protecting && risk.is_protected {
-                detail.push_str(", and has overridden `protect_in_use`");
+                detail.push_str(match self.supports(Feature::DiskGrants) {
+                    true => ", and has overridden that protection",
+                    false => schema_9::OVERRIDDEN,
+                });
             }
             let act = Act {
                 detail,

@@ -2,7 +2,8 @@
 
 use muster_model::command::{ClaimCommand, ClaimOrder, DiscoveryCommand, JobCommand, Steering};
 use muster_model::{
-    Command, Effect, InstallStatus, Machine, ObjectKind, Octets, PowerAction, Sealed, StepWork,
+    Command, Effect, InstallStatus, Machine, ObjectKind, Octets, PowerAction, Rejection, Sealed,
+    StepWork, UnerasedCause,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -10,10 +11,13 @@ use uuid::Uuid;
 use super::{FIRST, site};
 use crate::machines::{World, disk, has, mac, put, server, server_with};
 
-/// So many machines, all in the pool `lab`. Its release runs two scripts in their OSes.
+/// So many machines, all in the pool `lab`. Its release runs two scripts in their OSes, and erases nothing.
 pub(super) fn lab(machines: u16) -> World {
     let mut world = site(machines);
-    world.put("pool", json!({"name": "lab", "release_workflow": "twice"}));
+    world.put(
+        "pool",
+        json!({"name": "lab", "release_workflow": "twice", "allow_unerased_disks": true}),
+    );
     let all = world.state.all::<Machine>().map(|it| it.uuid).collect();
     world.run(offer(all));
     world
@@ -74,7 +78,40 @@ pub(super) fn secret(key: u32) -> Sealed {
     Sealed { key, octets }
 }
 
+/// A release leaves out the disk with this serial.
+pub(super) fn unlisted(serial: &str) -> UnerasedCause {
+    UnerasedCause::Unlisted([serial.to_owned()].into())
+}
+
 impl World {
+    /// The command is refused, because a release would leave this on a machine.
+    #[track_caller]
+    pub(super) fn refuses_to_leave(&mut self, command: ClaimCommand, cause: UnerasedCause) {
+        match self.try_run(command) {
+            Err(Rejection::NoErasableMachines(disks) | Rejection::Unerasable(disks)) => {
+                assert_eq!(disks.cause, cause)
+            }
+            other => panic!("{other:?}"),
+        }
+    }
+
+    /// The release of `m1` has failed, because it leaves this.
+    #[track_caller]
+    pub(super) fn fails_to_erase(&self, cause: UnerasedCause) {
+        let pooled = self.state.pooled(self.uuid("m1")).unwrap();
+        assert_eq!((pooled.word(), pooled.why.as_str()), ("release_failed", ""));
+        assert_eq!(pooled.unerased.as_ref().unwrap().cause, cause);
+    }
+
+    /// What the release of `m1` would leave after an install with `deb`.
+    pub(super) fn left_after_install(&self) -> Option<UnerasedCause> {
+        let (state, machine) = (&self.state, self.state.machine("m1").unwrap());
+        let findings = state.check_install(machine, state.bootenv("deb").unwrap(), |name| {
+            state.plain_param(Some(machine), name)
+        });
+        findings.unerased.map(|disks| disks.cause)
+    }
+
     /// The names of the machines that a claim has afterwards.
     #[track_caller]
     pub(super) fn gets(&mut self, claim: ClaimCommand) -> String {
@@ -285,7 +322,10 @@ fn a_release_that_has_nothing_to_do_ends_at_once() {
     let mut world = lab(1);
     let steps = json!([{"approve": "Clean?", "when": "machine.name == \"other\""}]);
     world.put("workflow", json!({"name": "none", "steps": steps}));
-    world.put("pool", json!({"name": "lab", "release_workflow": "none"}));
+    world.put(
+        "pool",
+        json!({"name": "lab", "release_workflow": "none", "allow_unerased_disks": true}),
+    );
     world.run(claim("a", 1));
     world.run(release("a"));
     assert_eq!(world.pool_phases(), "free");
@@ -389,27 +429,25 @@ fn a_machine_in_a_pool_keeps_only_disks_that_its_release_erases() {
             {"disks": {"serial": serial}, "keep": true, "volumes": [{"mount": "/data"}]},
         ])
     };
-    let problems = |world: &World, layout: Value| {
-        let param = |name: &str| (name == "install-storage").then_some(&layout);
-        let machine = world.state.machine("m1");
-        world
-            .state
-            .storage_plan(machine, param, None)
-            .unwrap()
-            .err()
+    world.put(
+        "bootenv",
+        json!({"name": "deb", "kernel": "k", "installs": true, "takes_layout": true}),
+    );
+    let claim_keeping = |layout: Value| {
+        claim_with("a", 1, |order| {
+            order.bootenv = Some("deb".into());
+            order.params.insert("install-storage".into(), layout);
+            order.params.insert("erase-disks".into(), json!(["LUN"]));
+        })
     };
 
-    world.run(claim_with("a", 1, |order| {
-        order
-            .params
-            .insert("install-storage".into(), keeping("DATA"));
-        order.params.insert("erase-disks".into(), json!(["LUN"]));
-    }));
-    assert_eq!(problems(&world, keeping("DATA")), None);
-    assert!(problems(&world, keeping("LUN")).unwrap()[0].contains("serial `LUN`"));
     let mut by_link = keeping("LUN");
     by_link[1]["disks"] = "/dev/disk/by-id/wwn-0x60a1".into();
-    assert!(problems(&world, by_link).unwrap()[0].contains("they are not known"));
+    for layout in [keeping("LUN"), by_link] {
+        world.refuses_to_leave(claim_keeping(layout), unlisted("LUN"));
+    }
+    world.run(claim_keeping(keeping("DATA")));
+    assert_eq!(world.left_after_install(), None);
     world.run(release("a"));
     assert_eq!(world.run_of("m1").disks, ["DISK1", "DATA"]);
 
@@ -424,11 +462,36 @@ fn a_machine_in_a_pool_keeps_only_disks_that_its_release_erases() {
         world.run(release_by_name(machine));
         assert_eq!(world.pool_phases(), phase);
     }
+    let params = json!({"erase-disks": ["DISK1", "LUN"], "install-storage": keeping("DATA")});
+    world.put("profile", json!({"name": "global", "params": params}));
+    assert_eq!(world.left_after_install(), Some(unlisted("DATA")));
+}
+
+#[test]
+fn without_an_inventory_a_machine_in_a_pool_keeps_only_disks_with_listed_serials() {
+    let mut world = lab(1);
+    world.declare_erase();
+    world.workflow("release", json!([{"boot": "ram"}, {"task": "erase"}]));
+    world.put("pool", json!({"name": "lab"}));
+    let schema = json!({"format": "storage-layout"});
     world.put(
-        "profile",
-        json!({"name": "global", "params": {"erase-disks": ["DISK1", "LUN"]}}),
+        "param",
+        json!({"name": "install-storage", "schema": schema}),
     );
-    assert!(problems(&world, keeping("DATA")).unwrap()[0].contains("serial `DATA`"));
+    for (kept, cause) in [
+        (json!({"serial": "D2"}), unlisted("D2")),
+        (json!({"size": "largest"}), UnerasedCause::UnknownKept),
+    ] {
+        let layout = json!([
+            {"disks": {"serial": "D1"}, "volumes": [{"mount": "/"}]},
+            {"disks": kept, "keep": true, "volumes": [{"mount": "/data"}]},
+        ]);
+        let order = claim_with("a", 1, |order| {
+            order.bootenv = Some("deb".into());
+            order.params.insert("install-storage".into(), layout);
+        });
+        world.refuses_to_leave(order, cause);
+    }
 }
 
 #[test]

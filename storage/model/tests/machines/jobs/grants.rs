@@ -427,7 +427,10 @@ fn an_offer_is_refused_while_an_install_is_pending() {
 #[test]
 fn a_machine_that_was_released_without_an_erase_is_erased_for_a_pool_that_erases() {
     let mut world = claimed_site(claim("a", 1));
-    world.put("pool", json!({"name": "lab", "release_workflow": "twice"}));
+    world.put(
+        "pool",
+        json!({"name": "lab", "release_workflow": "twice", "allow_unerased_disks": true}),
+    );
     world.run(release("a"));
     assert_eq!(world.play("m1"), "once:m1 once:m1");
     assert_eq!(world.pool_phases(), "free");

@@ -123,7 +123,7 @@ fn the_audit_log_names_the_use_that_a_request_has_overridden() {
         tail.map(|entry| muster_model::journal::JournalEntry::decode(&entry.stored.0).unwrap());
     has(
         format!("{:?}", Vec::from_iter(entries)),
-        "it was held by `web` of user `test`; the request overwrites its disk",
+        "it was held by `web` of user `test`; the request overwrites its disk, and has overridden that protection",
     );
 }
 

@@ -234,21 +234,21 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
                 format!("task `{task}` needs param `{name}`; set it, or add --param {name}=VALUE");
             found.add_to(number, why);
         }
-        let needs_disks = match state.supports(Feature::DiskGrants) {
+        let has_grants = state.supports(Feature::DiskGrants);
+        let needs_disks = match has_grants {
             true => task.erases_disks == Some(true),
             false => task.needs_disks(),
         };
         if needs_disks && run.disks.is_empty() && !state.releases_without_disks(job, machine) {
             found.add_to(number, format!("the serials of its disks are not known; boot it into `discovery` once, or set param `{ERASE_DISKS}`"));
-        } else if job.erases_disks(run, number)
+        } else if !has_grants
+            && job.erases_disks(run, number)
             && let Some(why) = state.spared_by_job(job, run, machine)
         {
             found.add_to(number, why);
         }
-        if let Some(why) = state.why_release_needs_declaration(job, task, machine) {
-            found.add_to(number, why);
-        }
-        if task.destroys
+        if !has_grants
+            && task.destroys
             && let Some(why) = state.kept_beyond_job(job, machine)
         {
             found.add_to(number, format!("in its storage layout, {why}"));

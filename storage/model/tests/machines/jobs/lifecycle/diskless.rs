@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use super::rebuild_of;
 use crate::machines::jobs::claim_changes::transfer;
-use crate::machines::jobs::claims::{claim_with, delete, lab, release};
+use crate::machines::jobs::claims::{claim_with, delete, lab, release, unlisted};
 use crate::machines::jobs::holders::{tenants, up_to};
 use crate::machines::jobs::{enroll, process, site};
 use crate::machines::{World, disk, put, server_with};
@@ -350,9 +350,9 @@ fn let_release_erase(world: &mut World, serials: &[&str]) {
 fn a_claim_gets_no_diskless_os_if_its_release_would_leave_out_a_disk() {
     let mut world = with_two_disks();
     let_release_erase(&mut world, &["D1"]);
-    world.refuses(claim_diskless("ann"), "D2");
+    world.refuses_to_leave(claim_diskless("ann"), unlisted("D2"));
     world.run(world.changed("m1", json!({"bootenv": DISKLESS})));
-    world.refuses(claim_with("ann", 1, |_| {}), "D2");
+    world.refuses_to_leave(claim_with("ann", 1, |_| {}), unlisted("D2"));
 
     world.run(world.changed("m1", json!({"bootenv": "local"})));
     let_release_erase(&mut world, &["D1", "D2"]);
@@ -361,7 +361,7 @@ fn a_claim_gets_no_diskless_os_if_its_release_would_leave_out_a_disk() {
     let machine = world.uuid("m1");
     let mut order = rebuild_of(world.state.claim_of(machine).unwrap(), machine);
     order.bootenv = DISKLESS.into();
-    world.refuses(ClaimCommand::Rebuild(order), "would not erase them all");
+    world.refuses_to_leave(ClaimCommand::Rebuild(order), unlisted("D2"));
 }
 
 #[test]

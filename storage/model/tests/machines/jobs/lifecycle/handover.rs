@@ -14,7 +14,7 @@ fn with_claim_workflow() -> World {
     world.workflow("set-vlan", json!([{"task": "once"}]));
     world.put(
         "pool",
-        json!({"name": "lab", "release_workflow": "twice", "claim_workflow": "set-vlan"}),
+        json!({"name": "lab", "release_workflow": "twice", "claim_workflow": "set-vlan", "allow_unerased_disks": true}),
     );
     world
 }

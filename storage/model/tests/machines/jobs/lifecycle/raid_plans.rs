@@ -80,7 +80,7 @@ fn a_raid_change_needs_consent_for_the_disks_of_another_users_claim() {
     discover(&mut world);
     world.put(
         "task",
-        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true}),
+        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true, "erases_disks": true}),
     );
     world.workflow("release", json!([{"task": "purge"}]));
     world.put("pool", json!({"name": "lab"}));

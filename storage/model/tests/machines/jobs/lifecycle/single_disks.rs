@@ -1,13 +1,17 @@
 //! Each disk has a state of its own, and a release must erase all that may have its holder's data.
 
 use muster_model::command::{Claimant, DiscoveryCommand, LifecycleCommand, PowerCommand};
-use muster_model::{ChangeNote, Command, Disk, DiskConsent, InstallStatus, PowerPhase, PowerStep};
+use muster_model::{
+    ChangeNote, Command, Disk, DiskConsent, InstallStatus, PowerPhase, PowerStep, UnerasedCause,
+};
 use serde_json::{Value, json};
 
-use crate::machines::jobs::claims::{claim, claim_with, offer, release, release_by_name, withdraw};
+use crate::machines::jobs::claims::{
+    claim, claim_with, offer, release, release_by_name, unlisted, withdraw,
+};
 use crate::machines::jobs::grants::propose;
 use crate::machines::jobs::{enroll, site};
-use crate::machines::{World, bmc, bmc_changes, disk, has, mac, power, server_with};
+use crate::machines::{DAY, World, bmc, bmc_changes, disk, has, mac, power, server_with};
 
 const ALL: [&str; 4] = ["DISK1", "DATA", "LUN", "STICK"];
 
@@ -159,6 +163,13 @@ fn an_offer_erases_a_volume_that_seems_blank_after_another_was_deleted() {
     world.run(power::report(by, PowerPhase::Done));
     world.report_disks(&["DISK1", "NEW"]);
     assert!(needs_release(&world));
+
+    world.delete_machine("m1");
+    world.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
+    world.pass(31 * DAY);
+    world.run(Command::Expire);
+    world.report_disks(&["DISK1", "NEW"]);
+    assert!(needs_release(&world));
 }
 
 #[test]
@@ -212,7 +223,7 @@ fn a_holder_may_have_used_any_volume_or_drive() {
     // The disks of this report are not taken, because one is missing.
     world.report_disks(&["DISK1"]);
     world.run(release("a"));
-    has(world.status("m1"), "newer than its inventory");
+    world.fails_to_erase(UnerasedCause::NewVolumes);
 }
 
 #[test]
@@ -224,7 +235,7 @@ fn a_claim_after_a_change_of_volumes_needs_a_new_inventory() {
     // The new volume may come only after this report.
     world.report_disks(&ALL);
     world.run(power::report(by, PowerPhase::Done));
-    world.refuses(claim("a", 1), "newer than its inventory");
+    world.refuses_to_leave(claim("a", 1), UnerasedCause::NewVolumes);
     world.report_disks(&ALL);
     assert_eq!(world.gets(claim("a", 1)), "m1");
 }
@@ -234,36 +245,33 @@ fn a_release_that_would_spare_a_written_disk_fails_before_it_erases_one() {
     for (params, spared) in [
         (
             json!({"install-disk": {"serial": "DISK1"}, "erase-disks": ["DATA"]}),
-            "disk `DISK1` of",
+            "DISK1",
         ),
-        (json!({"install-disk": {"serial": "LUN"}}), "disk `LUN` of"),
+        (json!({"install-disk": {"serial": "LUN"}}), "LUN"),
         (
             json!({"install-disk": {"serial": "STICK"}, "install-layout-hook": "mine"}),
-            "disk `STICK` of",
+            "STICK",
         ),
-        (
-            json!({"install-disk": {"serial": "STICK"}}),
-            "disk `STICK` of",
-        ),
-        (
-            json!({"install-disk": "/dev/disk/by-path/fc-0"}),
-            "disk `LUN` of",
-        ),
+        (json!({"install-disk": {"serial": "STICK"}}), "STICK"),
+        (json!({"install-disk": "/dev/disk/by-path/fc-0"}), "LUN"),
         // At the next boot, another disk may have this name.
-        (json!({"install-disk": "/dev/sda"}), "disk `LUN` of"),
+        (json!({"install-disk": "/dev/sda"}), "LUN"),
         (
             json!({"install-storage": layout(false), "erase-disks": ["DISK1"]}),
-            "disk `DATA` of",
+            "DATA",
         ),
     ] {
         let mut world = lab(&json!({}));
         world.run(claim("a", 1));
         world.set_params(&params);
-        has(&world.install_findings()[0], spared);
+        assert_eq!(
+            world.left_after_install(),
+            Some(unlisted(spared)),
+            "{params}"
+        );
         world.install_with_agent();
         world.run(release("a"));
-        has(world.status("m1"), spared);
-        has(world.status("m1"), "allow_unerased_disks");
+        world.fails_to_erase(unlisted(spared));
         assert!(world.state.open_run(world.uuid("m1")).is_none());
 
         world.set_params(&json!({"erase-disks": ALL}));
@@ -286,17 +294,17 @@ fn an_installer_that_does_not_take_the_chosen_disks_may_have_written_any() {
     ] {
         let mut world = lab(&json!({name: value, "erase-disks": erased}));
         world.run(claim("a", 1));
-        assert_eq!(world.install_findings()[0], "");
+        assert_eq!(world.left_after_install(), None);
         world.declare_installer(installer);
-        has(&world.install_findings()[0], "allow_unerased_disks");
+        assert_eq!(world.left_after_install(), Some(unlisted("LUN")));
         world.install_with_agent();
         world.run(release("a"));
-        has(world.status("m1"), "would not erase disk `LUN` of");
+        world.fails_to_erase(unlisted("LUN"));
     }
 }
 
 #[test]
-fn another_os_does_not_end_the_doubt_about_the_disks_of_an_earlier_installer() {
+fn an_installer_that_turns_out_to_ignore_the_chosen_disks_has_marked_all() {
     let mut world = lab(&json!({"install-disk": {"serial": "DISK1"}}));
     world.run(claim("a", 1));
     world.install_with_agent();
@@ -316,7 +324,7 @@ fn another_os_does_not_end_the_doubt_about_the_disks_of_an_earlier_installer() {
     world.end_install(machine, attempt, InstallStatus::Done);
     assert_eq!(world.disk_words(), "DATA=unknown DISK1=os LUN=unknown");
     world.run(release("a"));
-    has(world.status("m1"), "would not erase disk `LUN` of");
+    world.fails_to_erase(unlisted("LUN"));
 }
 
 #[test]
@@ -336,7 +344,7 @@ fn a_claim_whose_release_would_fail_is_refused_unless_the_pool_hands_disks_on() 
             .params
             .insert("install-disk".into(), json!({"serial": "LUN"}));
     });
-    world.refuses(on_san.clone(), "would not erase disk `LUN` of machine `m1`");
+    world.refuses_to_leave(on_san.clone(), unlisted("LUN"));
 
     world.put("pool", json!({"name": "lab", "allow_unerased_disks": true}));
     world.run(on_san);
@@ -359,15 +367,15 @@ fn a_release_fails_if_the_machine_gets_a_disk_that_its_erase_does_not_have() {
     world.run(release("a"));
     world.report_disks(&["DISK1", "DATA"]);
     world.succeed("m1");
-    has(world.status("m1"), "has not erased disk `DATA` of");
+    world.fails_to_erase(unlisted("DATA"));
 }
 
 #[test]
 fn without_an_install_the_built_in_disks_and_those_that_the_params_name_must_be_erased() {
     let mut world = lab(&json!({"install-disk": {"serial": "DISK1"}, "erase-disks": ["DISK1"]}));
-    world.refuses(claim("a", 1), "would not erase disk `DATA` of");
+    world.refuses_to_leave(claim("a", 1), unlisted("DATA"));
     world.set_params(&json!({"install-disk": {"serial": "LUN"}}));
-    world.refuses(claim("a", 1), "would not erase disk `LUN` of");
+    world.refuses_to_leave(claim("a", 1), unlisted("LUN"));
     world.set_params(
         &json!({"install-disk": {"serial": "LUN"}, "erase-disks": ["DISK1", "DATA", "LUN"]}),
     );
@@ -379,15 +387,66 @@ fn without_an_install_the_built_in_disks_and_those_that_the_params_name_must_be_
 }
 
 #[test]
-fn a_release_without_an_erase_frees_the_machine_and_leaves_its_disks_unknown() {
+fn an_install_whose_disks_are_not_certain_marks_all_but_usb_disks() {
+    let mut world = lab(&json!({"install-disk": "/dev/disk/by-path/fc-0"}));
+    world.run_installer("m1", InstallStatus::Done);
+    assert_eq!(world.disk_words(), "DATA=unknown DISK1=unknown LUN=unknown");
+}
+
+#[test]
+fn a_release_fails_if_it_skips_its_erase() {
+    let mut world = lab(&json!({"wipe": false}));
+    // A task that may keep the param makes the condition count only at its step.
+    world.put(
+        "task",
+        json!({"name": "decide", "script": "true", "keeps": ["wipe"]}),
+    );
+    world.workflow(
+        "release",
+        json!([{"task": "decide"}, {"task": "purge", "when": "params.wipe"}]),
+    );
+    world.run(claim("a", 1));
+    world.run(release("a"));
+    world.succeed("m1");
+    world.fails_to_erase(UnerasedCause::NoErase);
+}
+
+#[test]
+fn a_machine_without_disks_needs_no_erase() {
+    let mut world = lab(&json!({}));
+    world.workflow("release", json!([{"task": "once"}]));
+    world.report_disks(&[]);
+    world.run(claim("a", 1));
+    world.run(release("a"));
+    world.succeed("m1");
+    assert_eq!(world.pool_phases(), "free -");
+}
+
+#[test]
+fn a_release_without_an_erase_frees_a_machine_only_if_the_pool_hands_disks_on() {
     let mut world = lab(&json!({"install-disk": {"serial": "LUN"}}));
     world.put(
         "task",
         json!({"name": "purge", "script": "my-wipe", "destroys": true, "erases_disks": false}),
     );
+    world.refuses_to_leave(claim("a", 1), UnerasedCause::NoErase);
+    let hand_on = |world: &mut World, is_allowed: bool| {
+        world.put(
+            "pool",
+            json!({"name": "lab", "allow_unerased_disks": is_allowed}),
+        );
+    };
+    hand_on(&mut world, true);
     world.run(claim("a", 1));
     world.install_with_agent();
+    hand_on(&mut world, false);
     world.run(release("a"));
+    world.reload();
+    world.fails_to_erase(UnerasedCause::NoErase);
+
+    hand_on(&mut world, true);
+    world.run(release("a"));
+    assert_eq!(world.state.pooled(world.uuid("m1")).unwrap().unerased, None);
     world.succeed("m1");
     assert_eq!(world.pool_phases(), "free -");
     has(world.status("m1"), "unknown: ");
@@ -431,13 +490,34 @@ fn a_pending_install_cannot_get_the_mac_of_an_installed_machine() {
         world.changed("m1", json!({"macs": [mac(2)]})),
         to_second.clone(),
     ]);
-    world.refuses(swap.clone(), "would erase that OS");
+    world.refuses(swap, "would erase that OS");
 
-    world.run(Command::CancelInstall {
-        machine: world.uuid("m2"),
-    });
-    assert_eq!(world.state.mac_takeovers(&swap).len(), 1);
-    world.run(world.install_order("m2"));
     world.run(world.changed("m1", json!({"macs": [mac(7)]})));
     world.refuses(to_second, "would erase that OS");
+}
+
+#[test]
+fn a_mac_that_only_the_inventory_of_another_board_has_installs_that_machine() {
+    let mut world = site(2);
+    for (name, number) in [("m1", 1), ("m2", 2)] {
+        let sighting = server_with(number, |hardware| {
+            hardware.board_serial = format!("CNIVC00{number}X7");
+        });
+        let machine = world.uuid(name);
+        world.run(DiscoveryCommand::Inventory { machine, sighting });
+    }
+    world.run_installer("m1", InstallStatus::Done);
+    world.run(Command::Many(vec![
+        world.changed("m1", json!({"macs": [mac(2)]})),
+        world.changed("m2", json!({"macs": [mac(1)]})),
+    ]));
+    let mut consent = DiskConsent {
+        reinstall: true,
+        ..DiskConsent::default()
+    };
+    let order = world.install_order("m2");
+    let refusal = propose(&mut world, "admin", order.clone(), &[], &consent);
+    assert_eq!(refusal.unwrap_err().code(), "data_loss");
+    consent.give_up.insert("DISK1".to_owned());
+    propose(&mut world, "admin", order, &[], &consent).unwrap();
 }
