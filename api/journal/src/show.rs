@@ -111,9 +111,7 @@ fn shown_act(
         kind: act.kind.clone(),
         key: secrets::hidden_text(&act.key),
         outcome: act.outcome.into(),
-        detail: secrets::hidden_text(&act.detail)
-            + &view::release_failure_in(act)
-            + &in_detail(&params),
+        detail: secrets::hidden_text(&view::detail_of_act(act)) + &in_detail(&params),
         count: act.count,
         object: object.map(masked).map(OpenFields),
         changes,

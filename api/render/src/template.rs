@@ -38,8 +38,8 @@ pub use reader::{
     may_open, only_readable, readable_params, reads_credentials, reads_params, reads_storage_plan,
 };
 pub use step::{
-    StepScript, kinds_shown_to, params_named_by, reads_job_machines, reads_reservations,
-    script_as_template,
+    StepScript, kinds_shown_to, may_read_param, params_named_by, reads_job_machines,
+    reads_reservations, script_as_template,
 };
 pub use worker::{COMMAND as WORKER_COMMAND, isolate, work};
 

@@ -14,6 +14,7 @@ mod jobs;
 mod lifecycle;
 mod nodes;
 mod placed;
+mod reasons;
 mod status_flag;
 mod storage;
 mod unerased;
@@ -27,9 +28,10 @@ pub use jobs::{check_fetch, job, job_machine, shown_phase, skipped_machine};
 pub use lifecycle::{boot_failure, lifecycle, lifecycle_field, reported_reason};
 pub use nodes::{node_status, nodes, rooms};
 pub use placed::{placed, placement};
+pub use reasons::{detail_of_act, lapse, why_of_job};
 pub use status_flag::{FLAG_SOURCES, status_flag};
 pub use storage::storage;
-pub use unerased::{coming_release_failure, missing_erase, release_failure, release_failure_in};
+pub use unerased::{coming_release_failure, missing_erase, release_failure};
 
 use std::sync::Arc;
 
@@ -38,8 +40,8 @@ use muster_render::template::{Compiled, Sources, options_with_token};
 use muster_storage::event::{StateChange, Subject};
 use muster_storage::model::TimelineStep;
 use muster_storage::model::{
-    Alert, AlertKind, Artifact, DiskChoice, Fact, Install, InstallLapse, Lease, Lock, Member,
-    NodeId, Object, ObjectKind, Sha256, StoredRecord,
+    Alert, AlertKind, Artifact, DiskChoice, Fact, Install, Lease, Lock, Member, NodeId, Object,
+    ObjectKind, Sha256, StoredRecord,
 };
 use muster_storage::{Revision, State, Timestamp};
 use muster_types::events::Event;
@@ -239,20 +241,10 @@ pub fn install(state: &State, install: &Install) -> machines::Install {
         served_at: served.map(|served| served.at.into()),
         served_by: served.map(|served| node_name(state, served.node)),
         ended_at: ended.map(|ended| ended.at.into()),
-        why: why_install_ended(state, install),
+        why: ended.map(|ended| reasons::text_or_lapse(&ended.why, install.lapse.as_deref())),
         erases,
         suspended: install.is_suspended().then_some(true),
         warnings: Vec::new(),
-    }
-}
-
-fn why_install_ended(state: &State, install: &Install) -> Option<String> {
-    match (state.past_lapse(install), install.lapse.as_deref()) {
-        (Some(lapse), _) => Some(lapse.to_string()),
-        (None, Some(InstallLapse::NewPurpose(param))) => Some(format!(
-            "the machine had got a purpose by param `{param}` since the request; request it again"
-        )),
-        (None, _) => install.ended.as_ref().map(|ended| ended.why.clone()),
     }
 }
 
@@ -303,8 +295,9 @@ pub fn fact(state: &State, fact: &Fact) -> BootStep {
         TimelineStep::Kernel { path }
         | TimelineStep::Initrd { path }
         | TimelineStep::File { path } => shown.path = Some(path),
-        TimelineStep::Install { phase, why } => {
-            (shown.phase, shown.why) = (Some(phase.into()), why)
+        TimelineStep::Install { phase, why, lapse } => {
+            shown.phase = Some(phase.into());
+            shown.why = reasons::text_or_lapse(&why, lapse.as_deref());
         }
         TimelineStep::Reported | TimelineStep::Stalled => {}
     }
@@ -460,7 +453,7 @@ pub fn subject(state: &State, subject: &Subject, revision: Revision, at: Timesta
         Subject::Pooled(it) => to_json(&pooled(state, it)),
         Subject::Power(it) => to_json(&power(state, it)),
         Subject::Job(it) => {
-            json!({"id": it.job, "name": it.name, "phase": it.phase, "why": it.why})
+            json!({"id": it.job, "name": it.name, "phase": it.phase, "why": why_of_job(it)})
         }
         Subject::Run(it) => {
             json!({"job": it.job, "machine": machine_name(state, it.machine), "uuid": it.machine, "step": it.step, "phase": it.phase})
@@ -554,7 +547,15 @@ fn alert(state: &State, alert: &Alert) -> Value {
         } => {
             json!({"node": node, "machine": machine_name(state, *machine), "uuid": machine, "action": action, "why": why})
         }
-        AlertKind::JobPaused { job, machine, why } => {
+        AlertKind::JobPaused {
+            job,
+            machine,
+            why,
+            lapsed,
+        } => {
+            let why = lapsed
+                .as_deref()
+                .map_or_else(|| why.clone(), reasons::lapsed_step);
             json!({"node": node, "job": job, "machine": machine_name(state, *machine), "uuid": machine, "why": why})
         }
         AlertKind::ClaimExpiring {

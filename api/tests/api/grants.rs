@@ -118,6 +118,46 @@ async fn a_request_is_held_to_the_plan_that_was_reviewed() {
 }
 
 #[tokio::test]
+async fn each_answer_about_a_lapsed_step_says_why() {
+    const WHY: &str = "its disks or their params have changed since the request; request it again";
+    let api = site().await;
+    let workflow = json!({"kind": "workflow", "name": "redo", "steps": [{"install": "deb"}]});
+    api.apply(&json!([workflow])).await.expect(200);
+    let job = json!({"run": "redo", "machines": ["m1"]});
+    api.post("/api/v1/jobs?reinstall=true", &job)
+        .await
+        .expect(200);
+    stop_keeping(&api).await;
+    api.start_install("m1").await;
+
+    let paused = format!("`install deb` failed on m1: {WHY}");
+    let read = async |path: &str| api.get(&format!("/api/v1/{path}")).await.expect(200).json();
+    assert_eq!(read("machines/m1").await["install"]["why"], WHY);
+    assert!(read("machines/m1/timeline").await.to_string().contains(WHY));
+    assert_eq!(read("jobs/1").await["why"], paused);
+    let machines = read("jobs/1/machines").await;
+    assert_eq!(machines["items"][0]["detail"], WHY);
+    assert_eq!(machines["items"][0]["results"][0]["message"], WHY);
+
+    let audit = read("audit?limit=1000").await;
+    for (kind, action, field, expected) in [
+        (
+            "run",
+            "failed",
+            "/detail",
+            &format!("job 1, install deb: {WHY}"),
+        ),
+        ("job", "paused", "/detail", &paused),
+        ("alert", "job_paused", "/object/why", &paused),
+    ] {
+        let mut entries = audit["items"].as_array().unwrap().iter();
+        let entry = entries.find(|entry| entry["kind"] == kind && entry["action"] == action);
+        let text = entry.and_then(|entry| entry.pointer(field)?.as_str());
+        assert_eq!(text, Some(expected.as_str()), "{kind}: {audit}");
+    }
+}
+
+#[tokio::test]
 async fn the_next_boot_and_the_storage_plan_say_that_a_lapsed_install_will_be_cancelled() {
     const WHY: &str = "install will be cancelled: its disks or their params have changed";
     let api = site().await;
@@ -304,6 +344,8 @@ async fn the_upgrade_names_the_pools_and_pending_installs_that_need_action() {
         {"kind": "pool", "name": "ci", "allow_unerased_disks": false},
         {"kind": "workflow", "name": "ask", "steps": [{"approve": "Clean?"}]},
         {"kind": "pool", "name": "lent", "release_workflow": "ask"},
+        {"kind": "workflow", "name": "tidy", "steps": [{"approve": "Clean?", "when": "outputs.dritty"}]},
+        {"kind": "pool", "name": "spare", "release_workflow": "tidy"},
         {"kind": "profile", "name": "global", "params": {"secret": "classified"}},
         {"kind": "param", "name": "member", "purpose": {"text": "a member of"}},
     ]);
@@ -315,6 +357,7 @@ async fn the_upgrade_names_the_pools_and_pending_installs_that_need_action() {
         "pool `ci` will refuse claims and releases",
         "pool `lent` will refuse claims and releases",
         "pool `ci` no longer get the site's secrets `secret`",
+        "will not run workflow `tidy` for its pools and rules, because a `when` asks for output `dritty`",
         "will cancel the pending install of m1: the machine is now a member of `prod`",
     ] {
         assert!(!before.contains(words), "{words}: {before}");

@@ -151,8 +151,8 @@ async fn the_error_of_a_script_hides_the_credentials_in_a_url() {
 #[tokio::test]
 async fn a_step_with_a_condition_may_use_params_that_the_machine_lacks() {
     let api = site().await;
-    // The output keeps the order from deciding the condition.
-    let when = "outputs.go or params.port is defined";
+    // `job.failed` keeps the order from deciding the condition.
+    let when = "job.failed or params.port is defined";
     let steps = vec![json!({"when": when})];
     let task = json!({"script": "{{ params.port }} {{ params.host }}"});
     let order = write(&api, task, steps.clone()).await;
@@ -181,6 +181,46 @@ async fn only_the_first_machine_for_a_step_with_one_must_have_its_params() {
 
     order["machines"] = json!(["m1", "m2"]);
     api.post(DRY_RUN, &order).await.expect(409);
+}
+
+#[tokio::test]
+async fn an_order_is_refused_a_param_that_nothing_can_read() {
+    let api = site().await;
+    let objects = json!([
+        {"kind": "param", "name": "declared"},
+        {"kind": "template", "name": "part", "contents": "{{ params.inner | default(value=1) }}"},
+    ]);
+    api.apply(&objects).await.expect(200);
+    let greets =
+        "echo {{ params.greeting | default(value='hi') }} {{ 'muster params set' }} colour";
+    for (script, name, refusal) in [
+        (greets, "greeting", None),
+        (greets, "gretng", Some("did you mean `greeting`?")),
+        (greets, "colour", Some("no step reads param `colour`")),
+        (greets, "declared", None),
+        (greets, "dry-run", None),
+        (greets, "no-proxy", None),
+        (greets, "inner", Some("no step reads param `inner`")),
+        ("{% include \"part\" %}", "inner", None),
+        ("{{ render(template='pa' ~ 'rt') }}", "inner", None),
+        ("{{ params | length }}", "colour", None),
+        ("{{ params['col' ~ 'our'] }}", "colour", None),
+        (
+            "{{ reservations | length }}",
+            "colour",
+            Some("no step reads param `colour`"),
+        ),
+    ] {
+        let step = json!({"when": "params['dry-run'] != 'yes'"});
+        let mut order = write(&api, json!({"script": script}), vec![step]).await;
+        order["params"] = json!({name: "value"});
+        let answer = api.post(DRY_RUN, &order).await;
+        let is_right = match refusal {
+            Some(words) => answer.status == 422 && answer.text.contains(words),
+            None => answer.status == 200 && !answer.text.contains("no step"),
+        };
+        assert!(is_right, "{name} in {script}: {}", answer.text);
+    }
 }
 
 #[tokio::test]

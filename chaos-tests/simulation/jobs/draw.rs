@@ -318,7 +318,7 @@ impl Workflow {
 /// The writes that make the tasks, the machines with their agents, and the workflows of a seed.
 pub fn site(seed: u64, mutant: Option<Mutant>) -> Vec<Command> {
     let tasks = [
-        json!({"name": "work", "script": "true"}),
+        json!({"name": "work", "script": "true || touch outputs/never"}),
         json!({"name": "restart", "script": "true", "reboots": true}),
     ];
     let mut writes = Vec::from(tasks.map(|it| put(from_value(it).map(Object::Task))));

@@ -167,7 +167,7 @@ fn lapsed_installs(state: &State) -> Vec<(String, String)> {
         let install = state.active_install(machine.uuid);
         let lapse =
             state.lapse_of_install(install.filter(|install| !install.started)?, state.time())?;
-        Some((machine.name.clone(), lapse.to_string()))
+        Some((machine.name.clone(), view::lapse(&lapse)))
     };
     state.all::<Machine>().filter_map(lapse).collect()
 }
@@ -293,7 +293,7 @@ impl Machines {
             paused_jobs: state
                 .all_jobs()
                 .filter(|(_, it)| it.phase == JobPhase::Paused)
-                .map(|(job, it)| (job.id, it.why.clone()))
+                .map(|(job, it)| (job.id, view::why_of_job(it)))
                 .collect(),
             failed_installs: failed_installs(state),
             failing_releases: failing_releases(state),

@@ -284,6 +284,7 @@ mod tests {
         let order = TimelineStep::Install {
             phase: InstallPhase::Armed,
             why: String::new(),
+            lapse: None,
         };
         let facts = [(10, offered()), (12, script("debian")), (13, kernel())];
         let ordered = [&facts[..], &[(50, order)]].concat();

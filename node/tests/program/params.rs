@@ -115,7 +115,7 @@ fn the_params_of_an_order_come_from_flags_and_files() {
     let (user, _site) = logged_in();
     let site = [
         "{kind: machine, name: m, macs: ['52:54:00:00:00:09']}",
-        "{kind: workflow, name: ask, steps: [{approve: Sure}]}",
+        "{kind: workflow, name: ask, steps: [{approve: Sure, when: params.v and params.note}]}",
         "{kind: param, name: versions, schema: {type: array}}",
         "{kind: param, name: hosts, schema: {type: array}}",
     ];

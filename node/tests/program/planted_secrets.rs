@@ -121,6 +121,7 @@ fn no_output_has_a_planted_secret() {
     search(line, &user.check(line, 1, ""));
     user.done(&format!("revert profile p --to {}", first["revision"]));
     assert_eq!(profile()["params"], first["params"]);
+    apply(&user, &[json!({"kind": "param", "name": "source-url"})]);
     let param = format!("--param source-url=http://ana:{MARK}@host/");
     user.done(&format!("run ask m1 {param}"));
     user.done("machines offer m2 --pool ci");

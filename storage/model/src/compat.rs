@@ -31,6 +31,8 @@ features! {
     CommonJobSelectors = 10,
     /// The permission to use a step of a built-in workflow covers no other step.
     NamedSteps = 10,
+    /// A job is refused if one of its conditions asks for an output that no script names.
+    NamedOutputs = 10,
     /// An installer that builds on the pack `common` needs a minimum version of it.
     MinimumCommon = 10,
     /// BMC passwords are derived and counted, and a restored cluster searches for them.

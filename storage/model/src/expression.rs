@@ -7,6 +7,7 @@ mod selector;
 mod value_pattern;
 mod when;
 
+pub(crate) use lexer::is_in_name;
 pub use placeholders::{check_placeholders, fill_in};
 pub(crate) use selector::{FORMS, is_label_name};
 pub use selector::{LabelTest, LabelValue, Selector, Term};

@@ -29,7 +29,7 @@ pub use command::{
 pub use compat::{Feature, KEPT_BY_PUT, stored_texts};
 pub use cost::cost;
 pub use event::StateChange;
-pub use expression::{LabelTest, LabelValue, Selector, Term, ValuePattern, outputs_in};
+pub use expression::{LabelTest, LabelValue, Selector, Term, ValuePattern};
 pub use iso_paths::{iso_path, machine_of_iso_path};
 pub use kinds::{
     Artifact, ArtifactSettings, AtOnce, BootFiles, Bootenv, Certificate, ConflictDetection,
@@ -62,7 +62,7 @@ pub use records::{
     StepOutcome, StepResult, StepWork, StoredRecord, Tally, Timeline, TimelineStep, Token, Turn,
     UnderWay, UnerasedMachine, is_bios_password, printable, real_serial, real_uuid,
 };
-pub use records::{FormerMachine, InstallLapse, KeptPassphrase};
+pub use records::{FormerMachine, GrantLapse, InstallerStage, KeptPassphrase, LapsedStep};
 pub use records::{UnerasedCause, UnerasedDisks};
 pub use rules::is_host_name;
 pub use state::State;

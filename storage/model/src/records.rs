@@ -52,7 +52,7 @@ pub use discovery::{
 };
 pub use disk_states::{DiskContents, DiskState, DiskUnlock, InstallDisks, InstalledMedium};
 pub use diskless::{DISKLESS_HOST_KEY, DisklessBoot, DisklessReport};
-pub use grant::{DiskConsent, DiskGrant, GrantedDisks, InstallLapse};
+pub use grant::{DiskConsent, DiskGrant, GrantLapse, GrantedDisks, LapsedStep};
 pub use hardware::{
     ChooseDisks, Disk, DiskChoice, Hardware, HardwarePart, INSTALL_DISK, Mark, MemoryModule, Nic,
     printable, real_serial, real_uuid,
@@ -63,7 +63,7 @@ pub use health::{
 };
 pub use install::{
     Attempt, BootReport, CONFIRM_INSTALL, Ended, Install, InstallPhase, InstallStatus,
-    InstallVerdict, Lock, Served,
+    InstallVerdict, InstallerStage, Lock, Served,
 };
 pub use job::{
     Block, ChosenMachine, Delegation, Job, JobPhase, JobStatus, JobStep, NextAction, Output,

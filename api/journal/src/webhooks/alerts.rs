@@ -50,7 +50,9 @@ pub fn detail(trouble: &AlertKind, shown: &Value) -> String {
             format!("bootenv {bootenv}: no progress since {since}")
         }
         AlertKind::PowerFailed { action, why, .. } => format!("{action}: {why}"),
-        AlertKind::JobPaused { job, why, .. } => format!("job {job}: {why}"),
+        AlertKind::JobPaused { job, .. } => {
+            format!("job {job}: {}", shown["why"].as_str().unwrap_or_default())
+        }
         AlertKind::WrongHost { why, .. } => why.clone(),
         AlertKind::HardwareFault { report, .. } if report.faults.is_empty() => {
             format!("health is {}; the BMC names no part", report.level)

@@ -2,6 +2,7 @@
 //! params of its step and its order. It gets only the secrets that it names, and only the lists that it asks for.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use muster_raft::{Keyring, Purpose};
@@ -17,7 +18,7 @@ use uuid::Uuid;
 use super::context::{OUTPUTS, PARAMS, Secret, Seen, harmless};
 use super::others::{Others, addresses_in_job, permissions_of};
 use super::preview::{LATER, Preview};
-use super::tags::{fields_of, is_in_word, tags};
+use super::tags::{fields_of, is_in_word, tags, takes_any_field};
 use super::{RenderContext, RenderJob, Sources, What, withheld};
 
 /// What a dry run shows for a delegate, which is chosen later.
@@ -251,6 +252,21 @@ pub fn params_named_by(state: &State, task: &Task) -> BTreeSet<String> {
     let sources = Sources::of(state);
     let named = Texts::of(&task.script, &sources).fields_of(PARAMS);
     named.into_iter().map(str::to_owned).collect()
+}
+
+/// Whether the script of a task may read a param that it does not name: with all others, in a template whose name it
+/// computes, or as an address in `reservations`.
+pub fn may_read_param(state: &State, task: &Task, name: &str, value: &Value) -> bool {
+    let (script, sources) = (script_as_template(&task.script), Sources::of(state));
+    let texts = Texts::of(&script, &sources);
+    if texts.0.iter().any(|text| takes_any_field(PARAMS, text)) {
+        return true;
+    }
+    let texts = texts.with_computed(&sources);
+    let is_address = value
+        .as_str()
+        .is_some_and(|text| text.parse::<IpAddr>().is_ok());
+    texts.fields_of(PARAMS).contains(name) || is_address && texts.have_variable(RESERVATIONS)
 }
 
 /// Whether the script of a task can tell which machines its job has: by `job.machines`, or by `in_job` or `outputs` in a

@@ -79,20 +79,39 @@ pub fn first_field(text: &str) -> Option<&str> {
     name.filter(|it| !it.is_empty())
 }
 
+/// Whether the code of a text uses a variable as a whole, or computes the name of a field of it.
+pub fn takes_any_field(root: &str, text: &str) -> bool {
+    tags(text).iter().any(|tag| {
+        let code = String::from_iter(outside_quotes(tag.text).map(|(_, c)| c)).replace("...", " ");
+        code.match_indices(root).any(|(start, _)| {
+            let (before, after) = (&code[..start], &code[start + root.len()..]);
+            let is_root =
+                !before.ends_with(|c| is_in_word(c) || c == '.') && !after.starts_with(is_in_word);
+            is_root && !after.starts_with("[]") && first_field(after).is_none()
+        })
+    })
+}
+
 /// Where a tag ends. An end mark within quotes does not count.
 fn end_of(tag: &str, close: &str) -> usize {
+    let mut places = outside_quotes(tag).skip(2).map(|(index, _)| index);
+    let end = places.find(|index| tag[*index..].starts_with(close));
+    end.map_or(tag.len(), |index| index + close.len())
+}
+
+/// The characters of a tag that are no part of a string, each with its place.
+fn outside_quotes(tag: &str) -> impl Iterator<Item = (usize, char)> {
     let mut quote = None;
     let mut escaped = false;
-    for (index, c) in tag.char_indices().skip(2) {
+    tag.char_indices().filter(move |&(_, c)| {
         match quote {
             Some(_) if escaped => escaped = false,
             Some(_) if c == '\\' => escaped = true,
             Some(open) if open == c => quote = None,
             Some(_) => {}
-            None if matches!(c, '"' | '\'' | '`') => quote = Some(c),
-            None if tag[index..].starts_with(close) => return index + close.len(),
-            None => {}
+            None if Template::QUOTES.contains(&c) => quote = Some(c),
+            None => return true,
         }
-    }
-    tag.len()
+        false
+    })
 }

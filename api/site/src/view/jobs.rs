@@ -13,6 +13,8 @@ use muster_types::values::OpenFields;
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
+use super::reasons::{text_or_lapse, why_of_job};
+
 /// The phase that users see. Machines that only stand by for a step with `one` wait for later steps, not for a place.
 pub fn shown_phase(job: &Job, group: Option<usize>, phase: RunPhase) -> RunPhase {
     match phase {
@@ -36,7 +38,7 @@ pub fn job(state: &State, job: &Job, status: &JobStatus) -> api::JobAnswer {
         id: job.id,
         name: job.name.clone(),
         phase: status.phase.into(),
-        why: Some(status.why.clone()).filter(|it| !it.is_empty()),
+        why: Some(why_of_job(status)).filter(|it| !it.is_empty()),
         held: status.is_held && status.phase.is_open(),
         cleans_up: status.is_cancelled && status.phase.is_open(),
         inline: job.is_inline,
@@ -113,7 +115,7 @@ pub fn job_machine(permissions: &Permissions, state: &State, job: &Job, run: &Ru
     let results = run.results.iter().map(|it| AttemptResult {
         step: it.step,
         outcome: it.outcome.into(),
-        message: it.message.clone(),
+        message: message(it),
         exit_code: model::stored_texts::exit_code_in(&it.message)
             .filter(|_| it.outcome != StepOutcome::Done),
         attempt: it
@@ -173,7 +175,7 @@ fn detail(job: &Job, run: &Run, delegate: Option<&str>) -> String {
     let present = match (run.phase, delegate) {
         (RunPhase::Ready, Some(name)) => format!("it waits for the agent of {name}"),
         (RunPhase::Running, Some(name)) => format!("the script is running on {name}"),
-        _ => own_detail(job, run).to_owned(),
+        _ => own_detail(job, run),
     };
     let is_busy = matches!(run.phase, RunPhase::Ready | RunPhase::Running);
     match is_busy && run.failure.is_some() {
@@ -196,14 +198,18 @@ fn failed_cleanup(job: &Job, run: &Run) -> String {
         let work = job.work(it.step)?;
         Some(format!(
             "; in the clean-up, `{work}` failed: {}",
-            it.message
+            message(it)
         ))
     });
     phrases.collect()
 }
 
-fn own_detail<'a>(job: &'a Job, run: &'a Run) -> &'a str {
-    match (run.phase, job.work(run.step)) {
+fn message(result: &StepResult) -> String {
+    text_or_lapse(&result.message, result.lapse.as_deref())
+}
+
+fn own_detail(job: &Job, run: &Run) -> String {
+    let detail = match (run.phase, job.work(run.step)) {
         (RunPhase::Done, _) if run.groups.is_empty() => "no step was for this machine",
         (RunPhase::Later, _) => "it waits for the steps of other machines",
         (RunPhase::Queued, _) => "it waits for a concurrency slot",
@@ -221,6 +227,7 @@ fn own_detail<'a>(job: &'a Job, run: &'a Run) -> &'a str {
         (RunPhase::Running, Some(StepWork::Install(_))) => "it is being installed",
         (RunPhase::Running, Some(work)) if work.is_power_action() => "it waits for its BMC",
         (RunPhase::Running, _) => "it is restarting",
-        _ => run.message(),
-    }
+        _ => return run.last_result().map(message).unwrap_or_default(),
+    };
+    detail.to_owned()
 }

@@ -86,7 +86,7 @@ fn of_lapsed_install(state: &State, machine: &Machine, now: Timestamp) -> Option
     let install = state
         .active_install(machine.uuid)
         .filter(|install| !install.is_suspended())?;
-    let lapse = state.lapse_of_install(install, now)?;
+    let lapse = super::lapse(&state.lapse_of_install(install, now)?);
     // An installer that has started may have written already.
     let action = match install.started {
         true => DiskAction::Unknown,

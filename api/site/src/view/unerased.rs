@@ -1,7 +1,5 @@
 //! The words for a release that leaves data on a machine.
 
-use muster_storage::event::Subject;
-use muster_storage::journal::Act;
 use muster_storage::model::{MachinePool, UnerasedCause, UnerasedDisks};
 use muster_storage::{State, listing};
 
@@ -14,6 +12,7 @@ pub fn release_failure(text: &str, unerased: Option<&UnerasedDisks>) -> String {
         return text.to_owned();
     };
     match (&disks.cause, disks.job) {
+        (UnerasedCause::Lapsed(_), Some(job)) => format!("job {job}: {}", what_stays(disks)),
         (UnerasedCause::NotReleased, _) => what_stays(disks),
         (_, Some(job)) => format!("job {job} has not erased {}", what_stays(disks)),
         (_, None) => format!(
@@ -22,16 +21,6 @@ pub fn release_failure(text: &str, unerased: Option<&UnerasedDisks>) -> String {
             disks.machine,
             what_stays(disks)
         ),
-    }
-}
-
-/// The same as the end of an entry of the audit log. Empty for most entries.
-pub fn release_failure_in(act: &Act) -> String {
-    match act.subject.as_deref() {
-        Some(Subject::Pooled(pooled)) if pooled.unerased.is_some() => {
-            format!(": {}", release_failure("", pooled.unerased.as_deref()))
-        }
-        _ => String::new(),
     }
 }
 
@@ -48,7 +37,7 @@ pub fn missing_erase(state: &State, pool: &MachinePool) -> Option<String> {
     (!is_diskless && state.lacks_erase(pool)).then(|| without_erase(pool.workflow(), &pool.name))
 }
 
-/// Completes the sentence "A release would not erase …". For a release that has not begun, it stands alone.
+/// Completes the sentence "A release would not erase …". For a release that has not begun or has lapsed, it stands alone.
 fn what_stays(disks: &UnerasedDisks) -> String {
     let (machine, workflow) = (&disks.machine, &disks.workflow);
     let hand_on = to_hand_on(&disks.pool);
@@ -56,6 +45,7 @@ fn what_stays(disks: &UnerasedDisks) -> String {
         UnerasedCause::NotReleased => {
             "it had data when it was offered; release it to erase that".to_owned()
         }
+        UnerasedCause::Lapsed(lapse) => super::lapse(lapse),
         UnerasedCause::NoErase => format!(
             "the disks of machine `{machine}`, because {}",
             without_erase(workflow, &disks.pool)

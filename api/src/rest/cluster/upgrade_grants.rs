@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use muster_site::{view, visible};
 use muster_storage::access::{Permissions, Scope};
-use muster_storage::model::{Feature, Machine, MachinePool};
-use muster_storage::{State, Timestamp, listing};
+use muster_storage::command::JobOrder;
+use muster_storage::model::{DiscoveryRule, Feature, Machine, MachinePool};
+use muster_storage::{Actor, State, Timestamp, listing};
 
 /// How many machines of each pool are looked at. Writes wait meanwhile.
 const CHECKED_MAX: usize = 1000;
@@ -28,8 +29,32 @@ pub fn warnings(permissions: &Permissions, state: &State, now: Timestamp) -> Vec
     });
     of_pools
         .flatten()
+        .chain(refused_workflows(state, now))
         .chain(lapsing_installs(state, now))
         .collect()
+}
+
+/// Those that pools and rules run, without a person who would see the refusal at once.
+fn refused_workflows(state: &State, now: Timestamp) -> Vec<String> {
+    let mut names = BTreeSet::new();
+    for pool in state.all::<MachinePool>() {
+        names.insert(pool.workflow());
+        names.extend(pool.claim_workflow.as_deref());
+    }
+    let rules = state.all::<DiscoveryRule>();
+    names.extend(rules.filter_map(|rule| rule.workflow.as_deref()));
+    let warning = |name: &str| {
+        let order = JobOrder {
+            name: name.to_owned(),
+            ..JobOrder::default()
+        };
+        let plan = state.plan(&order, &Actor(String::new()), now);
+        let why = state.why_output_is_unknown(&plan.job)?;
+        Some(format!(
+            "a finalized cluster will not run workflow `{name}` for its pools and rules, because {why}"
+        ))
+    };
+    names.into_iter().filter_map(warning).collect()
 }
 
 fn failing_release(state: &State, pool: &MachinePool, machines: &[&Machine]) -> Option<String> {
@@ -80,7 +105,7 @@ fn lapsing_installs(state: &State, now: Timestamp) -> Vec<String> {
         let install = state.active_install(machine.uuid).cloned();
         let granted = install.map(|install| state.install_with_grant(install));
         if let Some(lapse) = granted.and_then(|install| state.lapse_of_install(&install, now)) {
-            let machines = by_cause.entry(lapse.to_string()).or_default();
+            let machines = by_cause.entry(view::lapse(&lapse)).or_default();
             machines.push(&machine.name);
         }
     }

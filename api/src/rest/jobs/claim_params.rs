@@ -1,14 +1,12 @@
 //! A job gets the params of a claim only if it is the holder's. Whoever else requests it is told what it misses.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use muster_render::template::params_named_by;
 use muster_storage::State;
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::listing::some_of;
-use muster_storage::model::{Machine, Workflow};
+use muster_storage::model::Machine;
 use muster_storage::state::JobPlan;
-use serde_json::json;
 
 /// How many machines a warning names.
 const NAMED_MAX: usize = 5;
@@ -27,7 +25,8 @@ pub fn warnings(permissions: &Permissions, state: &State, plan: &JobPlan) -> Vec
     if claimed.is_empty() {
         return Vec::new();
     }
-    let read = params_read(state, plan);
+    let mut read = super::param_use::named_by_steps(state, plan);
+    read.retain(|name| !plan.job.params.contains_key(name) && !plan.job.sealed.contains_key(name));
     let mut missed = BTreeMap::<&str, Vec<&str>>::new();
     for machine in claimed {
         for (name, _) in state.params_of_claim(Some(machine)) {
@@ -49,32 +48,4 @@ pub fn warnings(permissions: &Permissions, state: &State, plan: &JobPlan) -> Vec
         )
     };
     missed.into_iter().map(warning).collect()
-}
-
-/// The params that scripts and steps take from the machine, because the request does not give them.
-fn params_read(state: &State, plan: &JobPlan) -> BTreeSet<String> {
-    let job = &plan.job;
-    let mut names = plan.step_params.clone();
-    for task in job.tasks.values() {
-        names.extend(params_named_by(state, task));
-        names.extend(task.needs.iter().cloned());
-    }
-    let workflows = plan
-        .workflows
-        .iter()
-        .filter_map(|name| state.get::<Workflow>(name));
-    for step in workflows.flat_map(|workflow| workflow.steps.iter().chain(&workflow.always)) {
-        let text = json!([step.when, step.on, step.at_once, step.delegate_to]).to_string();
-        let after_marks = ["params", "$"]
-            .into_iter()
-            .flat_map(|mark| text.split(mark).skip(1));
-        names.extend(after_marks.filter_map(first_word).map(str::to_owned));
-    }
-    names.retain(|name| !job.params.contains_key(name) && !job.sealed.contains_key(name));
-    names
-}
-
-fn first_word(text: &str) -> Option<&str> {
-    let mut words = text.split(|sign: char| !sign.is_alphanumeric() && !"_-".contains(sign));
-    words.find(|word| !word.is_empty())
 }

@@ -173,7 +173,7 @@ async fn submit(
     if !caller.repeats(app) {
         let mut plan = permitted_plan(app, caller, &order)?;
         order.hides_reservations = plan.job.hides_reservations;
-        warnings = app.cluster.read(|state| param_use::check(state, &plan))?;
+        app.cluster.read(|state| param_use::check(state, &plan))?;
         app.cluster.read(|state| check_outputs(state, &plan.job))?;
         let mut doubts = Doubts::new();
         let errors;

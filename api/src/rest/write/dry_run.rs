@@ -357,7 +357,7 @@ fn shown(permissions: &Permissions, state: &State, subject: &Subject) -> Option<
         Subject::Pooled(it) => to_json(&view::pooled(state, state.pooled(it.machine)?)),
         Subject::Job(it) => {
             let (_, status) = state.job(it.job)?;
-            json!({"id": it.job, "name": it.name, "phase": status.phase, "why": status.why})
+            json!({"id": it.job, "name": it.name, "phase": status.phase, "why": view::why_of_job(status)})
         }
         Subject::Discovered(mac) => json!({"mac": mac, "ignored": state.discovered(*mac)?.ignored}),
         _ => return readable(permissions, state, stored(state, subject)?),

@@ -29,14 +29,16 @@ async fn approve(api: &Api) {
 #[tokio::test]
 async fn an_order_has_its_plain_params_until_they_become_secure() {
     let api = site().await;
+    let plain = json!([{"kind": "param", "name": "version"}]);
+    api.apply(&plain).await.expect(200);
     order(&api, json!({"version": "1.2", "secret": "hunter2"})).await;
     let query = "kind=job&action=ordered";
     assert_eq!(
         entries(&api, query, &["object/params"]).await,
         json!([[{"version": "1.2", "secret": "<secure>"}]])
     );
-    let secure = json!({"name": "version", "secure": true});
-    api.post("/api/v1/params", &secure).await.expect(201);
+    let secure = json!([{"kind": "param", "name": "version", "secure": true}]);
+    api.apply(&secure).await.expect(200);
     let shown = entries(&api, query, &["object/params", "detail"]).await;
     assert!(!shown.to_string().contains("1.2"), "{shown}");
 }
@@ -47,6 +49,8 @@ async fn every_kind_of_token_is_masked() {
     let secret = "0123456789abcdef".repeat(3);
     let own = ["mst_", "mmt_", "mbt_", "men_", "muster1-"].map(|it| format!("{it}{secret}"));
     let signed = format!("eyJ{secret}.eyJ{secret}.{secret}");
+    let params = json!([{"kind": "param", "name": "own"}, {"kind": "param", "name": "signed"}]);
+    api.apply(&params).await.expect(200);
     order(&api, json!({"own": own, "signed": signed})).await;
     let change = json!({"description": own.join(" ")});
     api.patch("/api/v1/machines/m1", &change).await.expect(200);

@@ -216,12 +216,10 @@ fn mistakes_are_named(site: &JobSite, _: &Container) -> Result<()> {
         refusal.contains("m1: bootenv `live`: ") && refusal.contains("gone"),
         "{refusal}"
     );
-    let warnings = site
-        .muster("run w m1 --param colour=red --dry-run")?
-        .ok()?
-        .stderr;
+    let warnings = site.muster("run w m1 --dry-run")?.ok()?.stderr;
     has(&warnings, "no machine has the labels for step 1")?;
-    has(&warnings, "no step names param `colour`")
+    let refusal = site.muster("run w m1 --param colour=red")?.stderr;
+    has(&refusal, "no step reads param `colour`")
 }
 
 /// A daemon that keeps the output of its script open must not hold up the step.

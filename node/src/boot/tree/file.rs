@@ -212,7 +212,7 @@ pub(super) fn why_installer_stops(
         .filter(|install| install.phase == InstallPhase::Open)?;
     let lapse = state.lapse_of_install(install, now);
     lapse
-        .map(|lapse| lapse.to_string())
+        .map(|lapse| muster_site::view::lapse(&lapse))
         .or_else(|| state.why_passphrase_is_withheld(machine, |_| false))
 }
 

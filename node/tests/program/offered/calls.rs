@@ -345,8 +345,10 @@ fn everything_that_the_last_release_answered_is_answered() {
             let lacking = lacks(before, now).filter(|what| !what.contains(".min_schema was "));
             // A new BMC password needs no warning about backups any more.
             let is_rotation = call.contains("bmc/password {}") || call.contains("rotate-password");
+            // This workflow asks for an output that its task keeps, and was given a declared param.
+            let is_upgrade = call.contains(r#""run": "upgrade""#) || call.contains("run upgrade");
             let is_warning = |what: &String| what.contains(".hurts") || what.contains(".warnings");
-            let lacking = lacking.filter(|what| !(is_rotation && is_warning(what)));
+            let lacking = lacking.filter(|what| !((is_rotation || is_upgrade) && is_warning(what)));
             gone.extend(lacking.map(|what| format!("{version}: {call}\n    {what}")));
         }
     }

@@ -10,6 +10,9 @@ pub const INSTALL_RUNS: &str = "whose install is running";
 /// Precedes the failure of an `always` step in the status of a job.
 pub const IN_CLEANUP: &str = "in the clean-up, ";
 
+/// Begins the status of a job that a restore has paused.
+pub const RESTORED: &str = "the cluster was restored";
+
 impl Rejection {
     /// Whether a running install blocks the command.
     pub fn is_for_running_install(&self) -> bool {
@@ -18,8 +21,13 @@ impl Rejection {
 }
 
 impl JobStatus {
+    /// Whether it is still paused as a restore has left it.
+    pub(crate) fn is_paused_by_restore(&self) -> bool {
+        self.why.starts_with(RESTORED)
+    }
+
     /// Whether it already names a failed `always` step.
     pub(crate) fn names_failed_cleanup(&self) -> bool {
-        self.why.contains(IN_CLEANUP)
+        self.why.contains(IN_CLEANUP) || self.lapsed.iter().any(|step| step.is_cleanup)
     }
 }

@@ -8,7 +8,7 @@ pub(super) struct Lexer<'a> {
 }
 
 /// Whether a name without quotes can have this character.
-pub(super) fn is_in_name(c: char) -> bool {
+pub(crate) fn is_in_name(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_' || c == '-'
 }
 

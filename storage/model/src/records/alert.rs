@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use uuid::Uuid;
 
-use crate::{Mac, NodeId, PowerAction, Sha256, Timestamp, UnerasedDisks};
+use crate::{LapsedStep, Mac, NodeId, PowerAction, Sha256, Timestamp, UnerasedDisks};
 
 /// A problem that a node saw. It becomes an event, and has no other effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -102,6 +102,9 @@ pub enum AlertKind {
         machine: Uuid,
         /// Why, for people.
         why: String,
+        /// Set in place of `why` if the grant of that step had lapsed.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        lapsed: Option<Box<LapsedStep>>,
     },
     /// The token or the credential of an agent was shown on a host that is not its machine, and was refused.
     WrongHost {

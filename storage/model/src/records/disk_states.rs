@@ -214,6 +214,13 @@ impl Lifecycle {
         self.disk.contents != DiskContents::Unknown || !self.disks.is_empty()
     }
 
+    /// It has the same disks as the machine of another record.
+    pub(crate) fn copy_disks_from(&mut self, other: &Self) {
+        self.disk.clone_from(&other.disk);
+        self.disks.clone_from(&other.disks);
+        self.kept_by = other.kept_by;
+    }
+
     /// Whether an install has kept disks that Muster could not tell.
     pub(crate) fn keeps_unnamed_disks(&self) -> bool {
         self.kept_by.is_some() && self.disk.is_in_use()
@@ -466,6 +473,25 @@ impl Lifecycle {
         self.disks.retain(|serial, _| !is_lost(serial));
         if self.covers_unnamed(hardware, is_lost) {
             self.disk = DiskState::default();
+        }
+    }
+
+    /// Another machine has taken the disks with these serials, or else all. Their passphrases stay, because it may not
+    /// have overwritten each.
+    pub(crate) fn lose_to_other_machine(
+        &mut self,
+        serials: Option<&[String]>,
+        hardware: Option<&Hardware>,
+    ) {
+        match serials {
+            Some(serials) => self.lose_volumes(serials, hardware),
+            None => (self.disk, self.disks) = Default::default(),
+        }
+        if self.all_disks().all(|disk| disk.last_os().is_none()) {
+            self.host_keys.clear();
+        }
+        if !self.has_record() {
+            self.kept_by = None;
         }
     }
 

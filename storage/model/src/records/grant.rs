@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::Sha256;
+use crate::{Sha256, StepWork};
 
 /// The disks that an install or an erase takes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,6 +39,9 @@ pub struct DiskGrant {
 }
 
 impl DiskGrant {
+    /// For how many days an install that erases known data waits for its machine.
+    pub const REINSTALL_DAYS: u64 = 7;
+
     /// The consent that it stands for.
     pub(crate) fn consent(&self) -> DiskConsent {
         DiskConsent {
@@ -49,18 +52,41 @@ impl DiskGrant {
     }
 }
 
-/// Why an install was cancelled at its boot, as its record has it. See [`GrantLapse`](crate::state::GrantLapse).
+/// Why a grant no longer holds, so that its install or erase must not begin.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum InstallLapse {
-    /// The params or the inventory gave other disks.
+pub enum GrantLapse {
+    /// The params or the inventory now give other disks.
     OtherDisks,
-    /// It would have destroyed something that the request had not accepted.
+    /// The erase would now use another method.
+    OtherMethod,
+    /// It would destroy something that the request has not accepted.
     NewLoss,
-    /// The machine had got the purpose that the param with this name marks.
+    /// The machine has got a purpose since, which its declaration calls so.
     NewPurpose(String),
-    /// The machine had not booted in time.
+    /// The plan of its job did not have this step, because its condition was false.
+    Unplanned,
+    /// The machine has not booted within [`DiskGrant::REINSTALL_DAYS`].
     Expired,
+    /// The passphrase that the installer would get is too long to be kept.
+    LongPassphrase,
+    /// The machine has no room to keep another passphrase.
+    TooManyPassphrases,
+}
+
+/// A step that has failed because its grant had lapsed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LapsedStep {
+    /// What it would have done.
+    pub work: StepWork,
+    /// The name of its machine.
+    pub machine: String,
+    /// Why.
+    pub lapse: GrantLapse,
+    /// Whether it was a step of `always` after a failure or a cancel.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_cleanup: bool,
 }
 
 /// Which losses the sender of a request accepts.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::command::Actor;
-use crate::{DiskGrant, InstallLapse, LOCAL, NodeId, Revision, Timestamp};
+use crate::{DiskGrant, DiskUnlock, GrantLapse, LOCAL, NodeId, Revision, Timestamp};
 
 /// The path in the timeline by which an installer has asked whether it may write.
 pub const CONFIRM_INSTALL: &str = "meta-data?confirm=install";
@@ -46,7 +46,7 @@ pub struct Install {
     pub grant: Option<Box<DiskGrant>>,
     /// Set if it has ended because its grant no longer held. Then `ended` has no words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub lapse: Option<Box<InstallLapse>>,
+    pub lapse: Option<Box<GrantLapse>>,
 }
 
 /// When the script of an attempt was served to the machine, and by which node.
@@ -59,6 +59,22 @@ pub struct Served {
     pub at: Timestamp,
     /// The node that last served it.
     pub node: NodeId,
+    /// How the OS will open its disks, by the params that the installer has got. None if it encrypts nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unlock: Option<DiskUnlock>,
+    /// How far the installer has come with its files. None before the first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stage: Option<InstallerStage>,
+}
+
+/// How far an installer has come with the files of its bootenv.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum InstallerStage {
+    /// It has fetched one.
+    Reading,
+    /// It has asked whether it may write, so it has all that decides its volumes.
+    Writing,
 }
 
 /// When and why an install ended.

@@ -15,7 +15,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::command::Actor;
-use crate::{FirmwareUpdate, LOCAL, PowerAction, Revision, Sealed, Task, Timestamp};
+use crate::{FirmwareUpdate, LOCAL, LapsedStep, PowerAction, Revision, Sealed, Task, Timestamp};
 
 /// One run of a task or a workflow on some machines, as it was ordered. It never changes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -187,6 +187,9 @@ pub struct JobStatus {
     pub is_held: bool,
     /// Why it has this phase.
     pub why: String,
+    /// The parts of that reason which `why` lacks: the step that has paused it, and the first that has failed in a clean-up.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lapsed: Vec<LapsedStep>,
     /// Since when.
     pub since: Timestamp,
     /// Who has taken it over from a user who lost the permissions for it.

@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::state::Owner;
-use crate::{Lifecycle, ObjectKind, Revision, Sealed, Timestamp};
+use crate::{DeletedMachine, Hardware, Lifecycle, ObjectKind, Revision, Sealed, Timestamp};
+
+/// The most bytes of an encrypted passphrase. Each machine has a copy, and a site's own param may have no schema.
+const OCTETS_MAX: usize = 4 << 10;
 
 /// A passphrase that an installer has got. It is kept apart from its param, so that no write of the param loses it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,6 +60,11 @@ impl KeptPassphrase {
         self.owner().place(&self.param)
     }
 
+    /// Whether it is short enough to be kept.
+    pub(crate) fn is_small(&self) -> bool {
+        self.sealed.octets.0.len() <= OCTETS_MAX
+    }
+
     /// Notes that it may open these disks too. None stands for any disk.
     pub(crate) fn add_disks(&mut self, more: Option<&BTreeSet<String>>) {
         let both = self.disks.as_ref().zip(more);
@@ -72,5 +80,76 @@ impl Lifecycle {
             passphrases: Vec::new(),
             ..self.clone()
         }
+    }
+
+    pub(crate) fn has_passphrase(&self, other: &KeptPassphrase) -> bool {
+        let mut all = self.passphrases.iter();
+        all.any(|kept| kept.sealed == other.sealed)
+    }
+
+    /// A value that is kept already stays one entry, with the disks of both.
+    pub(crate) fn add_passphrase(&mut self, mut new: KeptPassphrase) {
+        let mut all = self.passphrases.iter_mut();
+        let Some(known) = all.find(|kept| kept.sealed == new.sealed) else {
+            return self.passphrases.push(new);
+        };
+        if new.order > known.order {
+            std::mem::swap(known, &mut new);
+        }
+        known.add_disks(new.disks.as_ref());
+    }
+
+    /// Ends the passphrases on those of these disks that an erase has just made unreadable.
+    pub(crate) fn end_erased_passphrases(
+        &mut self,
+        serials: &[String],
+        hardware: Option<&Hardware>,
+    ) {
+        let erased = serials.iter().filter(|serial| self.is_erased(serial));
+        let erased = BTreeSet::from_iter(erased.cloned());
+        self.end_passphrases_on(&erased, hardware, None);
+    }
+
+    /// No passphrase opens these disks any more, except those of the install that has written them.
+    pub(crate) fn end_passphrases_on(
+        &mut self,
+        serials: &BTreeSet<String>,
+        hardware: Option<&Hardware>,
+        written_by: Option<Revision>,
+    ) {
+        let candidates = self.disks_of_any_install(hardware);
+        self.passphrases.retain_mut(|kept| {
+            if serials.is_empty() || written_by.is_some() && kept.order == written_by {
+                return true;
+            }
+            let before = kept.disks.as_ref().or(candidates.as_ref());
+            kept.disks = before.map(|before| before - serials);
+            kept.disks.as_ref().is_none_or(|left| !left.is_empty())
+        });
+    }
+
+    /// The disks that an install can have taken. None unless the inventory shows them all.
+    fn disks_of_any_install(&self, hardware: Option<&Hardware>) -> Option<BTreeSet<String>> {
+        let hardware = hardware
+            .filter(|hardware| !hardware.disks.is_empty() && hardware.driverless.is_empty())?;
+        let fixed = hardware.disks.iter().filter(|disk| !disk.removable);
+        let fixed = fixed.map(|disk| disk.key().to_owned());
+        Some(fixed.chain(self.disks.keys().cloned()).collect())
+    }
+}
+
+impl DeletedMachine {
+    /// Its passphrases as a machine gets them that comes back.
+    pub(crate) fn passphrases_to_take_back(&self) -> Vec<KeptPassphrase> {
+        let mut passphrases = self.lifecycle.passphrases.clone();
+        for kept in &mut passphrases {
+            kept.former_machine.get_or_insert_with(|| {
+                Box::new(FormerMachine {
+                    name: self.name.clone(),
+                    labels: self.labels.clone(),
+                })
+            });
+        }
+        passphrases
     }
 }

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::{Arch, InstallPhase, Mac, NodeId, Revision, Timestamp};
+use crate::{Arch, GrantLapse, InstallPhase, Mac, NodeId, Revision, Timestamp};
 
 /// How many facts are kept for one machine.
 pub const FACTS_MAX: usize = 64;
@@ -148,6 +148,9 @@ pub enum TimelineStep {
         /// Why it ended, for people.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         why: String,
+        /// Set in place of `why` if its grant had lapsed.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        lapse: Option<Box<GrantLapse>>,
     },
     /// The boot made no progress for too long.
     Stalled,

@@ -12,7 +12,6 @@ mod releases;
 mod serials;
 
 pub(super) use choice::disk_selectors;
-pub use lapse::GrantLapse;
 pub use losses::{DiskLoss, KnownData, LossKind};
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -27,6 +27,7 @@
 mod agent;
 mod blocks;
 mod cleanup;
+mod conditions;
 mod control;
 mod delegates;
 mod enroll;
@@ -57,8 +58,8 @@ use super::table::{Context, Meta, State};
 use crate::command::{Effect, JobCommand, JobOrder, Rejection};
 use crate::event::{ChangeAction, Subject};
 use crate::{
-    Actor, Agents, DiskConsent, Feature, Job, JobPhase, JobStatus, JobStep, Machine, Output, Run,
-    RunChange, RunPhase, Sha256, Timestamp,
+    Actor, Agents, DiskConsent, Feature, Job, JobPhase, JobStatus, JobStep, LapsedStep, Machine,
+    Output, Run, RunChange, RunPhase, Sha256, Timestamp,
 };
 
 /// For how long a job is kept after its end, in seconds.
@@ -75,6 +76,29 @@ const RESULTS_MIN: usize = 2;
 
 /// The most steps that one command ends for their time.
 const OVERDUE_MAX: usize = 1000;
+
+/// Why a job has its phase.
+#[derive(Clone)]
+enum JobReason {
+    Text(String),
+    Lapse(Box<LapsedStep>),
+}
+
+impl From<String> for JobReason {
+    fn from(text: String) -> Self {
+        Self::Text(text)
+    }
+}
+
+impl JobReason {
+    /// The two fields in which rows and alerts have it.
+    fn into_fields(self) -> (String, Option<Box<LapsedStep>>) {
+        match self {
+            Self::Text(text) => (text, None),
+            Self::Lapse(step) => (String::new(), Some(step)),
+        }
+    }
+}
 
 impl State {
     /// A job, and how far it has come.
@@ -269,6 +293,7 @@ impl State {
             group: 0,
             is_held: false,
             why: String::new(),
+            lapsed: Vec::new(),
             since: context.at,
             taken_by: None,
             is_cancelled: false,
@@ -417,6 +442,7 @@ impl State {
                 step,
                 phase,
                 delegate,
+                lapse: None,
             }),
         );
     }
@@ -428,15 +454,17 @@ impl State {
         job: u64,
         phase: JobPhase,
         is_held: bool,
-        why: String,
+        why: impl Into<JobReason>,
     ) {
         let Some(known) = self.jobs.statuses.get(&job).cloned() else {
             return;
         };
+        let (why, lapsed) = JobReason::into_fields(why.into());
         let status = JobStatus {
             phase,
             is_held,
             why,
+            lapsed: Vec::from_iter(lapsed.map(|step| *step)),
             since: context.at,
             ..known
         };

@@ -5,6 +5,7 @@ mod deleted;
 mod diskless;
 mod disks;
 pub(super) mod encryption;
+mod given_up;
 mod host_keys;
 mod passphrases;
 mod status;
@@ -133,6 +134,13 @@ impl State {
             let detail = reason.unwrap_or_default().to_owned();
             self.append_act(context, Act { detail, ..act });
         }
+        self.put_lifecycle(lifecycle);
+    }
+
+    /// Stores a change that no other event tells of.
+    fn announce_lifecycle(&mut self, context: Context<'_>, lifecycle: Lifecycle) {
+        let subject = Subject::Lifecycle(Box::new(lifecycle.without_passphrases()));
+        self.changed(context, ChangeAction::Updated, subject);
         self.put_lifecycle(lifecycle);
     }
 

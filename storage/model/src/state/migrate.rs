@@ -5,6 +5,7 @@
 
 mod added_steps;
 mod disks;
+mod encryption;
 mod grants;
 mod pools;
 mod roles;
@@ -168,6 +169,7 @@ impl State {
     /// Adds what only schema 10 can store. The cluster has just got that schema.
     pub(super) fn complete_schema_10(&mut self, context: Context<'_>) {
         self.keep_present_passphrases();
+        self.note_present_unlocks();
         self.introduce_grants(context);
     }
 

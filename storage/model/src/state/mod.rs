@@ -52,7 +52,7 @@ pub use dns::restored::UnknownLeases;
 pub use dns::zone_names::{ListedName, NameOwner, NameSource};
 pub use dns::zones::parents;
 pub use dry_run::DryRunState;
-pub use grants::{DiskLoss, DiskPlan, DiskTaking, GrantLapse, KnownData, LossKind};
+pub use grants::{DiskLoss, DiskPlan, DiskTaking, KnownData, LossKind};
 pub use interfaces::{
     AddressConflict, AddressRival, AddressSource, MachineAddress, MachineInterface, NetworkSource,
 };

@@ -54,6 +54,7 @@ fn steps() -> Vec<TimelineStep> {
         TimelineStep::Install {
             phase: InstallPhase::Cancelled,
             why: "admin cancelled it".into(),
+            lapse: None,
         },
         TimelineStep::Stalled,
         TimelineStep::Script {

@@ -254,7 +254,8 @@ fn explain_in(
         mac: mac.to_string(),
         machine: plan.machine.map(|machine| machine.name.clone()),
         rule: plan.rule,
-        reason: lapse.map(|lapse| format!("its install will be cancelled: {lapse}")),
+        reason: lapse
+            .map(|lapse| format!("its install will be cancelled: {}", view::lapse(&lapse))),
         last_wait: plan
             .machine
             .and_then(|machine| summary::last_wait(state, machine)),

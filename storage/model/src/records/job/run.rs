@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::{AgentProcess, DiskGrant, Revision, Sha256, Timestamp};
+use crate::{AgentProcess, DiskGrant, GrantLapse, Revision, Sha256, Timestamp};
 
 /// One machine in one job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -154,6 +154,9 @@ pub struct StepResult {
     pub outcome: StepOutcome,
     /// What the script has said of that, or why.
     pub message: String,
+    /// Set in place of `message` if it has failed because its grant had lapsed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lapse: Option<Box<GrantLapse>>,
     /// What the script has printed. None until its agent has reported.
     pub log: Option<ScriptLog>,
     /// When it began.
@@ -224,6 +227,9 @@ pub struct RunChange {
     /// The machine that does the step for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delegate: Option<Uuid>,
+    /// Only in the audit log: set if the step has failed because its grant had lapsed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lapse: Option<Box<GrantLapse>>,
 }
 
 impl RunPhase {
@@ -263,15 +269,24 @@ impl Run {
     /// The most times that a step runs again by itself.
     pub const REPEATS_MAX: u32 = 5;
 
-    /// What was last said about it. After the steps of `always`, that is still why it has stopped.
-    pub fn message(&self) -> &str {
+    /// Its last result. After the steps of `always`, that is still the one with which it has stopped.
+    pub fn last_result(&self) -> Option<&StepResult> {
         let has_stopped = self
             .failure
             .as_ref()
             .is_some_and(|it| it.phase == self.phase);
         let mut newest_first = self.results.iter().rev();
-        let meant = newest_first.find(|it| !has_stopped || it.step == self.step);
-        meant.map_or("", |it| &it.message)
+        newest_first.find(|it| !has_stopped || it.step == self.step)
+    }
+
+    /// The message of its [last result](Self::last_result).
+    pub fn message(&self) -> &str {
+        self.last_result().map_or("", |it| &it.message)
+    }
+
+    /// The lapse in its [last result](Self::last_result).
+    pub fn lapse(&self) -> Option<&GrantLapse> {
+        self.last_result()?.lapse.as_deref()
     }
 
     /// The machine whose agent does the present step.

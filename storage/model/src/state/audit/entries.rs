@@ -296,16 +296,21 @@ impl State {
     /// A machine of a job gets an entry when it leaves the job or needs a person.
     fn act_of_run(&self, context: Context<'_>, change: &RunChange) -> Option<Act> {
         let (job, _) = self.job(change.job)?;
-        let message = match change.phase {
+        let result = match change.phase {
             RunPhase::Done | RunPhase::Dropped | RunPhase::Failed | RunPhase::Interrupted => {
-                self.run_of(change.job, change.machine)?.message()
+                self.run_of(change.job, change.machine)?.last_result()
             }
-            // Its last message is about an earlier step.
-            RunPhase::Asking | RunPhase::Cancelled => "",
+            // Its last result is about an earlier step.
+            RunPhase::Asking | RunPhase::Cancelled => None,
             _ => return None,
         };
+        let message = result.map_or("", |result| &result.message);
         let detail = format!("job {}, {}: {message}", job.id, job.work(change.step)?);
-        let (action, subject) = (change.phase.to_string(), Subject::Run(change.clone()));
+        let subject = Subject::Run(RunChange {
+            lapse: result.and_then(|result| result.lapse.clone()),
+            ..change.clone()
+        });
+        let action = change.phase.to_string();
         Some(Act {
             detail: detail.trim_end_matches(": ").to_owned(),
             ..self.act_on_machine(context, &action, change.machine, subject)?

@@ -73,7 +73,6 @@ impl State {
                     && self.tenancy(machine).is_none_or(|since| since <= install.order)
             }
         };
-        let is_allowed = is_allowed && self.lapse_of_install(install, now).is_none();
         (is_allowed && self.bootenv(&install.bootenv)?.ends_with_file(path)).then_some(install)
     }
 
@@ -285,10 +284,11 @@ impl State {
                 ))
             })?
             .clone();
-        if let Some(lapse) = self.lapse_of_install(&install, context.at) {
-            let (phase, why) = (InstallPhase::Cancelled, lapse.to_string());
-            install.lapse = lapse.into_stored().map(Box::new);
-            let install = self.end_install(context, install, phase, &why, Some(node));
+        let lapse = self.lapse_of_install(&install, context.at);
+        if let Some(lapse) = lapse.or_else(|| self.lapse_of_passphrase(uuid)) {
+            install.lapse = Some(Box::new(lapse));
+            let install =
+                self.end_install(context, install, InstallPhase::Cancelled, "", Some(node));
             return Ok(Effect::Install(Box::new(install)));
         }
         let goes_on = install.served.as_ref().is_some_and(|served| {
@@ -300,12 +300,6 @@ impl State {
                  installed",
                 install.attempt, install.attempts
             );
-            let install =
-                self.end_install(context, install, InstallPhase::Failed, &why, Some(node));
-            return Ok(Effect::Install(Box::new(install)));
-        }
-        if let Err(why) = self.check_passphrase_fits(uuid) {
-            let why = why.to_string();
             let install =
                 self.end_install(context, install, InstallPhase::Failed, &why, Some(node));
             return Ok(Effect::Install(Box::new(install)));
@@ -327,6 +321,8 @@ impl State {
             first_at: first.map_or(context.at, |served| served.first_at),
             at: context.at,
             node,
+            unlock: self.present_unlock(&install),
+            stage: None,
         });
         self.keep_passphrase(&install);
         let step = TimelineStep::Script {
@@ -533,12 +529,12 @@ impl State {
         why: &str,
         node: Option<NodeId>,
     ) -> Install {
-        let words = if install.lapse.is_some() { "" } else { why };
+        let grant = install.grant.clone();
         let install = Install {
             phase,
             ended: Some(Ended {
                 at: context.at,
-                why: words.to_owned(),
+                why: why.to_owned(),
             }),
             grant: None,
             ..install
@@ -546,8 +542,8 @@ impl State {
         self.write_install(context, ChangeAction::Updated, install.clone());
         self.keep_passphrase(&install);
         self.cancel_netboot(context, install.machine);
-        let why = why.to_owned();
-        let step = TimelineStep::Install { phase, why };
+        let (why, lapse) = (why.to_owned(), install.lapse.clone());
+        let step = TimelineStep::Install { phase, why, lapse };
         self.note(context, install.machine, node, step);
         if phase == InstallPhase::Failed {
             self.note_install_failure(&install);
@@ -561,6 +557,9 @@ impl State {
                 },
             };
             self.changed(context, ChangeAction::Created, Subject::Alert(alert));
+        }
+        if let Some(grant) = grant {
+            self.take_disks_by_install(context, &install, &grant);
         }
         self.follow_order(context, install.machine);
         install

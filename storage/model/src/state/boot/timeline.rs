@@ -76,7 +76,10 @@ impl State {
             if self.machine_with_uuid(*machine).is_some() {
                 match step {
                     TimelineStep::Kernel { .. } => self.start_attempt(*machine, *at),
-                    TimelineStep::File { path } => self.note_fetched_file(*machine, path, *at),
+                    TimelineStep::File { path } => {
+                        self.note_fetched_unlock(*machine, path);
+                        self.note_fetched_file(*machine, path, *at);
+                    }
                     _ => {}
                 }
                 self.append(context, *machine, *at, Some(node), step.clone());

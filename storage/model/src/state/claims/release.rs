@@ -417,7 +417,11 @@ impl State {
             },
             RunPhase::Cancelled => (PoolPhase::Failed, format!("job {job} was cancelled")),
             RunPhase::Failed | RunPhase::Interrupted | RunPhase::Dropped => {
-                (PoolPhase::Failed, format!("job {job}: {}", run.message()))
+                let why = match run.lapse() {
+                    Some(_) => format!("job {job}"),
+                    None => format!("job {job}: {}", run.message()),
+                };
+                (PoolPhase::Failed, why)
             }
             RunPhase::Later
             | RunPhase::Queued

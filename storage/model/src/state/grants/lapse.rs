@@ -1,64 +1,16 @@
 //! A grant is checked again before its install or erase begins. If it no longer holds, nothing is erased.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use super::DiskTaking;
 use crate::state::MachineUse;
 use crate::state::table::State;
 use crate::{
-    DiskGrant, Feature, GrantedDisks, Install, InstallLapse, Job, Machine, Run, Sha256, StepWork,
+    DiskGrant, Feature, GrantLapse, GrantedDisks, Install, Job, Machine, Run, Sha256, StepWork,
     Timestamp,
 };
 
-/// For how many days an install that erases known data waits for its machine.
-const REINSTALL_DAYS: u64 = 7;
-
-/// Why a grant no longer holds.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum GrantLapse {
-    /// The params or the inventory now give other disks.
-    OtherDisks,
-    /// The erase would now use another method.
-    OtherMethod,
-    /// It would destroy something that the request has not accepted.
-    NewLoss,
-    /// The machine has got this purpose since.
-    NewPurpose(MachineUse),
-    /// The plan of its job did not have this step, because its condition was false.
-    Unplanned,
-    /// The machine has not booted in time.
-    Expired,
-}
-
-impl GrantLapse {
-    /// What the record of an install keeps of it. None for those that only a step can have.
-    pub(in crate::state) fn into_stored(self) -> Option<InstallLapse> {
-        match self {
-            Self::OtherDisks => Some(InstallLapse::OtherDisks),
-            Self::NewLoss => Some(InstallLapse::NewLoss),
-            Self::NewPurpose(MachineUse::Purpose { param, .. }) => {
-                Some(InstallLapse::NewPurpose(param))
-            }
-            Self::Expired => Some(InstallLapse::Expired),
-            Self::NewPurpose(_) | Self::OtherMethod | Self::Unplanned => None,
-        }
-    }
-}
-
 impl State {
-    /// The lapse that has ended an install. None too if that was a purpose which the machine has lost again.
-    pub fn past_lapse(&self, install: &Install) -> Option<GrantLapse> {
-        match install.lapse.as_deref()? {
-            InstallLapse::OtherDisks => Some(GrantLapse::OtherDisks),
-            InstallLapse::NewLoss => Some(GrantLapse::NewLoss),
-            InstallLapse::NewPurpose(mark) => {
-                self.lapse_by_purpose(self.machine_with_uuid(install.machine)?, mark)
-            }
-            InstallLapse::Expired => Some(GrantLapse::Expired),
-        }
-    }
-
     /// Why the pending install of a machine must not go on.
     pub fn lapse_of_install(&self, install: &Install, now: Timestamp) -> Option<GrantLapse> {
         let (grant, machine) = (
@@ -69,13 +21,12 @@ impl State {
         if !self.has_granted_disks(machine, &install.bootenv, grant, &taking) {
             return Some(GrantLapse::OtherDisks);
         }
-        let lifecycle = self.lifecycle(machine.uuid);
-        let mut disks = lifecycle.all_disks();
         // An installer that has begun to write can save nothing by stopping.
-        if disks.any(|disk| disk.may_be_written && disk.since >= Some(install.ordered_at)) {
+        if self.has_begun_to_write(install) {
             return None;
         }
-        if grant.reinstall && now > install.ordered_at.plus_secs(REINSTALL_DAYS * 24 * 3600) {
+        let patience = DiskGrant::REINSTALL_DAYS * 24 * 3600;
+        if grant.reinstall && now > install.ordered_at.plus_secs(patience) {
             return Some(GrantLapse::Expired);
         }
         let is_own_data =
@@ -129,6 +80,9 @@ impl State {
                 taken.is_subset(granted)
             }
             (GrantedDisks::Serials(_), _) => false,
+            (GrantedDisks::ChosenByInstaller(granted), GrantedDisks::ChosenByInstaller(choice)) => {
+                choice == granted
+            }
             // A machine that was discovered since has serials for the same choice.
             (GrantedDisks::ChosenByInstaller(granted), _) => {
                 let param = |name: &str| self.plain_param(Some(machine), name);
@@ -136,6 +90,13 @@ impl State {
                     .is_some_and(|known| self.choice_of_disks(machine, known, param) == *granted)
             }
         }
+    }
+
+    /// Whether an installer of an install that has not succeeded has come far enough to write.
+    pub(in crate::state) fn has_begun_to_write(&self, install: &Install) -> bool {
+        let lifecycle = self.lifecycle(install.machine);
+        let mut disks = lifecycle.all_disks();
+        disks.any(|disk| disk.may_be_written && disk.since >= Some(install.ordered_at))
     }
 
     fn has_written_since(&self, machine: &Machine, at: Timestamp) -> bool {
@@ -165,14 +126,9 @@ impl State {
         let (mark, _) = present.find(|(mark, digest)| {
             grant.purposes.get(mark) != Some(digest) && !own_marks.contains(&mark.as_str())
         })?;
-        self.lapse_by_purpose(machine, &mark)
-    }
-
-    fn lapse_by_purpose(&self, machine: &Machine, mark: &str) -> Option<GrantLapse> {
         let mut purposes = self.purposes_of(machine);
-        purposes
-            .find(|used| used.is_marked_by(&[mark]))
-            .map(GrantLapse::NewPurpose)
+        let used = purposes.find(|used| used.is_marked_by(&[mark.as_str()]))?;
+        Some(GrantLapse::NewPurpose(used.to_string()))
     }
 }
 
@@ -182,30 +138,4 @@ fn new_loss(grant: &DiskGrant, taking: &DiskTaking, is_own_data: bool) -> Option
     losses
         .any(|loss| !loss.is_accepted(grant.reinstall || is_own_data, &grant.given_up))
         .then_some(GrantLapse::NewLoss)
-}
-
-impl fmt::Display for GrantLapse {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::OtherDisks => {
-                f.write_str("its disks or their params have changed since the request")
-            }
-            Self::OtherMethod => {
-                f.write_str("the method of the erase has changed since the request")
-            }
-            Self::NewLoss => {
-                f.write_str("it would erase data that the request has not accepted to lose")
-            }
-            Self::NewPurpose(used) => write!(
-                f,
-                "the machine is now {used}, which it was not at the request"
-            ),
-            Self::Unplanned => f.write_str("the plan of the request did not have this step"),
-            Self::Expired => write!(
-                f,
-                "the machine has not booted within {REINSTALL_DAYS} days of the request"
-            ),
-        }?;
-        f.write_str("; request it again")
-    }
 }

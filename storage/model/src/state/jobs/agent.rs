@@ -245,7 +245,7 @@ impl State {
             .task(run.step)
             .and_then(|_| self.lapse_of_step(&job, &run))
         {
-            self.fail_step(context, &job, run, &lapse.to_string());
+            self.fail_lapsed_step(context, &job, run, lapse);
             self.settle_job(context, &job);
             return Ok(());
         }
@@ -265,6 +265,7 @@ impl State {
         });
         if run.after_reboot.is_none() {
             self.note_script_start(&job, &run);
+            self.take_disks_by_erase(context, &job, &run);
         }
         self.set_phase(context, Run { start, ..run }, RunPhase::Running, Some(secs));
         Ok(())

@@ -5,11 +5,14 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use super::JobReason;
 use super::blocks::StepEntry;
 use super::plan::BOOT_SECS;
 use crate::state::DISCOVERY;
 use crate::state::table::{Context, State};
-use crate::{Job, Run, RunPhase, ScriptLog, StepOutcome, StepResult, StepWork};
+use crate::{
+    GrantLapse, Job, LapsedStep, Run, RunPhase, ScriptLog, StepOutcome, StepResult, StepWork,
+};
 
 /// How long an agent that should be running may take to ask for its step, in seconds.
 pub(super) const AGENT_SECS: u32 = 180;
@@ -40,6 +43,7 @@ impl Run {
             start: self.start.map(|it| it.id),
             outcome,
             message: one_line(message),
+            lapse: None,
             log,
             began_at: self.since,
             ended_at: context.at,
@@ -55,10 +59,22 @@ impl Run {
     }
 
     /// Says how its present step has ended badly.
-    fn what_ended(&self, job: &Job, how: &str) -> String {
-        let work = job.work(self.step).map(ToString::to_string);
-        let work = work.unwrap_or_default();
-        format!("`{work}` {how} on {}: {}", self.name, self.message())
+    fn what_ended(&self, job: &Job, how: &str) -> JobReason {
+        let work = job.work(self.step);
+        if let Some((work, lapse)) = work.zip(self.lapse()) {
+            return JobReason::Lapse(Box::new(LapsedStep {
+                work: work.clone(),
+                machine: self.name.clone(),
+                lapse: lapse.clone(),
+                is_cleanup: self.failure.is_some(),
+            }));
+        }
+        let work = work.map(ToString::to_string).unwrap_or_default();
+        JobReason::Text(format!(
+            "`{work}` {how} on {}: {}",
+            self.name,
+            self.message()
+        ))
     }
 
     /// The same machine at another step, which it has not begun.
@@ -125,6 +141,13 @@ impl State {
         };
         if run.delegates.contains_key(&run.step) {
             return self.delegate(context, job, run);
+        }
+        if matches!(job.work(run.step), Some(StepWork::Install(_)))
+            && let Some(lapse) = self
+                .lapse_of_step(job, &run)
+                .or_else(|| self.lapse_of_passphrase(run.machine))
+        {
+            return self.fail_lapsed_step(context, job, run, lapse);
         }
         let timeout = job.steps.get(run.step).map(|it| it.timeout_secs);
         let (phase, secs) = match job.work(run.step) {
@@ -229,6 +252,21 @@ impl State {
         self.stop_run(context, job, run, StepOutcome::Failed, why, None);
     }
 
+    /// The same for a step whose grant no longer holds.
+    pub(super) fn fail_lapsed_step(
+        &mut self,
+        context: Context<'_>,
+        job: &Job,
+        mut run: Run,
+        lapse: GrantLapse,
+    ) {
+        run.note(context, StepOutcome::Failed, "", None);
+        if let Some(result) = run.results.last_mut() {
+            result.lapse = Some(Box::new(lapse));
+        }
+        self.follow_failure(context, job, run, StepOutcome::Failed);
+    }
+
     /// Ends the present step of a machine badly.
     pub(super) fn stop_run(
         &mut self,
@@ -268,7 +306,7 @@ impl State {
             // Each step of `always` is tried.
             _ if run.failure.is_some() => {
                 let said = run.what_ended(job, "failed");
-                self.tell_failed_cleanup(context, job.id, run.machine, &said);
+                self.tell_failed_cleanup(context, job.id, run.machine, said);
                 return self.advance_run(context, job, run);
             }
             _ if u32::try_from(dropped).is_ok_and(|it| it < job.tolerate) => {

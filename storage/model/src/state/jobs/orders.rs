@@ -139,9 +139,6 @@ impl State {
                 None
             }
             Some(StepWork::Install(bootenv)) => {
-                if let Some(lapse) = self.lapse_of_step(job, run) {
-                    return Err(Rejection::Conflict(lapse.to_string()));
-                }
                 // One that a person has left open while the step was stuck.
                 if self.active_install(run.machine).is_some() {
                     self.cancel_install(context, run.machine)?;
@@ -182,10 +179,11 @@ impl State {
         let install = self
             .install(machine)
             .filter(|it| Some(it.order) == run.order);
-        let install = install.and_then(|it| match self.past_lapse(it) {
-            Some(lapse) => Some((it.phase, lapse.to_string())),
-            None => Some((it.phase, it.ended.clone()?.why)),
-        });
+        if let Some(lapse) = install.and_then(|it| it.lapse.as_deref().cloned()) {
+            self.fail_lapsed_step(context, &job, run, lapse);
+            return self.settle_job(context, &job);
+        }
+        let install = install.and_then(|it| Some((it.phase, it.ended.clone()?.why)));
         let power = self
             .power(machine)
             .and_then(|it| it.order.as_ref())

@@ -3,6 +3,7 @@
 //! `steps` lays out the steps and their groups, `machines` says who does which, and `obstacles` why one cannot.
 
 mod machines;
+mod outputs;
 mod preflight;
 mod profile_locks;
 mod steps;
@@ -113,6 +114,11 @@ impl State {
         let choosers = steps::lay_out(self, &mut plan, order);
         if !self.supports(Feature::DiskGrants) {
             self.settle_erasing_tasks(&mut plan.job);
+        }
+        if self.supports(Feature::NamedOutputs)
+            && let Some(why) = self.why_output_is_unknown(&plan.job)
+        {
+            plan.refuse(why);
         }
         let cost_of_runs = machines::add(self, &mut plan, &choosers, machines);
         for why in profile_locks::conflicts(self, &plan) {

@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use super::JobReason;
 use crate::event::{ChangeAction, Subject};
 use crate::state::table::{Context, State};
-use crate::stored_texts::IN_CLEANUP;
-use crate::{Alert, AlertKind, Job, JobPhase, NodeId, Run, RunPhase, StepOutcome};
+use crate::stored_texts::{IN_CLEANUP, RESTORED};
+use crate::{Alert, AlertKind, Job, JobPhase, LapsedStep, NodeId, Run, RunPhase, StepOutcome};
 
 /// While so many machines of a job wait for their agents, none leaves the queue or a pause. So an order or a resume begins
 /// few steps, and no step waits out its time because the nodes are busy with the others.
@@ -126,7 +127,7 @@ impl State {
         context: Context<'_>,
         job: u64,
         machine: Uuid,
-        why: String,
+        why: JobReason,
     ) {
         if self.is_running(job) {
             self.pause_job(context, job, false, why.clone());
@@ -140,22 +141,34 @@ impl State {
         context: Context<'_>,
         job: u64,
         machine: Uuid,
-        said: &str,
+        said: JobReason,
     ) {
-        let why = format!("{IN_CLEANUP}{said}");
+        let why = match said {
+            JobReason::Text(said) => JobReason::Text(format!("{IN_CLEANUP}{said}")),
+            lapse @ JobReason::Lapse(_) => lapse,
+        };
         let is_news = self.job(job).is_some_and(|(_, status)| {
             status.phase == JobPhase::Paused && !status.is_held && !status.names_failed_cleanup()
         });
         if is_news {
-            self.change_status(job, |status| status.why = format!("{}; {why}", status.why));
+            self.change_status(job, |status| match &why {
+                JobReason::Text(why) => status.why = format!("{}; {why}", status.why),
+                JobReason::Lapse(step) => status.lapsed.push(LapsedStep::clone(step)),
+            });
         }
         self.alert_pause(context, job, machine, why);
     }
 
-    fn alert_pause(&mut self, context: Context<'_>, job: u64, machine: Uuid, why: String) {
+    fn alert_pause(&mut self, context: Context<'_>, job: u64, machine: Uuid, why: JobReason) {
+        let (why, lapsed) = why.into_fields();
         let alert = Alert {
             node: NodeId::default(),
-            trouble: AlertKind::JobPaused { job, machine, why },
+            trouble: AlertKind::JobPaused {
+                job,
+                machine,
+                why,
+                lapsed,
+            },
         };
         self.changed(context, ChangeAction::Created, Subject::Alert(alert));
     }
@@ -172,11 +185,17 @@ impl State {
             return;
         }
         self.pause_job(context, job, true, why.clone());
-        self.alert_pause(context, job, machine, why);
+        self.alert_pause(context, job, machine, why.into());
     }
 
     /// If no step may begin any more, those that wait for their agents lose their deadlines.
-    pub(super) fn pause_job(&mut self, context: Context<'_>, job: u64, is_held: bool, why: String) {
+    pub(super) fn pause_job(
+        &mut self,
+        context: Context<'_>,
+        job: u64,
+        is_held: bool,
+        why: impl Into<JobReason>,
+    ) {
         self.set_job_phase(context, job, JobPhase::Paused, is_held, why);
         if self.lets_steps_begin(job) {
             return;
@@ -214,8 +233,10 @@ impl State {
     pub(in crate::state) fn pause_jobs(&mut self, context: Context<'_>) {
         let open = self.all_jobs().filter(|(_, status)| status.phase.is_open());
         for job in Vec::from_iter(open.map(|(job, _)| job.id)) {
-            let why = "the cluster was restored; the old one may have done further steps, also on machines that wait";
-            self.set_job_phase(context, job, JobPhase::Paused, true, why.to_owned());
+            let why = format!(
+                "{RESTORED}; the old one may have done further steps, also on machines that wait"
+            );
+            self.set_job_phase(context, job, JobPhase::Paused, true, why);
             let placed = self
                 .runs(job)
                 .filter(|it| it.phase.has_slot() && !it.phase.is_stuck());

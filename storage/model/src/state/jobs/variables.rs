@@ -1,6 +1,5 @@
 //! What conditions and placeholders see of a machine in a job, and which outputs its scripts see.
 
-use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use serde_json::Value;
@@ -76,7 +75,7 @@ impl<'a> Variables<'a> {
         expression::fill_in(text, &|it| self.get(it))
     }
 
-    fn get(&self, variable: &Variable) -> KnownVariable {
+    pub fn get(&self, variable: &Variable) -> KnownVariable {
         let label = |name| self.machine.labels.get(name);
         match variable {
             Variable::Param(name) => self.param(name),
@@ -139,34 +138,6 @@ impl<'a> Variables<'a> {
 }
 
 impl State {
-    /// Whether the condition of a step is false, by values that no step before it changes.
-    pub(in crate::state) fn is_ruled_out(&self, job: &Job, run: &Run, step: usize) -> bool {
-        let Some(machine) = self.machine_with_uuid(run.machine) else {
-            return false;
-        };
-        let is_fixed = |variable: &Variable| match variable {
-            Variable::Param(name) => {
-                let mut earlier = (0..step).filter_map(|number| job.task(number));
-                !earlier.any(|task| task.kept().any(|kept| kept == name))
-            }
-            Variable::Label(_) | Variable::MachineName => true,
-            _ => false,
-        };
-        job.blocks_of(step).any(|(_, block)| {
-            let variables = Variables::of_block(self, job, run, block, machine);
-            let is_certain = Cell::new(true);
-            let lookup = |variable: &Variable| {
-                is_certain.set(is_certain.get() && is_fixed(variable));
-                variables.get(variable)
-            };
-            let when = block
-                .when
-                .as_deref()
-                .and_then(|text| When::parse(text).ok());
-            when.is_some_and(|when| when.holds(&lookup) == Ok(false)) && is_certain.get()
-        })
-    }
-
     /// A selector or a name of a step, with the values that its placeholders have for a machine.
     pub fn fill_in(
         &self,

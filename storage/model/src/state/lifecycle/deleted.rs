@@ -115,8 +115,7 @@ impl State {
         if let Some(deleted) = deleted.max_by_key(|deleted| deleted.revision)
             && !known.has_record()
         {
-            let (known, former) = (known.to_mut(), deleted.lifecycle.clone());
-            (known.disk, known.disks, known.kept_by) = (former.disk, former.disks, former.kept_by);
+            known.to_mut().copy_disks_from(&deleted.lifecycle);
         }
         let mut deleted = self.deleted_with_macs_of(machine);
         if deleted.any(|deleted| deleted.lifecycle.has_lost_volumes) {
@@ -159,7 +158,7 @@ impl State {
     }
 
     pub(super) fn restore_disk(&mut self, uuid: Uuid) -> Result<(), Rejection> {
-        let (machine, known) = (self.named_machine(uuid)?, self.lifecycle(uuid).into_owned());
+        let (machine, mut known) = (self.named_machine(uuid)?, self.lifecycle(uuid).into_owned());
         let deletions = self
             .deleted_machines()
             .filter(|deleted| deleted.is_hardware_of(machine));
@@ -170,18 +169,8 @@ impl State {
                 .all_disks()
                 .all(|disk| disk.contents == DiskContents::Unknown)
         }) {
-            let Lifecycle {
-                disk,
-                disks,
-                kept_by,
-                ..
-            } = deleted.lifecycle.clone();
-            self.put_lifecycle(Lifecycle {
-                disk,
-                disks,
-                kept_by,
-                ..known
-            });
+            known.copy_disks_from(&deleted.lifecycle);
+            self.put_lifecycle(known);
         }
         deletions
             .iter()

@@ -4,7 +4,6 @@ use uuid::Uuid;
 
 use super::host_keys::check_size;
 use crate::command::Rejection;
-use crate::event::{ChangeAction, Subject};
 use crate::state::table::{Context, State};
 use crate::{
     Content, DISKLESS_HOST_KEY, DisklessBoot, DisklessReport, Feature, InstalledMedium, LOCAL,
@@ -243,8 +242,6 @@ impl State {
     ) {
         let mut lifecycle = self.lifecycle(machine).into_owned();
         lifecycle.diskless = boot.map(Box::new);
-        let subject = Subject::Lifecycle(Box::new(lifecycle.without_passphrases()));
-        self.changed(context, ChangeAction::Updated, subject);
-        self.put_lifecycle(lifecycle);
+        self.announce_lifecycle(context, lifecycle);
     }
 }

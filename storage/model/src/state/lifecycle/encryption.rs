@@ -1,10 +1,14 @@
 //! Whether somebody has to type a passphrase when a machine boots its disks.
 
 use serde_json::Value;
+use uuid::Uuid;
 
 use crate::state::Kept;
 use crate::state::table::State;
-use crate::{DiskUnlock, Feature, Install, Job, LOCAL, Machine, PowerAction, Run, StepWork};
+use crate::{
+    CONFIRM_INSTALL, DiskUnlock, Feature, Install, InstallPhase, InstallerStage, Job, LOCAL,
+    Machine, PowerAction, Run, Served, StepWork,
+};
 
 pub(in crate::state) const INSTALL_PASSPHRASE: &str = "install-passphrase";
 
@@ -19,45 +23,13 @@ pub(in crate::state) fn binds(unlock: &Value) -> bool {
 impl State {
     /// How an OS unlocks its disks if this bootenv installs it now. None if it encrypts nothing, as far as nodes can tell.
     fn unlock_after_install(&self, machine: &Machine, bootenv: &str) -> Option<DiskUnlock> {
-        self.unlock_with_passphrase(machine, bootenv)
-            .filter(|_| self.has_passphrase_param(machine))
-    }
-
-    /// The same for an install that ends now. The param may have been set or unset after its installer has read it.
-    pub(super) fn unlock_of_install(
-        &self,
-        machine: &Machine,
-        install: &Install,
-    ) -> Option<DiskUnlock> {
-        let unlock = self.unlock_with_passphrase(machine, &install.bootenv)?;
-        let lifecycle = self.lifecycle(machine.uuid);
-        let all = lifecycle.passphrases.iter();
-        let of_order = all.filter(|kept| kept.order == Some(install.order));
-        let got_at = of_order.map(|kept| kept.since).max();
-        let would_be_kept =
-            self.supports(Feature::DiskGrants) && self.present_passphrase(machine.uuid).is_some();
-        let is_of_attempt = got_at
-            .zip(install.served.as_ref())
-            .is_some_and(|(at, served)| at >= served.first_at);
-        let has_got = match would_be_kept {
-            true => got_at.is_some(),
-            false => is_of_attempt || self.has_passphrase_param(machine),
-        };
-        has_got.then_some(unlock)
-    }
-
-    fn has_passphrase_param(&self, machine: &Machine) -> bool {
-        let params = self.params(Some(machine));
-        let found = params.get(self.install_param(INSTALL_PASSPHRASE));
-        found.is_some_and(|found| match found.value {
-            Kept::Plain(value) => value != "",
-            Kept::Sealed(sealed) => !sealed.is_empty_text(),
-        })
-    }
-
-    fn unlock_with_passphrase(&self, machine: &Machine, bootenv: &str) -> Option<DiskUnlock> {
         self.bootenv(bootenv)
             .filter(|known| self.has_built_in_checks(known))?;
+        let params = self.params(Some(machine));
+        let has_passphrase = match params.get(self.install_param(INSTALL_PASSPHRASE))?.value {
+            Kept::Plain(value) => value != "",
+            Kept::Sealed(sealed) => !sealed.is_empty_text(),
+        };
         let param = |name: &str| self.plain_param(Some(machine), name);
         let plan = self
             .storage_plan(Some(machine), param, None)
@@ -68,10 +40,61 @@ impl State {
         });
         let name = self.install_param(INSTALL_UNLOCK);
         let is_bound = self.param(name).is_some() && param(name).is_some_and(binds);
-        encrypts.then_some(match is_bound {
+        (has_passphrase && encrypts).then_some(match is_bound {
             true => DiskUnlock::Automatic,
             false => DiskUnlock::Passphrase,
         })
+    }
+
+    /// What the record of an attempt gets if its installer reads the params now.
+    pub(in crate::state) fn present_unlock(&self, install: &Install) -> Option<DiskUnlock> {
+        let machine = self.machine_with_uuid(install.machine);
+        let machine = machine.filter(|_| self.supports(Feature::DiskGrants))?;
+        self.unlock_after_install(machine, &install.bootenv)
+    }
+
+    /// A machine has fetched a file. Its installer follows the params with which its files were rendered.
+    pub(in crate::state) fn note_fetched_unlock(&mut self, machine: Uuid, path: &str) {
+        let open = self.install(machine).filter(|install| {
+            install.phase == InstallPhase::Open && self.supports(Feature::DiskGrants)
+        });
+        let Some((install, served)) = open.and_then(|open| Some((open, open.served.as_ref()?)))
+        else {
+            return;
+        };
+        let bootenv = self.bootenv(&install.bootenv);
+        let (stage, unlock) = match served.stage {
+            Some(InstallerStage::Writing) => return,
+            _ if path == CONFIRM_INSTALL => (InstallerStage::Writing, served.unlock),
+            _ if bootenv.is_none_or(|bootenv| bootenv.file(path).is_none()) => return,
+            None => (InstallerStage::Reading, self.present_unlock(install)),
+            Some(InstallerStage::Reading) if self.present_unlock(install) == served.unlock => {
+                return;
+            }
+            // Its files disagree, so a person must be ready to type.
+            Some(InstallerStage::Reading) => {
+                (InstallerStage::Reading, Some(DiskUnlock::Passphrase))
+            }
+        };
+        let served = Some(Served {
+            stage: Some(stage),
+            unlock,
+            ..served.clone()
+        });
+        let install = install.clone();
+        self.put_install(Install { served, ..install });
+    }
+
+    /// How the OS of an install that ends now unlocks its disks.
+    pub(super) fn unlock_of_install(
+        &self,
+        machine: &Machine,
+        install: &Install,
+    ) -> Option<DiskUnlock> {
+        match self.supports(Feature::DiskGrants) {
+            true => install.served.as_ref()?.unlock,
+            false => self.unlock_after_install(machine, &install.bootenv),
+        }
     }
 
     /// Of an OS from before schema 9, only the present params tell. It had no binding.

@@ -13,16 +13,12 @@ use crate::rules::invalid;
 use crate::state::table::State;
 use crate::state::{Kept, ParamValue};
 use crate::{
-    DeletedMachine, DiskContents, DiskState, Feature, FormerMachine, Hardware, Install,
-    InstallDisks, InstallPhase, InstallStatus, KeptPassphrase, Lifecycle, Machine, ObjectKind,
-    Revision, Sealed,
+    DeletedMachine, DiskContents, Feature, GrantLapse, Install, InstallDisks, InstallPhase,
+    InstallStatus, KeptPassphrase, Lifecycle, ObjectKind, Revision, Sealed,
 };
 
 /// The most passphrases with which an attempt begins. Its end may add one, if the param has changed meanwhile.
 const PASSPHRASES_MAX: usize = 32;
-
-/// The most bytes of an encrypted passphrase. Each machine has a copy, and a site's own param may have no schema.
-const OCTETS_MAX: usize = 4 << 10;
 
 impl State {
     /// The passphrase that an install of a machine would get now.
@@ -33,7 +29,7 @@ impl State {
         )
     }
 
-    fn passphrase_in(
+    pub(in crate::state) fn passphrase_in(
         &self,
         machine: Uuid,
         params: &BTreeMap<&str, ParamValue<'_>>,
@@ -72,21 +68,30 @@ impl State {
         })
     }
 
-    /// Refuses an install whose passphrase could not be kept.
-    pub(in crate::state) fn check_passphrase_fits(&self, machine: Uuid) -> Result<(), Rejection> {
+    /// Why the passphrase that an installer would get now could not be kept.
+    pub(in crate::state) fn lapse_of_passphrase(&self, machine: Uuid) -> Option<GrantLapse> {
         if !self.supports(Feature::DiskGrants) {
-            return Ok(());
+            return None;
         }
         let (lifecycle, present) = (self.lifecycle(machine), self.present_passphrase(machine));
-        if let Some(long) = present.as_ref().filter(|present| !is_small(present)) {
-            let field = format!("params.{}", long.param);
-            return Err(invalid(&field, "is too long; set a shorter passphrase"));
+        if present.as_ref().is_some_and(|present| !present.is_small()) {
+            return Some(GrantLapse::LongPassphrase);
         }
         let is_new = present.is_some_and(|present| !lifecycle.has_passphrase(&present));
-        if lifecycle.passphrases.len() + usize::from(is_new) > PASSPHRASES_MAX {
-            return Err(too_many(&self.named_machine(machine)?.name));
+        (lifecycle.passphrases.len() + usize::from(is_new) > PASSPHRASES_MAX)
+            .then_some(GrantLapse::TooManyPassphrases)
+    }
+
+    /// Refuses the request for such an install.
+    pub(in crate::state) fn check_passphrase_fits(&self, machine: Uuid) -> Result<(), Rejection> {
+        match self.lapse_of_passphrase(machine) {
+            None => Ok(()),
+            Some(GrantLapse::LongPassphrase) => {
+                let field = format!("params.{}", self.install_param(INSTALL_PASSPHRASE));
+                Err(invalid(&field, "is too long; set a shorter passphrase"))
+            }
+            Some(_) => Err(too_many(&self.named_machine(machine)?.name)),
         }
-        Ok(())
     }
 
     /// Keeps what the installer of an attempt can fetch now. An installer does not say when it reads the param, so this
@@ -95,7 +100,13 @@ impl State {
         if !self.supports(Feature::DiskGrants) || install.attempt == 0 {
             return;
         }
-        let present = self.present_passphrase(install.machine).filter(is_small);
+        let present = self
+            .present_passphrase(install.machine)
+            .filter(KeptPassphrase::is_small);
+        // Most installs have none, and come here for each of their files.
+        if present.is_none() && self.lifecycle(install.machine).passphrases.is_empty() {
+            return;
+        }
         let disks = self.disks_of_install(install).map(|targets| {
             // An installer formats a kept disk that is blank.
             let all = targets.erased().chain(targets.kept.iter().copied());
@@ -115,7 +126,7 @@ impl State {
     /// The same for a machine that has fetched a file.
     pub(super) fn keep_fetched_passphrase(&mut self, machine: Uuid) {
         let open = self.install(machine).filter(|install| {
-            install.phase == InstallPhase::Open && self.check_passphrase_fits(machine).is_ok()
+            install.phase == InstallPhase::Open && self.lapse_of_passphrase(machine).is_none()
         });
         if let Some(install) = open.cloned() {
             self.keep_passphrase(&install);
@@ -198,124 +209,6 @@ impl State {
         }
         Ok(())
     }
-
-    /// Of the disks from before schema 10, only the present params tell.
-    pub(in crate::state) fn keep_present_passphrases(&mut self) {
-        for machine in Vec::from_iter(self.all::<Machine>().map(|machine| machine.uuid)) {
-            let lifecycle = self.lifecycle(machine).into_owned();
-            let running = self
-                .active_install(machine)
-                .filter(|install| install.attempt > 0);
-            let order = running.map(|install| install.order);
-            if order.is_none()
-                && !lifecycle
-                    .all_disks()
-                    .any(|disk| self.may_be_encrypted(disk))
-            {
-                continue;
-            }
-            // Schema 9 has given the site's passphrase to machines in pools too.
-            let params = self.params(self.machine_with_uuid(machine));
-            let Some(present) = self.passphrase_in(machine, &params).filter(is_small) else {
-                continue;
-            };
-            let written = lifecycle.disks.keys();
-            let written = written.filter(|serial| !lifecycle.is_erased(serial));
-            let are_known = order.is_none() && !lifecycle.disk.is_in_use();
-            let kept = KeptPassphrase {
-                disks: are_known.then(|| written.cloned().collect()),
-                order,
-                ..present
-            };
-            self.change_disks(machine, |lifecycle, _| lifecycle.add_passphrase(kept));
-        }
-    }
-
-    /// Only a built-in installer that has succeeded from a recorded medium is known to have encrypted nothing.
-    fn may_be_encrypted(&self, disk: &DiskState) -> bool {
-        let installer = disk.bootenv.as_ref().and_then(|name| self.bootenv(name));
-        let is_recorded = disk.contents != DiskContents::PartlyWritten
-            && disk.medium.is_some()
-            && installer.is_some_and(|installer| self.has_built_in_checks(installer));
-        disk.unlock.is_some() || disk.is_in_use() && !is_recorded
-    }
-}
-
-impl Lifecycle {
-    fn has_passphrase(&self, other: &KeptPassphrase) -> bool {
-        let mut all = self.passphrases.iter();
-        all.any(|kept| kept.sealed == other.sealed)
-    }
-
-    /// A value that is kept already stays one entry, with the disks of both.
-    fn add_passphrase(&mut self, mut new: KeptPassphrase) {
-        let mut all = self.passphrases.iter_mut();
-        let Some(known) = all.find(|kept| kept.sealed == new.sealed) else {
-            return self.passphrases.push(new);
-        };
-        if new.order > known.order {
-            std::mem::swap(known, &mut new);
-        }
-        known.add_disks(new.disks.as_ref());
-    }
-
-    /// Ends the passphrases on those of these disks that an erase has just made unreadable.
-    pub(super) fn end_erased_passphrases(
-        &mut self,
-        serials: &[String],
-        hardware: Option<&Hardware>,
-    ) {
-        let erased = serials.iter().filter(|serial| self.is_erased(serial));
-        let erased = BTreeSet::from_iter(erased.cloned());
-        self.end_passphrases_on(&erased, hardware, None);
-    }
-
-    /// No passphrase opens these disks any more, except those of the install that has written them.
-    fn end_passphrases_on(
-        &mut self,
-        serials: &BTreeSet<String>,
-        hardware: Option<&Hardware>,
-        written_by: Option<Revision>,
-    ) {
-        let candidates = self.disks_of_any_install(hardware);
-        self.passphrases.retain_mut(|kept| {
-            if serials.is_empty() || written_by.is_some() && kept.order == written_by {
-                return true;
-            }
-            let before = kept.disks.as_ref().or(candidates.as_ref());
-            kept.disks = before.map(|before| before - serials);
-            kept.disks.as_ref().is_none_or(|left| !left.is_empty())
-        });
-    }
-
-    /// The disks that an install can have taken. None unless the inventory shows them all.
-    fn disks_of_any_install(&self, hardware: Option<&Hardware>) -> Option<BTreeSet<String>> {
-        let hardware = hardware
-            .filter(|hardware| !hardware.disks.is_empty() && hardware.driverless.is_empty())?;
-        let fixed = hardware.disks.iter().filter(|disk| !disk.removable);
-        let fixed = fixed.map(|disk| disk.key().to_owned());
-        Some(fixed.chain(self.disks.keys().cloned()).collect())
-    }
-}
-
-impl DeletedMachine {
-    /// Its passphrases as a machine gets them that comes back.
-    pub(super) fn passphrases_to_take_back(&self) -> Vec<KeptPassphrase> {
-        let mut passphrases = self.lifecycle.passphrases.clone();
-        for kept in &mut passphrases {
-            kept.former_machine.get_or_insert_with(|| {
-                Box::new(FormerMachine {
-                    name: self.name.clone(),
-                    labels: self.labels.clone(),
-                })
-            });
-        }
-        passphrases
-    }
-}
-
-fn is_small(passphrase: &KeptPassphrase) -> bool {
-    passphrase.sealed.octets.0.len() <= OCTETS_MAX
 }
 
 fn too_many(machine: &str) -> Rejection {

@@ -10,9 +10,6 @@ use crate::{Actor, DiscoveryRule, Job, JobPhase, PoolPhase, Pooled, Run, RunPhas
 /// How many machines of an entry a message names.
 const NAMED_MAX: usize = 10;
 
-/// How the stored reason of a job begins that a restore has paused. No other field says so.
-const PAUSED_BY_RESTORE: &str = "the cluster was restored";
-
 /// Work from before a restore that waits for a person.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PendingAction {
@@ -175,7 +172,7 @@ impl State {
         self.all_jobs()
             .filter(|(job, status)| {
                 status.phase == JobPhase::Paused
-                    && (self.is_paused() || status.why.starts_with(PAUSED_BY_RESTORE))
+                    && (self.is_paused() || status.is_paused_by_restore())
                     && !self.is_pool_job(job.id)
             })
             .map(|(job, _)| self.pending_job(job))

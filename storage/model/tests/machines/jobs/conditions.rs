@@ -4,6 +4,7 @@ use muster_model::command::Steering::Cancel;
 use muster_model::{RunPhase, StepOutcome, schema};
 use serde_json::{Value, json};
 
+use super::claims::{claim, lab, release};
 use super::{World, site};
 use crate::machines::put;
 
@@ -11,9 +12,17 @@ fn workflow(step: Value) -> muster_model::Command {
     put("workflow", json!({"name": "w", "steps": [step]}))
 }
 
+/// A site whose task `once` names the outputs of these tests.
+fn site_with_outputs(machines: u16) -> World {
+    let mut world = site(machines);
+    let script = "report member free-gb names none due";
+    world.put("task", json!({"name": "once", "script": script}));
+    world
+}
+
 /// What becomes of a step with this condition, on a machine with some params and outputs.
 fn phase_with(when: &str) -> RunPhase {
-    let mut world = site(1);
+    let mut world = site_with_outputs(1);
     world.label("m1", "rack", "r1");
     world.workflow(
         "w",
@@ -110,7 +119,7 @@ fn what_is_not_understood_is_refused_when_it_is_written() {
 
 #[test]
 fn a_condition_on_a_workflow_is_decided_once_and_a_false_one_is_recorded() {
-    let mut world = site(2);
+    let mut world = site_with_outputs(2);
     let steps = json!([{"task": "once"}, {"workflow": "twice", "when": "outputs.due"}]);
     world.workflow("w", steps);
     world.order("w");
@@ -125,7 +134,7 @@ fn a_condition_on_a_workflow_is_decided_once_and_a_false_one_is_recorded() {
 
 #[test]
 fn one_is_chosen_among_the_machines_that_meet_the_condition() {
-    let mut world = site(3);
+    let mut world = site_with_outputs(3);
     let steps = json!([{"task": "once"}, {"task": "often", "one": true, "when": "outputs.member"}]);
     world.workflow("w", steps);
     world.order("w");
@@ -136,6 +145,59 @@ fn one_is_chosen_among_the_machines_that_meet_the_condition() {
     world.order("w");
     assert_eq!(world.play("m1 m2 m3"), "once:m1 once:m2 once:m3");
     world.shows("done: done done done");
+}
+
+#[test]
+fn a_condition_may_ask_only_for_an_output_that_a_script_names() {
+    for (output, is_named) in [
+        ("included", true),
+        ("kept", true),
+        ("optional", true),
+        ("inclued", false),
+        ("include-d", false),
+        ("option", false),
+    ] {
+        let mut world = site(1);
+        let template = json!({"name": "look.sh", "contents": "output included yes"});
+        world.put("template", template);
+        let script = "{% include \"look.sh\" %}";
+        world.put(
+            "task",
+            json!({"name": "look", "script": script, "keeps": ["kept"]}),
+        );
+        world.put(
+            "task",
+            json!({"name": "hook", "script": "touch outputs/optional"}),
+        );
+        let when = format!("outputs.{output}");
+        world.workflow(
+            "w",
+            json!([{"task": "look"}, {"task": "once", "when": when}]),
+        );
+        let order = world.order_with("w", |_| {});
+        match is_named {
+            true => world.run(order),
+            false => world.refuses(order, &format!("asks for output `{output}`")),
+        }
+    }
+}
+
+#[test]
+fn a_release_with_a_misspelt_output_fails_before_it_skips_a_step() {
+    let mut world = lab(1);
+    world.run(claim("a", 1));
+    world.put(
+        "task",
+        json!({"name": "look", "script": "touch outputs/dirty"}),
+    );
+    world.workflow(
+        "w",
+        json!([{"task": "look"}, {"task": "once", "when": "outputs.dritty"}]),
+    );
+    world.put("pool", json!({"name": "lab", "release_workflow": "w"}));
+    world.run(release("a"));
+    assert_eq!(world.pool_phases(), "failed");
+    assert!(world.state.open_run(world.uuid("m1")).is_none());
 }
 
 #[test]

@@ -3,9 +3,9 @@
 use muster_model::command::{ClaimCommand, DiscoveryCommand, Steering};
 use muster_model::journal::JournalEntry;
 use muster_model::journal::Stream::Audit;
-use muster_model::state::{BootClient, BootTarget, GrantLapse, MachineStatus};
+use muster_model::state::{BootClient, BootTarget, MachineStatus};
 use muster_model::{
-    Actor, Command, DiskConsent, Effect, GrantedDisks, InstallLapse, InstallPhase, InstallStatus,
+    Actor, Command, DiskConsent, Effect, GrantLapse, GrantedDisks, InstallPhase, InstallStatus,
     MachineClaim, PoolPhase, Rejection, Revision, Task, schema,
 };
 use serde_json::{Value, json};
@@ -129,7 +129,7 @@ fn status(world: &World) -> MachineStatus {
 }
 
 /// `m1` asks for its installer, and gets its disk. Returns why.
-fn lapse_at_boot(world: &mut World) -> String {
+fn lapse_at_boot(world: &mut World) -> GrantLapse {
     let machine = world.uuid("m1");
     world.begin_install(machine);
     let install = world.state.install(machine).unwrap();
@@ -139,7 +139,7 @@ fn lapse_at_boot(world: &mut World) -> String {
         BootTarget::Local
     );
     assert_eq!(install.ended.as_ref().unwrap().why, "");
-    world.state.past_lapse(install).unwrap().to_string()
+    *install.lapse.clone().unwrap()
 }
 
 /// The entries of the audit log about disks that were given up.
@@ -219,10 +219,7 @@ fn an_install_is_cancelled_if_its_params_choose_another_disk_at_the_boot() {
     let mut world = blank_site();
     assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
     set_profile(&mut world, on_disk("DATA"));
-    assert_eq!(
-        lapse_at_boot(&mut world),
-        GrantLapse::OtherDisks.to_string()
-    );
+    assert_eq!(lapse_at_boot(&mut world), GrantLapse::OtherDisks);
 }
 
 #[test]
@@ -245,11 +242,40 @@ fn an_install_is_cancelled_if_its_machine_has_got_a_purpose() {
     world.declare_purpose();
     assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
     world.run(world.changed("m1", json!({"params": {"member": "prod"}})));
-    has(lapse_at_boot(&mut world), "is now a member of `prod`");
+    let stored = GrantLapse::NewPurpose("a member of `prod`".to_owned());
+    assert_eq!(lapse_at_boot(&mut world), stored);
     world.reload();
     let install = world.state.install(world.uuid("m1")).unwrap();
-    let stored = InstallLapse::NewPurpose("member".to_owned());
     assert_eq!(install.lapse.as_deref(), Some(&stored));
+}
+
+#[test]
+fn a_step_whose_grant_has_lapsed_leaves_its_reason_as_a_type() {
+    for lapses_at_boot in [false, true] {
+        let mut world = blank_site();
+        world.workflow("w", json!([{"approve": "Go?"}, {"install": "deb"}]));
+        world.order("w");
+        if lapses_at_boot {
+            world.steer(Steering::Approve, &[]);
+            set_profile(&mut world, on_disk("DATA"));
+            lapse_at_boot(&mut world);
+        } else {
+            set_profile(&mut world, on_disk("DATA"));
+            world.steer(Steering::Approve, &[]);
+        }
+        world.reload();
+        world.shows("paused: failed");
+        let run = world.run_of("m1");
+        assert_eq!(
+            (run.message(), run.lapse()),
+            ("", Some(&GrantLapse::OtherDisks))
+        );
+        let (_, status) = world.state.job(world.job()).unwrap();
+        assert_eq!((status.why.as_str(), status.lapsed.len()), ("", 1));
+
+        world.steer(Steering::Skip, &[]);
+        assert!(world.state.job(world.job()).unwrap().1.lapsed.is_empty());
+    }
 }
 
 #[test]
@@ -260,7 +286,7 @@ fn only_an_install_that_may_erase_data_expires() {
     finish_install(&mut world);
     assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
     world.pass(8 * DAY);
-    assert_eq!(lapse_at_boot(&mut world), GrantLapse::Expired.to_string());
+    assert_eq!(lapse_at_boot(&mut world), GrantLapse::Expired);
 }
 
 #[test]
@@ -294,6 +320,55 @@ fn nothing_installs_a_locked_machine_through_its_second_nic() {
         "data_loss"
     );
     assert_eq!(answer(&mut world, order, consent), "ok");
+}
+
+#[test]
+fn a_machine_loses_its_os_to_a_twin_once_that_may_have_written() {
+    for (result, expected) in [
+        (None, MachineStatus::Installed),
+        (Some(InstallStatus::Failed), MachineStatus::Unknown),
+        (Some(InstallStatus::Done), MachineStatus::Unknown),
+    ] {
+        let mut world = installed_site();
+        world.put("machine", json!({"name": "new", "macs": [mac(2)]}));
+        let (machine, order) = (world.uuid("new"), world.install_order("new"));
+        let consent = json!({"give_up": ["OS", "DATA"]});
+        assert_eq!(answer(&mut world, order.clone(), consent), "ok");
+        let attempt = world.begin_install(machine);
+        world.run(world.kernel_sent(machine));
+        match result {
+            Some(result) => world.end_install(machine, attempt, result),
+            None => world.run(Command::CancelInstall { machine }),
+        }
+        assert_eq!(status(&world), expected, "{result:?}");
+        let again = answer(&mut world, order, json!({"reinstall": true}));
+        assert_eq!(again == "ok", result.is_some(), "{result:?}: {again}");
+    }
+}
+
+#[test]
+fn a_machine_loses_only_those_disks_to_the_erase_of_a_twin_that_it_erases() {
+    for (erased, expected) in [
+        ("DATA", MachineStatus::Installed),
+        ("OS", MachineStatus::Unknown),
+    ] {
+        let mut world = installed_site();
+        let params = json!({"install-agent": true, "erase-disks": [erased]});
+        world.put(
+            "machine",
+            json!({"name": "new", "macs": [mac(2)], "params": params}),
+        );
+        let machine = world.uuid("new");
+        let by = world.invite(machine, 2);
+        world.run(enroll(machine, by, 2));
+        let order = world.order_with("purge", |order| order.machines = vec![machine]);
+        assert_eq!(
+            answer(&mut world, order, json!({"give_up": ["OS", "DATA"]})),
+            "ok"
+        );
+        world.succeed("new");
+        assert_eq!(status(&world), expected, "{erased}");
+    }
 }
 
 #[test]
@@ -389,10 +464,7 @@ fn the_step_from_schema_9_grants_pending_installs_their_disks_and_declares_erasi
     let grant = world.state.install(machine).unwrap().grant.clone().unwrap();
     assert_eq!(grant.disks, GrantedDisks::Serials(["OS".to_owned()].into()));
     set_profile(&mut world, on_disk("DATA"));
-    assert_eq!(
-        lapse_at_boot(&mut world),
-        GrantLapse::OtherDisks.to_string()
-    );
+    assert_eq!(lapse_at_boot(&mut world), GrantLapse::OtherDisks);
 }
 
 #[test]
@@ -567,14 +639,10 @@ fn an_install_step_that_its_condition_rules_out_needs_no_consent_and_never_runs(
         let params = json!({"fresh": fresh, "install-agent": true});
         world.run(world.changed("m1", json!({"params": params})));
     };
-    // A task that keeps the param in a profile makes the condition count only at its step.
-    world.put(
-        "task",
-        json!({"name": "note", "script": "true", "profile": "notes", "keeps": ["fresh"]}),
-    );
+    // With `job.failed`, the order does not leave the step out.
     world.workflow(
         "w",
-        json!([{"approve": "Go?"}, {"install": "deb", "when": "params.fresh"}, {"task": "note"}]),
+        json!([{"approve": "Go?"}, {"install": "deb", "when": "params.fresh and not job.failed"}]),
     );
     let order = world.order_with("w", |_| {});
     set_fresh(&mut world, true);
@@ -584,9 +652,23 @@ fn an_install_step_that_its_condition_rules_out_needs_no_consent_and_never_runs(
 
     set_fresh(&mut world, true);
     world.steer(Steering::Approve, &[]);
-    assert_eq!(
-        world.run_of("m1").message(),
-        GrantLapse::Unplanned.to_string()
-    );
+    assert_eq!(world.run_of("m1").lapse(), Some(&GrantLapse::Unplanned));
     assert!(!world.installs(mac(1)));
+}
+
+#[test]
+fn an_install_step_needs_consent_if_another_machine_can_make_its_condition_true() {
+    let mut world = installed_site();
+    let params = json!({"fresh": false, "install-agent": true});
+    world.run(world.changed("m1", json!({"params": params})));
+    world.put(
+        "task",
+        json!({"name": "note", "script": "true", "profile": "notes", "keeps": ["fresh"]}),
+    );
+    world.workflow(
+        "w",
+        json!([{"install": "deb", "when": "params.fresh"}, {"task": "note"}]),
+    );
+    let order = world.order_with("w", |_| {});
+    assert_eq!(answer(&mut world, order, json!({})), "data_loss");
 }

@@ -2,7 +2,9 @@
 
 use muster_model::command::{ClaimCommand, PowerCommand, Steering, StepReport};
 use muster_model::state::{BootClient, BootTarget, MachineUse};
-use muster_model::{Actor, ClaimCreation, Command, DiskConsent, Object, ObjectKind, Revision};
+use muster_model::{
+    Actor, ClaimCreation, Command, DiskConsent, GrantLapse, Object, ObjectKind, Revision,
+};
 use serde_json::json;
 use uuid::Uuid;
 
@@ -163,7 +165,8 @@ fn a_job_does_not_go_on_to_erase_a_machine_that_has_got_a_purpose_since_its_orde
             world.refuses(approval.clone(), PROTECTED);
             // An override lets the job go on, but does not renew its grant.
             world.run(approval);
-            has(world.run_of("m1").message(), "is now a member of `prod`");
+            let lapse = GrantLapse::NewPurpose("a member of `prod`".to_owned());
+            assert_eq!(world.run_of("m1").lapse(), Some(&lapse));
         }
         assert_eq!(world.installs(mac(1)), is_own);
     }

@@ -7,12 +7,13 @@ use serde_json::Value;
 use super::preflight::{PreflightErrors, obstacles};
 use super::steps::Chooser;
 use super::{ERASE_DISKS, JobMember, JobPlan};
-use crate::expression::{Selector, Variable, When};
+use crate::expression::{Selector, When};
 use crate::rules::check_name;
 use crate::state::budgets::row_cost;
+use crate::state::jobs::conditions::fixed_conditions;
 use crate::state::jobs::variables::Variables;
 use crate::state::{PAUSED, State};
-use crate::{Block, Hardware, Job, Machine, On, Run, RunPhase, StepWork, Task};
+use crate::{Hardware, Job, Machine, On, Run, RunPhase};
 
 /// The most machines that one `delegate_to` may fit. Each step looks at all of them.
 const DELEGATES_MAX: usize = 256;
@@ -134,8 +135,7 @@ impl StepAssignment<'_, '_> {
             let Some(block) = job.blocks.get(*number) else {
                 continue;
             };
-            let variables = Variables::of_block(self.state, job, run, block, machine);
-            if variables.holds(when) == Ok(false) {
+            if self.state.stays_false(job, run, machine, block, when) {
                 let own =
                     Vec::from_iter((block.from..block.until).filter(|it| job.is_step_of(run, *it)));
                 run.left_out.extend(&own);
@@ -277,43 +277,6 @@ fn fits(on: &On, variables: &Variables<'_>) -> Result<bool, String> {
 fn checked_name(name: String) -> Result<String, String> {
     check_name("name", &name).map_err(|why| why.to_string())?;
     Ok(name)
-}
-
-/// The conditions that ask for nothing that the job can change before.
-fn fixed_conditions(job: &Job) -> BTreeMap<usize, When> {
-    let fixed = |block: &Block| {
-        let when = When::parse(block.when.as_ref()?).ok()?;
-        // Another machine may be ahead, and keep it in a profile.
-        let keeps = |step, name: &String| {
-            let task = job
-                .task(step)
-                .filter(|it| step < block.from || it.profile.is_some());
-            task.is_some_and(|task| task.kept().any(|it| it == name))
-        };
-        let installs = |step| {
-            matches!(
-                job.work(step),
-                Some(StepWork::Install(_) | StepWork::Boot(_))
-            )
-        };
-        let sets_bmc = |step| {
-            let task = job.task(step);
-            task.is_some_and(|task| task.keeps.iter().any(|it| it == Task::BMC))
-        };
-        let can_change = |variable: &Variable| match variable {
-            Variable::Output(_) | Variable::JobFailed => true,
-            Variable::Param(name) => (0..job.steps.len()).any(|step| keeps(step, name)),
-            Variable::HasAgent => (0..block.from).any(installs),
-            Variable::HasOs => (0..block.from).any(|step| job.destroys(step)),
-            Variable::HasBmc => (0..block.from).any(sets_bmc),
-            Variable::Label(_) | Variable::MachineName => false,
-        };
-        (!when.asks(&can_change)).then_some(when)
-    };
-    let blocks = job.blocks.iter().enumerate();
-    blocks
-        .filter_map(|(number, block)| Some((number, fixed(block)?)))
-        .collect()
 }
 
 fn set_steps(job: &Job, run: &mut Run, steps: &BTreeSet<usize>) {

@@ -2,7 +2,10 @@
 
 use muster_model::command::{DiscoveryCommand, LifecycleCommand};
 use muster_model::event::Subject;
-use muster_model::{Command, DiskUnlock, InstallPhase, InstallStatus, Octets, Sealed, SealedKey};
+use muster_model::{
+    CONFIRM_INSTALL, Command, DiskUnlock, GrantLapse, InstallPhase, InstallStatus, NodeId, Octets,
+    Sealed, SealedKey, Seen, TimelineStep,
+};
 use serde_json::{Value, json};
 
 use crate::machines::jobs::claims::{claim_with, lab, release};
@@ -121,6 +124,70 @@ fn an_installer_may_have_read_the_param_before_or_after_a_change() {
     assert_eq!(kept(&world), "1=DATA,DISK1 2=DATA,DISK1");
 }
 
+/// Nodes know how `deb` encrypts. It has the file `answers`.
+fn with_built_in_installer() -> World {
+    let mut world = undiscovered();
+    world.put("content", json!({"name": "common", "version": "99.0.0"}));
+    let templates = json!([{"name": "checks", "contents": "warning: none"}]);
+    world.put(
+        "content",
+        json!({"name": "os", "version": "1.0.0", "requires": ["common"], "templates": templates}),
+    );
+    let files = json!([{"path": "answers", "template": "checks"}]);
+    world.put(
+        "bootenv",
+        json!({"name": "deb", "kernel": "k", "installs": true, "checks": "checks", "files": files}),
+    );
+    world
+}
+
+#[test]
+fn a_disk_unlocks_as_the_files_of_its_installer_have_said() {
+    for (events, expected) in [
+        ("boot answers confirm bind answers", DiskUnlock::Passphrase),
+        ("boot bind", DiskUnlock::Passphrase),
+        (
+            "bind boot answers confirm unbind answers",
+            DiskUnlock::Automatic,
+        ),
+        ("boot bind answers confirm", DiskUnlock::Automatic),
+        (
+            "bind boot image unbind answers confirm bind",
+            DiskUnlock::Passphrase,
+        ),
+        ("boot answers bind answers confirm", DiskUnlock::Passphrase),
+    ] {
+        let mut world = with_built_in_installer();
+        let machine = world.uuid("m1");
+        world.put("param", json!({"name": "install-unlock"}));
+        set(&mut world, 1);
+        world.run(world.install_order("m1"));
+        let mut attempt = None;
+        for event in events.split(' ') {
+            match event {
+                "boot" => attempt = Some(world.begin_install(machine)),
+                "bind" | "unbind" => {
+                    let params = json!({"install-unlock": {"tpm": event == "bind"}});
+                    world.put("profile", json!({"name": "global", "params": params}));
+                }
+                "confirm" => fetch(&mut world, CONFIRM_INSTALL),
+                path => fetch(&mut world, path),
+            }
+        }
+        world.end_install(machine, attempt.unwrap(), InstallStatus::Done);
+        let unlock = world.state.disk_summary(machine).unlock;
+        assert_eq!(unlock, Some(expected), "{events}");
+    }
+}
+
+/// A node says that it has sent a file to `m1`.
+fn fetch(world: &mut World, path: &str) {
+    let (machine, at) = (world.uuid("m1"), world.now);
+    let step = TimelineStep::File { path: path.into() };
+    let (node, seen) = (NodeId(1), vec![Seen { machine, at, step }]);
+    world.run(Command::Saw { node, seen });
+}
+
 #[test]
 fn a_disk_is_encrypted_if_its_installer_has_got_a_passphrase() {
     let (with, without) = (json!({PARAM: passphrase(1)}), json!({}));
@@ -128,18 +195,8 @@ fn a_disk_is_encrypted_if_its_installer_has_got_a_passphrase() {
         (&with, &without, Some(DiskUnlock::Passphrase)),
         (&without, &with, None),
     ] {
-        let mut world = undiscovered();
+        let mut world = with_built_in_installer();
         let machine = world.uuid("m1");
-        world.put("content", json!({"name": "common", "version": "99.0.0"}));
-        let templates = json!([{"name": "checks", "contents": "warning: none"}]);
-        world.put(
-            "content",
-            json!({"name": "os", "version": "1.0.0", "requires": ["common"], "templates": templates}),
-        );
-        world.put(
-            "bootenv",
-            json!({"name": "deb", "kernel": "k", "installs": true, "checks": "checks"}),
-        );
         world.run(world.changed("m1", json!({"sealed": at_boot})));
         world.run(world.install_order("m1"));
         let attempt = world.begin_install(machine);
@@ -185,8 +242,14 @@ fn a_machine_with_too_many_passphrases_gets_no_installer_with_another() {
     world.run(world.install_order("m1"));
     set(&mut world, 33);
     world.begin_install(machine);
-    let phase = world.state.install(machine).unwrap().phase;
-    assert_eq!(phase, InstallPhase::Failed);
+    let ended = world.state.install(machine).unwrap();
+    assert_eq!(
+        (ended.phase, ended.lapse.as_deref()),
+        (
+            InstallPhase::Cancelled,
+            Some(&GrantLapse::TooManyPassphrases)
+        )
+    );
     assert_eq!(world.state.lifecycle(machine).passphrases.len(), 32);
 }
 
