@@ -45,7 +45,7 @@ pub fn issue(state: &State, keyring: &Keyring, machine: Uuid, now: Timestamp) ->
     match open_attempt(state, machine) {
         Some(attempt) => text(keyring, machine, Grant::Install(attempt)),
         None => {
-            let tag = bootenv_tag(&state.machine_with_uuid(machine)?.bootenv);
+            let tag = bootenv_tag(state.bootenv_of(state.machine_with_uuid(machine)?));
             let until = Timestamp(end_of_boot(steady(state, now)).0.saturating_add(tag));
             text(keyring, bearer(state, machine), Grant::Boot(until))
         }
@@ -163,9 +163,9 @@ fn has_bootenv_of(state: &State, machine: Uuid, until: Timestamp) -> bool {
     match until.0 % MINUTE_MS {
         // Nodes of 0.8.0 name no bootenv. But they give such a token neither to a disk nor to an installer.
         0 => state
-            .bootenv(&machine.bootenv)
+            .bootenv(state.bootenv_of(machine))
             .is_some_and(|bootenv| !bootenv.installs),
-        tag => tag == bootenv_tag(&machine.bootenv),
+        tag => tag == bootenv_tag(state.bootenv_of(machine)),
     }
 }
 

@@ -184,12 +184,17 @@ enum What {
 impl RenderJob {
     /// A template by name.
     pub fn named(state: &State, context: &RenderContext<'_>, name: &str) -> Self {
+        Self::named_in(state, context, context.booted(state), name)
+    }
+
+    /// The same, as if the machine booted this bootenv.
+    pub fn named_in(state: &State, context: &RenderContext<'_>, bootenv: &str, name: &str) -> Self {
         let seen = context.seen(
             state,
-            context.bootenv_with(state, name),
+            context.bootenv_with(state, bootenv, name),
             state.params(context.machine),
         );
-        seen.named(&Sources::of(state), name)
+        seen.with_bootenv(bootenv).named(&Sources::of(state), name)
     }
 
     /// A text that may include templates.

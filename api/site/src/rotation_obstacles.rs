@@ -255,14 +255,15 @@ fn cause_of_boot(state: &State, machine: &Machine, now: Timestamp) -> Option<Cau
             return Some(Cause::UnbootedInstall);
         }
     }
+    let bootenv = state.bootenv_of(machine);
     let mut facts = state.timeline(machine.uuid)?.facts.iter();
     let has_just_booted = facts.any(|fact| {
-        matches!(&fact.step, TimelineStep::Script { boots, .. } if *boots == machine.bootenv)
+        matches!(&fact.step, TimelineStep::Script { boots, .. } if boots == bootenv)
             && now.secs_since(fact.until.unwrap_or(fact.at)) < BOOT_SECS
     });
-    let needs_token = match state.is_diskless(&machine.bootenv) {
+    let needs_token = match state.is_diskless(bootenv) {
         true => awaits_report(state, machine),
-        false => starts_agent(state, &machine.bootenv) && admits(Admission::Boot),
+        false => starts_agent(state, bootenv) && admits(Admission::Boot),
     };
     (has_just_booted && needs_token).then_some(Cause::Booting)
 }

@@ -133,7 +133,7 @@ pub fn written(state: &State, object: &Object, revision: Revision) -> Value {
 /// An object with all that the cluster adds. `checks` are those of about the same state.
 pub fn object(state: &State, checks: &Checks, record: &StoredRecord<Object>) -> Value {
     let (object, kind) = (&record.object, record.object.kind());
-    let mut shown = with_record(public_fields(state, object), record);
+    let mut shown = with_record(public_fields(state, &state.as_booted(object)), record);
     let problems = problems(state, checks, object);
     let (available, problems) = (Some(problems.is_empty()), Some(problems));
     add(
@@ -336,7 +336,7 @@ pub fn problems(state: &State, checks: &Checks, object: &Object) -> Vec<String> 
             None
         }
         Object::Bootenv(bootenv) => Some(bootenv),
-        Object::Machine(machine) => state.bootenv(&machine.bootenv),
+        Object::Machine(machine) => state.bootenv(state.bootenv_of(machine)),
         _ => None,
     };
     if let Some(bootenv) = bootenv {

@@ -134,7 +134,7 @@ async fn create(
     let settled = settle(&app, permissions, draft, mode, force)?;
     let report = trial::before_write(&app, permissions, settled.objects(), &[], force).await?;
     caller.tried(report.as_ref());
-    let written = put_object(&app, caller.clone(), None, settled, mode).await?;
+    let written = put_object(&app, caller.clone(), None, settled).await?;
     written
         .show(permissions, &app, StatusCode::CREATED, report)
         .await
@@ -192,7 +192,7 @@ pub async fn put_draft(
             ..it
         }))
     };
-    let (written, report) = put_over(app, &caller, meant, mode, force, prepare).await?;
+    let (written, report) = put_over(app, &caller, meant, force, prepare).await?;
     written
         .show(permissions, app, created(written.new), report)
         .await
@@ -205,7 +205,6 @@ pub async fn put_over<F: Future<Output = Result<Settled, Problem>>>(
     app: &App,
     caller: &Caller,
     meant: Option<Revision>,
-    mode: PutMode,
     force: Force,
     prepare: impl Fn() -> F,
 ) -> Result<(WrittenObject, Option<WriteTrialReport>), Problem> {
@@ -215,7 +214,7 @@ pub async fn put_over<F: Future<Output = Result<Settled, Problem>>>(
         let report =
             trial::before_write(app, caller.permissions(), settled.objects(), &[], force).await?;
         caller.tried(report.as_ref());
-        match put_object(app, caller.clone(), meant.or(read), settled, mode).await {
+        match put_object(app, caller.clone(), meant.or(read), settled).await {
             Err(problem) if problem.code == Code::Stale && meant.is_none() => {}
             result => return Ok((result?, report)),
         }
@@ -299,10 +298,14 @@ async fn put_object(
     caller: Caller,
     if_match: Option<Revision>,
     settled: Settled,
-    mode: PutMode,
 ) -> Result<WrittenObject, Problem> {
     let hurts = caller.hurts(app, settled.objects(), &[]).await;
-    let Settled { object, before, .. } = settled;
+    let Settled {
+        object,
+        mode,
+        before,
+        ..
+    } = settled;
     let written = object.clone();
     let outcome = if before.is_empty() {
         write(app, caller, if_match, Command::Put { object, mode }).await?

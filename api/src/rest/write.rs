@@ -208,7 +208,7 @@ pub async fn write(
             let refusal = refusal.or_else(|| caller.disk_refusal(state, &command));
             refusal.map_or(Ok(()), Err)?;
         }
-        if !state.supports(Feature::WritesAbortNothing) && !state.remembers(request) {
+        if !state.supports(Feature::TemporaryBootenvs) && !state.remembers(request) {
             state
                 .check_bootenvs_in(if_match, &command)
                 .map_err(|rejection| rejected::problem(&permissions, state, rejection))?;

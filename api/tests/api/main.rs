@@ -82,6 +82,7 @@ mod size;
 mod storage;
 mod stored;
 mod syslog;
+mod temporary_bootenvs;
 mod time;
 mod tokens;
 mod trial;

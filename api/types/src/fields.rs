@@ -134,7 +134,7 @@ pub const DERIVED: [(&str, &str); 20] = [
     ),
     (
         CONFIGURED_BOOTENV,
-        "The bootenv that an export gives it: `local` if an install, a job or a claim has set the present one, but its own diskless one during a job",
+        "The bootenv that an export gives it: its own during a job, and `local` during an install, a diskless claim or a release",
     ),
     (STATUS, "Where it stands. Later versions may add values"),
     (STATUS_REASON, "Why it has its status, for people"),

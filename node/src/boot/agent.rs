@@ -119,7 +119,7 @@ fn decide(
             }
             // It has booted as a stranger, so without a token, and its BMC has told its MACs since.
             let is_first = machine.has_real_bmc()
-                && machine.bootenv == DISCOVERY
+                && state.bootenv_of(machine) == DISCOVERY
                 && state.inventory(machine.uuid).is_none();
             of_known(
                 state,
@@ -197,7 +197,7 @@ fn of_known(
         .first()
         .map(|mac| state.boot_plan(&BootClient { mac: *mac }).target);
     let instruction = match plan {
-        _ if machine.bootenv == DISCOVERY || is_switched => wait(&format!(
+        _ if state.bootenv_of(machine) == DISCOVERY || is_switched => wait(&format!(
             "this is machine {}; it waits for an install",
             machine.name
         )),
@@ -208,7 +208,8 @@ fn of_known(
         )),
         _ => restart(&format!(
             "this is machine {}; it boots {}",
-            machine.name, machine.bootenv
+            machine.name,
+            state.bootenv_of(machine)
         )),
     };
     (instruction, write)

@@ -29,7 +29,7 @@ impl Provenance {
             (BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. }, _) => {
                 Some(*bootenv)
             }
-            (_, Some(machine)) => state.bootenv(&machine.bootenv),
+            (_, Some(machine)) => state.bootenv(state.bootenv_of(machine)),
             (_, None) => return None,
         };
         let files = bootenv.into_iter().flat_map(|bootenv| &bootenv.files);

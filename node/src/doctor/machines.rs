@@ -176,7 +176,7 @@ fn failed_diskless_boots(state: &State) -> Vec<(String, String)> {
     let failure = |machine: &Machine| {
         let why = view::boot_failure(state.diskless_boot(machine.uuid)?)?;
         state
-            .is_diskless(&machine.bootenv)
+            .is_diskless(state.bootenv_of(machine))
             .then(|| (machine.name.clone(), why))
     };
     state.all().filter_map(failure).collect()

@@ -211,7 +211,7 @@ async fn machine_that_says_that_it_is_installed_boots_its_disk() {
     assert_eq!(install(&site).phase, InstallPhase::Installed);
     let bootenv = site
         .cluster
-        .read(|state| state.machine("m1").unwrap().bootenv.clone());
+        .read(|state| state.bootenv_of(state.machine("m1").unwrap()).to_owned());
     assert_eq!(bootenv, "local");
     let script = script(&site).await;
     assert!(script.contains("sanboot"), "{script}");

@@ -300,6 +300,25 @@ fn an_export_gives_a_purpose_only_to_a_machine_that_it_creates() {
 }
 
 #[test]
+fn an_export_during_an_install_has_no_installer_and_applies_without_a_change() {
+    let (user, _site) = logged_in();
+    fs::write(user.path("site.yaml"), machines(1..=1)).unwrap();
+    user.done("apply -f site.yaml");
+    let export = || String::from_utf8(user.command("export").output().unwrap().stdout).unwrap();
+    let on_disk = export();
+    user.done("machines patch m1 -p {\"bootenv\":\"hold\"}");
+    user.done("machines install m1 --bootenv deb");
+    assert_eq!(export(), on_disk);
+
+    fs::write(user.path("exported.yaml"), on_disk).unwrap();
+    for file in ["exported.yaml", "site.yaml"] {
+        user.done(&format!("diff -f {file}"));
+        user.done(&format!("apply -f {file}"));
+        user.check("machines list --where bootenv=deb", 0, "m1");
+    }
+}
+
+#[test]
 fn an_export_during_a_job_has_the_diskless_bootenv_of_a_machine() {
     let (user, _site) = logged_in();
     let objects = "\

@@ -132,6 +132,9 @@ pub enum PutMode {
     /// Only encrypt the secrets of an existing object with a newer key. Refused if anything else differs. Because
     /// nothing else changes, this also works for locked machines.
     Reseal,
+    /// Replace a machine, and end its temporary bootenv even if the configured one stays as it is. The other modes
+    /// end it only if they change that.
+    SwitchBootenv,
 }
 
 /// A write. Only `State::apply` carries it out.

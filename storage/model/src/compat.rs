@@ -41,10 +41,8 @@ features! {
     /// release erases all built-in disks, and a transfer takes the former user's keys and secrets away. The rules about
     /// disks that this replaces are in `state/schema_9`.
     DiskGrants = 10,
-    /// A write is refused if it changes the bootenv that an install or a job needs, and a run keeps any configured bootenv.
-    WritesAbortNothing = 10,
-    /// The diskless bootenv of a claim does not become configuration if the release leaves it on the machine.
-    DisklessLeftByClaim = 10,
+    /// An install, a job and a pool keep their bootenv in their own records, and no write aborts an install or a job.
+    TemporaryBootenvs = 10,
     /// Files of the journal from before a jump of the time count their age from that jump.
     AgeSinceJump = 10,
 }

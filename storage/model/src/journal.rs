@@ -149,6 +149,9 @@ pub struct Act {
     /// Whether a tenant has set the static addresses of the object.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tenant_network: bool,
+    /// Whether the object is a machine whose bootenv is that of an install, a job or a pool.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub temporary_bootenv: bool,
 }
 
 impl Act {
@@ -173,6 +176,7 @@ impl Act {
             subject: None,
             params: BTreeMap::new(),
             tenant_network: false,
+            temporary_bootenv: false,
         }
     }
 }

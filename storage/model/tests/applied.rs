@@ -5,7 +5,7 @@ use muster_model::{AppliedField, AppliedFields, Object, ObjectKind};
 use muster_model::{Command, Rejection, Revision, State};
 use serde_json::{Value, json};
 
-use crate::site::ModelSite;
+use crate::site::{ModelSite, member};
 
 fn object(value: Value) -> Object {
     serde_json::from_value(value).expect("an object")
@@ -104,7 +104,17 @@ fn the_names_in_a_value_are_forgotten_when_its_param_becomes_a_secret() {
 
 #[test]
 fn an_apply_ends_no_install_that_was_ordered_a_moment_ago() {
-    let mut site = ModelSite::new();
+    let (read, refused) = apply_after_order(ModelSite::founded(member(1, 9), 1000));
+    assert_eq!(refused, Rejection::Stale { current: read });
+    let (_, refused) = apply_after_order(ModelSite::new());
+    assert!(
+        refused.to_string().contains("muster machines cancel m1"),
+        "{refused}"
+    );
+}
+
+/// The revision that the apply has read, and its refusal.
+fn apply_after_order(mut site: ModelSite) -> (Revision, Rejection) {
     site.run(put(object(
         json!({"bootenv": {"name": "debian", "installs": true}}),
     )));
@@ -119,8 +129,8 @@ fn an_apply_ends_no_install_that_was_ordered_a_moment_ago() {
     // Its bootenv was the installer already: the order left no trace in the machine itself.
     assert_eq!(revision(&site), read);
     let refused = site.try_run(apply(machine("local"), read, 1));
-    assert_eq!(refused, Err(Rejection::Stale { current: read }));
     assert!(site.state.active_install(uuid).is_some());
+    (read, refused.expect_err("refused"))
 }
 
 #[test]

@@ -62,6 +62,14 @@ impl Seen {
         }
         self
     }
+
+    /// As if the machine booted this bootenv.
+    pub(super) fn with_bootenv(mut self, name: &str) -> Self {
+        if let Some(machine) = Arc::make_mut(&mut self.variables).get_mut("machine") {
+            machine["bootenv"] = name.into();
+        }
+        self
+    }
 }
 
 /// Of documentation (RFC 5737): nobody has it.
@@ -173,18 +181,28 @@ pub struct RenderContext<'a> {
 }
 
 impl RenderContext<'_> {
-    /// The bootenv that the client boots.
-    pub(super) fn bootenv<'s>(&self, state: &'s State) -> Option<&'s Bootenv> {
+    /// The name of the bootenv that the client boots.
+    pub(super) fn booted<'s>(&'s self, state: &'s State) -> &'s str {
         match self.machine {
-            Some(machine) => state.bootenv(&machine.bootenv),
-            None => state.bootenv(&state.settings().unknown_bootenv),
+            Some(machine) => state.bootenv_of(machine),
+            None => &state.settings().unknown_bootenv,
         }
+    }
+
+    /// That bootenv.
+    pub(super) fn bootenv<'s>(&self, state: &'s State) -> Option<&'s Bootenv> {
+        state.bootenv(self.booted(state))
     }
 
     /// The bootenv as part of which a template is rendered. For a machine that boots its disk, this is one that has the
     /// template, so that people can read an answer file before they order the install.
-    pub(super) fn bootenv_with<'s>(&self, state: &'s State, template: &str) -> Option<&'s Bootenv> {
-        self.bootenv(state).or_else(|| {
+    pub(super) fn bootenv_with<'s>(
+        &self,
+        state: &'s State,
+        booted: &str,
+        template: &str,
+    ) -> Option<&'s Bootenv> {
+        state.bootenv(booted).or_else(|| {
             let last = state
                 .install(self.machine?.uuid)
                 .and_then(|it| state.bootenv(&it.bootenv));
@@ -362,7 +380,7 @@ impl RenderContext<'_> {
             "uuid": machine.uuid,
             "mac": macs.first(),
             "macs": macs,
-            "bootenv": machine.bootenv,
+            "bootenv": state.bootenv_of(machine),
             "profiles": machine.profiles,
             "labels": machine.labels,
             "url": self.node.machine_url(machine),

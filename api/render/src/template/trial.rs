@@ -170,6 +170,8 @@ pub struct Overlay<'a> {
     changed: BTreeMap<(ObjectKind, String), Option<&'a Object>>,
     sources: Sources,
     has_claims: bool,
+    /// See [`Overlay::trying_bootenvs`].
+    tries_bootenvs: bool,
 }
 
 impl<'a> Overlay<'a> {
@@ -180,6 +182,7 @@ impl<'a> Overlay<'a> {
             changed: BTreeMap::new(),
             sources: Sources::of(state),
             has_claims: true,
+            tries_bootenvs: false,
         }
     }
 
@@ -206,7 +209,24 @@ impl<'a> Overlay<'a> {
             state,
             sources: Sources::of(state).with(templates),
             has_claims: true,
+            tries_bootenvs: false,
             changed,
+        }
+    }
+
+    /// For copies of machines whose `bootenv` is the one to try, whatever an install or a job makes them boot now.
+    #[must_use]
+    pub fn trying_bootenvs(self) -> Self {
+        Self {
+            tries_bootenvs: true,
+            ..self
+        }
+    }
+
+    fn bootenv_of<'m>(&'m self, machine: &'m Machine) -> &'m str {
+        match self.tries_bootenvs {
+            true => &machine.bootenv,
+            false => self.state.bootenv_after_write(machine),
         }
     }
 
@@ -278,7 +298,7 @@ impl<'a> Overlay<'a> {
         let mut case = self.texts(machine, &node, &nodes, keyring)?;
         case.inspects = true;
         if case.texts.iter().any(|text| text.place == KERNEL_ARGS) {
-            let bootenv = self.get::<Bootenv>(&machine.bootenv);
+            let bootenv = self.get::<Bootenv>(self.bootenv_of(machine));
             case.loaders = bootenv.map(|it| Loaders::of(self.state, it, machine, node.address));
         }
         Some(case)
@@ -309,7 +329,7 @@ impl<'a> Overlay<'a> {
         nodes: &[NodeView],
         keyring: Option<&Keyring>,
     ) -> Option<TrialCase> {
-        let bootenv = self.get::<Bootenv>(&machine.bootenv);
+        let bootenv = self.get::<Bootenv>(self.bootenv_of(machine));
         let options: Vec<(String, &str)> = self.options(machine).collect();
         let args = bootenv.map(|bootenv| bootenv.kernel_args.as_str());
         let args = args.filter(|args| args.contains('{'));
@@ -325,7 +345,8 @@ impl<'a> Overlay<'a> {
             client: None,
         };
         let params = self.params(machine);
-        let seen = context.seen(self.state, bootenv, params).with_address();
+        let seen = context.seen(self.state, bootenv, params);
+        let seen = seen.with_bootenv(self.bootenv_of(machine)).with_address();
         let public = |text: &str| seen.text(&self.sources, text);
         let private = |name: &str| RenderJob {
             keyring: keyring.cloned(),
@@ -396,9 +417,11 @@ impl<'a> Overlay<'a> {
             token: Some(machine_token::HIDDEN.to_owned()),
             client: None,
         };
-        let params = self.params(machine);
+        let booted = self.bootenv_of(machine);
+        let bootenv = context.bootenv_with(self.state, booted, name);
         context
-            .seen(self.state, context.bootenv_with(self.state, name), params)
+            .seen(self.state, bootenv, self.params(machine))
+            .with_bootenv(booted)
             .named(&self.sources, name)
     }
 }

@@ -62,7 +62,7 @@ pub struct Applying {
     reads_secrets: bool,
     /// What the next apply must know about the bootenv of a machine.
     bootenv: Option<AppliedBootenv>,
-    /// Whether the machine has its bootenv from an install.
+    /// Whether the machine has its bootenv from an install or a job.
     by_install: bool,
     /// A warning about that.
     warning: Option<Warning>,
@@ -256,7 +256,7 @@ impl Applying {
         })
     }
 
-    /// An existing machine keeps what a file cannot change: its UUID, and a bootenv from an install.
+    /// An existing machine keeps what a file cannot change: its UUID, and what an install or a job makes it boot.
     fn settle_machine(&mut self, state: &State, fields: &mut MergedFields) -> Result<(), Problem> {
         let Some(Object::Machine(machine)) = self.known.as_deref().map(|known| &known.object)
         else {
@@ -269,19 +269,28 @@ impl Applying {
         let Some(meant) = fields.get(BOOTENV).map_or(Some(LOCAL), Value::as_str) else {
             return Ok(());
         };
-        let last = self.last.as_deref();
-        let settled = bootenv::settle(state, machine, meant, last)?;
+        let last = self.last.as_deref().and_then(|last| last.bootenv.as_ref());
+        let booted = state.bootenv_of(machine);
+        let decided = bootenv::Decided::of(state, machine, last);
+        self.by_install = decided.is_some();
+        let standing = decided.filter(|decided| decided.stands_against(meant));
+        if standing.is_none() {
+            state.check_bootenv_change(machine, meant)?;
+        }
         // An edited copy in which the bootenv is unchanged makes no statement about it.
-        let is_copied = |said: &AppliedBootenv| self.was_read && said.said == machine.bootenv;
         let said = match self.bootenv.take() {
-            Some(said) if is_copied(&said) => last.and_then(|last| last.bootenv.clone()),
+            Some(said) if self.was_read && said.said == booted => last.cloned(),
             said => said,
         };
-        self.bootenv =
-            said.map(|it| bootenv::remembered(state, machine, &it.said, &settled.bootenv));
-        self.by_install = settled.by_install;
-        self.warning = settled.warning;
-        fields.insert(BOOTENV.to_owned(), settled.bootenv.into());
+        let after = match standing {
+            Some(_) => last.and_then(|last| last.after),
+            None => bootenv::overruled_install(state, machine, meant),
+        };
+        self.bootenv = said.map(|said| AppliedBootenv { after, ..said });
+        if let Some(decided) = standing {
+            self.warning = decided.warning(meant).filter(|_| self.last.is_some());
+            fields.insert(BOOTENV.to_owned(), machine.bootenv.clone().into());
+        }
         Ok(())
     }
 

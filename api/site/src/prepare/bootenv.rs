@@ -1,90 +1,79 @@
-//! Merges the bootenv of a machine from a file with the one that an install or a job has set, and warns of installers
-//! that no install uses.
+//! Keeps an old site file from undoing what an install or a job has decided, and warns of installers that no install
+//! uses.
 
 use std::collections::BTreeMap;
 
-use muster_storage::State;
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{
-    Applied, AppliedBootenv, Install, InstallPhase, LOCAL, Machine, Object, ObjectKind,
+    AppliedBootenv, Install, InstallPhase, LOCAL, Machine, Object, ObjectKind,
 };
-use muster_types::Problem;
+use muster_storage::{Revision, State};
 
 use super::Warning;
 
-/// The result.
-pub struct Settled {
-    /// The bootenv that the machine gets.
-    pub bootenv: String,
-    /// Whether the machine had its bootenv from an install or a job, and not from a person.
-    pub by_install: bool,
-    /// A warning about it.
-    pub warning: Option<Warning>,
+/// The decision of an install, a job or a claim about what a machine boots. Only a new bootenv in a file overrules it.
+pub struct Decided<'a> {
+    state: &'a State,
+    machine: &'a Machine,
+    /// What the last apply has said.
+    last: Option<&'a AppliedBootenv>,
+    install: Option<&'a Install>,
 }
 
-/// A machine keeps the bootenv that an install gave it, unless the file has a new one. `said` is the bootenv in
-/// the file, `last` is what the cluster remembers of the last apply.
-pub fn settle(
-    state: &State,
-    machine: &Machine,
-    said: &str,
-    last: Option<&Applied>,
-) -> Result<Settled, Problem> {
-    let before = last.and_then(|last| last.bootenv.as_ref());
-    if said != machine.bootenv && state.has_bootenv_by_job(machine) {
-        return settle_with_job(state, machine, said, before);
+impl<'a> Decided<'a> {
+    /// None if a person or a file has had the last word.
+    pub fn of(
+        state: &'a State,
+        machine: &'a Machine,
+        last: Option<&'a AppliedBootenv>,
+    ) -> Option<Self> {
+        let install = state.install(machine.uuid).filter(|install| {
+            install.gave() == state.bootenv_of(machine)
+                && last.is_none_or(|last| last.after != Some(install.order))
+        });
+        (install.is_some() || state.has_bootenv_by_job(machine)).then_some(Self {
+            state,
+            machine,
+            last,
+            install,
+        })
     }
-    let given = state.install(machine.uuid).filter(|install| {
-        let is_over = before.is_some_and(|before| before.after == Some(install.order));
-        machine.bootenv == install.gave() && !is_over
-    });
-    let mut settled = Settled {
-        bootenv: said.to_owned(),
-        by_install: given.is_some(),
-        warning: None,
-    };
-    if let Some(install) = given.filter(|_| said != machine.bootenv) {
-        let installs = state.bootenv(said).is_some_and(|bootenv| bootenv.installs);
-        let is_installer = said == install.bootenv && installs;
-        let is_as_last = before.is_some_and(|before| before.said == said);
-        if said == LOCAL || is_installer || is_as_last {
-            let is_news = said != LOCAL && last.is_some() && !is_as_last;
-            settled.warning = is_news.then(|| no_order(machine, install));
-            settled.bootenv.clone_from(&machine.bootenv);
-            return Ok(settled);
-        }
+
+    /// Whether a file with this bootenv asks for nothing new: it is unchanged, or it describes the machine as it is.
+    pub fn stands_against(&self, said: &str) -> bool {
+        let (state, machine) = (self.state, self.machine);
+        let present = [
+            machine.bootenv.as_str(),
+            state.configured_bootenv(machine),
+            state.bootenv_of(machine),
+        ];
+        self.is_unchanged(said)
+            || present.contains(&said)
+            || said == LOCAL
+            || self.install_by(said).is_some()
     }
-    state.check_bootenv_change(machine, said)?;
-    Ok(settled)
+
+    /// A warning if a file newly names the installer of an install that has ended.
+    pub fn warning(&self, said: &str) -> Option<Warning> {
+        let install = self.install_by(said)?;
+        (!install.is_active() && !self.is_unchanged(said)).then(|| no_order(self.machine, install))
+    }
+
+    fn is_unchanged(&self, said: &str) -> bool {
+        self.last.is_some_and(|last| last.said == said)
+    }
+
+    fn install_by(&self, bootenv: &str) -> Option<&'a Install> {
+        let installs = self.state.bootenv(bootenv).is_some_and(|it| it.installs);
+        self.install
+            .filter(|install| installs && install.bootenv == bootenv)
+    }
 }
 
-/// A machine keeps the bootenv of a step `boot`. A file with a new one has to wait for the end of the job.
-fn settle_with_job(
-    state: &State,
-    machine: &Machine,
-    said: &str,
-    before: Option<&AppliedBootenv>,
-) -> Result<Settled, Problem> {
-    let is_new = ![LOCAL, state.configured_bootenv(machine)].contains(&said)
-        && before.is_none_or(|before| before.said != said);
-    if is_new {
-        state.check_bootenv_change(machine, said)?;
-    }
-    Ok(Settled {
-        bootenv: if is_new { said } else { &machine.bootenv }.to_owned(),
-        by_install: true,
-        warning: None,
-    })
-}
-
-/// What the next apply must know when the file had `said` and the machine got `bootenv`.
-pub fn remembered(state: &State, machine: &Machine, said: &str, bootenv: &str) -> AppliedBootenv {
-    let install = state.install(machine.uuid);
-    let changed = install.filter(|install| install.gave() != bootenv);
-    AppliedBootenv {
-        said: said.to_owned(),
-        after: changed.map(|install| install.order),
-    }
+/// The last install of a machine, if this bootenv overrules it. The next apply must know that.
+pub fn overruled_install(state: &State, machine: &Machine, bootenv: &str) -> Option<Revision> {
+    let install = state.install(machine.uuid)?;
+    (install.gave() != bootenv).then_some(install.order)
 }
 
 /// Tells people who put an installer into a file how to start an install: the file alone does not do that.

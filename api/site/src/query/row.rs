@@ -106,6 +106,12 @@ impl Field {
                 )
         )
     }
+
+    /// Whether a search takes it from the state. A machine gets a new revision and an event whenever it boots another
+    /// bootenv, so that field serves conditions and watches as if it were in the record.
+    fn is_joined(&self, resource: Resource) -> bool {
+        self.needs_state(resource) || resource == Resource::MACHINES && self.path == "bootenv"
+    }
 }
 
 /// An item, with those of its fields that were taken from the state.
@@ -139,7 +145,7 @@ impl ItemReader {
         resource: Resource,
         fields: impl IntoIterator<Item = &'a Field>,
     ) -> Self {
-        let joined = fields.into_iter().filter(|it| it.needs_state(resource));
+        let joined = fields.into_iter().filter(|it| it.is_joined(resource));
         let kind = match resource {
             Resource::Objects(kind) => kind,
             // Like users, they have nothing to check.
@@ -360,6 +366,7 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
                 .map(ToString::to_string)
                 .collect(),
         ),
+        "bootenv" => Some(state.bootenv_of(machine).into()),
         fields::BOOTENV_BY_JOB => Some(state.has_bootenv_by_job(machine).into()),
         fields::CONFIGURED_BOOTENV => Some(state.configured_bootenv(machine).into()),
         "phase" => state
@@ -450,6 +457,7 @@ fn common(
         (_, "revision", "") => Some(record.revision.0.into()),
         (_, "created_at", "") => Some(view::time(record.created_at)),
         (_, "updated_at", "") => Some(view::time(record.updated_at)),
+        // Only for the machine of an event, which has the bootenv that it booted then.
         (Object::Machine(machine), "bootenv", "") => Some(machine.bootenv.clone().into()),
         (Object::Machine(machine), "macs", "") => {
             Some(machine.macs.iter().map(ToString::to_string).collect())

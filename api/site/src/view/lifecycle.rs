@@ -49,7 +49,7 @@ pub fn lifecycle_field(state: &State, machine: &Machine, name: &str) -> Option<V
         DISKLESS => to_json(
             &state
                 .diskless_boot(machine.uuid)
-                .filter(|_| machine.bootenv != LOCAL)
+                .filter(|_| state.bootenv_of(machine) != LOCAL)
                 .map(|boot| diskless_os(state, machine, boot)),
         ),
         HOST_KEYS => to_json(&state.host_keys(machine.uuid)),

@@ -34,7 +34,7 @@ pub fn status_flag(
     let job = of_job(state, machine).filter(|_| may_read(JOBS));
     let boot = of_boot(state, machine).filter(|_| may_read(TIMELINE));
     let install = state.install(machine.uuid).filter(|_| may_read(INSTALL));
-    let is_on_hold = machine.bootenv == Settings::hold() && may_read("bootenv");
+    let is_on_hold = state.bootenv_of(machine) == Settings::hold() && may_read("bootenv");
     match job {
         Some(StatusFlag::Stuck) => job.filter(|_| !has_failed),
         _ if install.is_some_and(Install::is_suspended) => Some(StatusFlag::Suspended),
@@ -62,7 +62,7 @@ fn of_job(state: &State, machine: &Machine) -> Option<StatusFlag> {
 fn of_boot(state: &State, machine: &Machine) -> Option<StatusFlag> {
     let timeline = state.timeline(machine.uuid)?;
     let install = state.active_install(machine.uuid);
-    let should_netboot = install.is_some() || !Bootenv::is_built_in(&machine.bootenv);
+    let should_netboot = install.is_some() || !Bootenv::is_built_in(state.bootenv_of(machine));
     if !should_netboot || timeline.under_way.is_none() {
         return None;
     }

@@ -31,7 +31,9 @@ pub fn storage(
     let hardware = state.hardware(machine.uuid);
     let last_bootenv = state
         .install(machine.uuid)
-        .map_or(&machine.bootenv, |install| &install.bootenv);
+        .map_or(state.bootenv_of(machine), |install| {
+            install.bootenv.as_str()
+        });
     let bootenv = pending_bootenv.unwrap_or(last_bootenv);
     let is_pending = pending_bootenv.is_some() || state.active_install(machine.uuid).is_some();
     let param = |name: &str| state.plain_param(Some(machine), name);

@@ -90,7 +90,7 @@ fn users(permissions: &Permissions, state: &State) -> Vec<Machine> {
         .filter(|it| insight::sees_texts(permissions, state, it))
         .filter_map(|machine| {
             let last = || state.bootenv(&state.install(machine.uuid)?.bootenv);
-            let bootenv = state.bootenv(&machine.bootenv).or_else(last)?;
+            let bootenv = state.bootenv(state.bootenv_of(machine)).or_else(last)?;
             Some(Machine {
                 bootenv: bootenv.name.clone(),
                 ..machine.clone()
@@ -115,7 +115,7 @@ async fn changed_texts(
             Overlay::none(state),
             Overlay::new(state, &written, &deleted),
         ];
-        overlays.map(|overlay| cases.of(&overlay, compared.clone()))
+        overlays.map(|overlay| cases.of(&overlay.trying_bootenvs(), compared.clone()))
     });
     let (before, after) = (rendered(before).await?, rendered(after).await?);
     let places: BTreeSet<_> = before.keys().chain(after.keys()).collect();

@@ -114,7 +114,10 @@ async fn of_install(app: &App, caller: &Caller, machine: &Machine) -> Vec<String
             Some(bootenv) => state.lacking(bootenv, Some(machine)),
             None => vec!["the bootenv no longer exists".to_owned()],
         };
-        (missing, maker.of(&Overlay::none(state), vec![machine]))
+        (
+            missing,
+            maker.of(&Overlay::none(state).trying_bootenvs(), vec![machine]),
+        )
     });
     problems.extend(
         try_out(cases)

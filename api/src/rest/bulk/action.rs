@@ -401,7 +401,7 @@ async fn plan_patch(
     let settled = patch
         .applied_to(app, permissions, stored.kind(), &stored.key(), force)
         .await?;
-    if settled.object == *stored {
+    if settled.object == *stored && settled.mode != PutMode::SwitchBootenv {
         return Ok(Decision::Unchanged);
     }
     let report = trial::before_write(app, permissions, settled.objects(), &[], force).await?;
@@ -409,7 +409,7 @@ async fn plan_patch(
     let mut commands = settled.before;
     commands.push(Command::Put {
         object: settled.object,
-        mode: PutMode::Replace,
+        mode: settled.mode,
     });
     Ok(Decision::from(BulkPlan {
         report,

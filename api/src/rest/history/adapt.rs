@@ -55,7 +55,7 @@ pub fn adapt(
     if let Some(present) = present {
         warnings.extend(keep_stored(&mut object, present, stored_by_jobs));
     }
-    warnings.extend(adapt_kind(state, &mut object, present)?);
+    warnings.extend(adapt_kind(state, earlier, &mut object, present)?);
     if let (Object::Machine(machine), Some((secrets, replaces))) = (&mut object, kept) {
         warnings.extend(super::deleted_secrets::merge(machine, secrets, replaces));
     }
@@ -73,11 +73,12 @@ pub fn adapt(
 /// What only one kind has. Returns a warning about it.
 fn adapt_kind(
     state: &State,
+    earlier: &Version,
     object: &mut Object,
     present: Option<&Object>,
 ) -> Result<Option<String>, Problem> {
     Ok(match object {
-        Object::Machine(machine) => keep_boot(state, machine, present.and_then(Machine::of)),
+        Object::Machine(machine) => keep_boot(state, earlier, machine, present.and_then(Machine::of)),
         Object::Param(param) => keep_default(param, present.and_then(Param::of)),
         Object::Content(content) => {
             let declared = content.declares.iter_mut();
@@ -258,11 +259,16 @@ fn is_gone(field: &str) -> String {
     format!("the secret `{field}` is gone, because the history has no secrets; set it again")
 }
 
-/// A running install or job needs its bootenv, and that of an earlier install must not come back.
-fn keep_boot(state: &State, machine: &mut Machine, present: Option<&Machine>) -> Option<String> {
+/// Only configuration goes back in time. The bootenv of an install or a job neither ends nor comes back.
+fn keep_boot(
+    state: &State,
+    version: &Version,
+    machine: &mut Machine,
+    present: Option<&Machine>,
+) -> Option<String> {
     // The earlier version may be of a deleted machine with the same name.
     machine.uuid = present.map_or(machine.uuid, |it| it.uuid);
-    let bootenv = present.map_or(LOCAL, |it| &it.bootenv);
+    let bootenv = present.map_or(LOCAL, |it| state.bootenv_of(it));
     let why = if machine.bootenv == bootenv {
         return None;
     } else if present.is_some() && state.active_install(machine.uuid).is_some() {
@@ -274,6 +280,12 @@ fn keep_boot(state: &State, machine: &mut Machine, present: Option<&Machine>) ->
         .is_some_and(|it| it.installs)
     {
         "only `muster machines install` starts an install"
+    } else if version
+        .act
+        .as_ref()
+        .is_some_and(|act| act.temporary_bootenv)
+    {
+        "only a job or a claim had set that one"
     } else {
         return None;
     };

@@ -42,14 +42,18 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::EXPLAIN_BOOT, explain::get);
 }
 
-/// A machine for which the user may render, as if it booted this bootenv.
+/// A copy of a machine for which the user may render. Its `bootenv` is this one, or else the one that it boots.
 fn booting(
     permissions: &Permissions,
     state: &muster_storage::State,
     key: &str,
     bootenv: Option<String>,
 ) -> Result<Machine, Problem> {
-    let mut machine = lookup::machine(permissions, state, key)?.clone();
+    let known = lookup::machine(permissions, state, key)?;
+    let mut machine = Machine {
+        bootenv: state.bootenv_of(known).to_owned(),
+        ..known.clone()
+    };
     permissions.require(Verb::Render, &AccessTarget::machine(&machine))?;
     if let Some(name) = bootenv {
         let bootenv = state
@@ -117,7 +121,12 @@ async fn render(
             token: Some(machine_token::HIDDEN.to_owned()),
             client: None,
         };
-        Ok(RenderJob::named(state, &context, &template))
+        Ok(RenderJob::named_in(
+            state,
+            &context,
+            &machine.bootenv,
+            &template,
+        ))
     };
     rendered(&app, &access, machine, &template, job).await
 }
@@ -150,7 +159,8 @@ async fn render_draft(
         return Err(problem);
     }
     let job = |state: &muster_storage::State| {
-        Ok(Overlay::new(state, &draft, &[]).template(machine, node, nodes, &template))
+        let overlay = Overlay::new(state, &draft, &[]).trying_bootenvs();
+        Ok(overlay.template(machine, node, nodes, &template))
     };
     rendered(&app, &access, machine, &template, job).await
 }

@@ -69,8 +69,7 @@ pub async fn patch(
     caller.unset_params = patch.unset_params();
     let permissions = caller.permissions();
     let prepare = || patch.applied_to(&app, permissions, kind, &key, force);
-    let (meant, mode) = (conditions.revision, PutMode::Replace);
-    let (written, report) = put_over(&app, &caller, meant, mode, force, prepare).await?;
+    let (written, report) = put_over(&app, &caller, conditions.revision, force, prepare).await?;
     written
         .show(permissions, &app, StatusCode::OK, report)
         .await

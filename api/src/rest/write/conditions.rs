@@ -356,14 +356,19 @@ pub fn unchanged_since(
     if record.revision == read_at || is_same(app, permissions, digests, &record.object, object) {
         return Ok(Some(record.revision));
     }
+    Err(changed_since(object, read_at, record.revision))
+}
+
+/// The answer for an object that the client has read at another revision than the current one.
+pub fn changed_since(object: &Object, read_at: Revision, current: Revision) -> Problem {
+    let (kind, key) = (object.kind(), object.key());
     let detail = format!(
-        "{kind} `{key}` has changed since you read it: you sent revision {read_at}, but it is at {} now; read \
-         it again, or leave out `revision` to overwrite it",
-        record.revision
+        "{kind} `{key}` has changed since you read it: you sent revision {read_at}, but it is at {current} now; read \
+         it again, or leave out `revision` to overwrite it"
     );
-    Err(stale(detail)
-        .with("current", record.revision.0)
-        .with("read", read_at.0))
+    stale(detail)
+        .with("current", current.0)
+        .with("read", read_at.0)
 }
 
 /// Whether an object that was sent is like the stored one. Secrets are compared only for who may read them.

@@ -284,7 +284,11 @@ fn difference(
         (_, None, None) => return None,
         // Secrets look the same before and after, so compare what is stored.
         (Some((old, new)), ..) => {
-            changed_fields(&digests.look_into(old), &digests.look_into_change(old, new))
+            let (old, new) = (real.as_booted(old), copy.as_booted(new));
+            changed_fields(
+                &digests.look_into(&old),
+                &digests.look_into_change(&old, &new),
+            )
         }
         (None, Some(Value::Object(old)), Some(Value::Object(new))) => changed_fields(old, new),
         _ => Vec::new(),
@@ -360,7 +364,13 @@ fn shown(permissions: &Permissions, state: &State, subject: &Subject) -> Option<
             json!({"id": it.job, "name": it.name, "phase": status.phase, "why": view::why_of_job(status)})
         }
         Subject::Discovered(mac) => json!({"mac": mac, "ignored": state.discovered(*mac)?.ignored}),
-        _ => return readable(permissions, state, stored(state, subject)?),
+        _ => {
+            return readable(
+                permissions,
+                state,
+                &state.as_booted(stored(state, subject)?),
+            );
+        }
     };
     visible::subject(permissions, state, subject, shown)
 }

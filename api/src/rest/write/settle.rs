@@ -15,7 +15,7 @@ use muster_types::{Problem, ProblemReason};
 use uuid::Uuid;
 
 use super::super::write::{permit, unreadable};
-use super::conditions::unchanged_since;
+use super::conditions::{changed_since, unchanged_since};
 use super::passwords::hashed;
 use crate::{App, oidc};
 
@@ -24,6 +24,8 @@ pub struct Settled {
     pub object: Object,
     /// The revision that it depends on.
     pub read: Option<Revision>,
+    /// How to write it.
+    pub mode: PutMode,
     /// What must be written before it.
     pub before: Vec<Command>,
 }
@@ -82,7 +84,16 @@ pub fn settle(
     })?;
     let (read_at, restored) = (draft.read_at, draft.restored);
     let mut object = draft.parse()?;
+    let (mode, compared) = app
+        .cluster
+        .read(|state| mode_of_write(state, &object, mode));
     permit::objects(app, permissions, [&object], mode)?;
+    if let Some((read_at, current)) = read_at.zip(compared)
+        && mode == PutMode::SwitchBootenv
+        && read_at != current
+    {
+        return Err(changed_since(&object, read_at, current));
+    }
     let unchanged = match read_at {
         Some(_) => unchanged_since(
             app,
@@ -97,9 +108,31 @@ pub fn settle(
     let before = check_and_seal(app, permissions, objects, restored, force)?;
     Ok(Settled {
         object,
-        read: read.or(unchanged),
+        read: read.or(compared).or(unchanged),
+        mode,
         before,
     })
+}
+
+/// How to write an object, and for a stored machine the revision for which that holds.
+///
+/// A client sends the bootenv that a machine is to boot, so the configured one ends a temporary one. Without the
+/// revision, `local` could succeed on a node that has not heard of an install yet.
+fn mode_of_write(state: &State, object: &Object, mode: PutMode) -> (PutMode, Option<Revision>) {
+    if let Object::Machine(sent) = object
+        && mode != PutMode::Create
+        && let Some(record) = state.object(ObjectKind::Machine, &sent.name)
+        && let Object::Machine(known) = &record.object
+    {
+        let is_switch = sent.bootenv == known.bootenv && sent.bootenv != state.bootenv_of(known);
+        let mode = if is_switch {
+            PutMode::SwitchBootenv
+        } else {
+            mode
+        };
+        return (mode, Some(record.revision));
+    }
+    (mode, None)
 }
 
 /// The machine that a reservation names, unless it is hidden.

@@ -324,7 +324,7 @@ pub async fn try_bootenv(
             ClaimParams::Used => Overlay::none(state),
             ClaimParams::Ignored => Overlay::without_claims(state),
         };
-        let texts = cases.of(&overlay, vec![&machine]);
+        let texts = cases.of(&overlay.trying_bootenvs(), vec![&machine]);
         let mut findings = state.check_install(&machine, bootenv, |name| {
             state.plain_param(Some(&machine), name)
         });

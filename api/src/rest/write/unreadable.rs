@@ -19,7 +19,7 @@ pub fn left_out(permissions: &Permissions, state: &State, object: &Object) -> Un
         permissions,
         &AccessTarget::object(state, object),
         object.kind(),
-        editable(permissions, state, object),
+        editable(permissions, state, &state.as_booted(object)),
     )
     .0
 }
@@ -53,7 +53,7 @@ pub fn put_back(permissions: &Permissions, state: &State, draft: &mut Draft) -> 
         permissions,
         &target,
         draft.kind,
-        editable(permissions, state, &record.object),
+        editable(permissions, state, &state.as_booted(&record.object)),
     )
     .1
     {

@@ -28,7 +28,7 @@ impl Tree {
                     .cluster
                     .read(|state| of_medium(state.get(name)?, path))?;
                 of(asker()?, &|state, machine| {
-                    let booted = state.medium_of(&machine.bootenv, Some(machine))?;
+                    let booted = state.medium_of(state.bootenv_of(machine), Some(machine))?;
                     (booted.name == *name).then(|| step.clone())
                 })
             }
@@ -64,7 +64,7 @@ impl Tree {
 
 fn of_artifact(state: &State, machine: &Machine, path: &str) -> TimelineStep {
     let path = path.to_owned();
-    match state.bootenv(&machine.bootenv) {
+    match state.bootenv(state.bootenv_of(machine)) {
         Some(it) if it.kernel.as_ref() == Some(&path) => TimelineStep::Kernel { path },
         Some(it) if it.initrds.contains(&path) => TimelineStep::Initrd { path },
         _ => TimelineStep::File { path },

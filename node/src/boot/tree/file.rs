@@ -128,7 +128,7 @@ impl Tree {
             if let Some(why) = why_installer_stops(state, machine, now) {
                 return refused(Problem::InstallStopped(why));
             }
-            let is_diskless = token.is_some() && state.is_diskless(&machine.bootenv);
+            let is_diskless = token.is_some() && state.is_diskless(state.bootenv_of(machine));
             // This node was behind when it looked for the key.
             if is_diskless && state.lacks_host_key(machine) {
                 return refused(Problem::NoHostKey);
@@ -255,9 +255,9 @@ fn withhold(params: &mut Map<String, Value>, secret: &str) {
 /// Removes the secrets that content uses, and all others too if the machine's bootenv sends some only by HTTPS. Otherwise
 /// its token, which travels in clear text, would be enough to read them.
 fn withhold_secrets(state: &State, machine: &Machine, params: &mut Map<String, Value>) {
-    let bootenv = state.bootenv(&machine.bootenv);
+    let bootenv = state.bootenv(state.bootenv_of(machine));
     // The manual makes an exception for the built-in bootenv `image`, because sites rely on its `params.json`.
-    let pack = state.content_with(model::ObjectKind::Bootenv, &machine.bootenv);
+    let pack = state.content_with(model::ObjectKind::Bootenv, state.bootenv_of(machine));
     let is_image = pack.is_some_and(|pack| pack.name == "image");
     let is_restricting = |file: &RenderedFile| {
         file.https_only && !(is_image && file.template == "common/passphrase")
@@ -292,7 +292,7 @@ fn file_of<'a>(
     machine: &Machine,
     path: &str,
 ) -> Option<(&'a str, &'a RenderedFile)> {
-    let bootenv = state.bootenv(&machine.bootenv)?;
+    let bootenv = state.bootenv(state.bootenv_of(machine))?;
     let file = bootenv.file(path)?;
     Some((&bootenv.name, file))
 }

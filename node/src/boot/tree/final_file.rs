@@ -66,7 +66,8 @@ impl Tree {
             Some(Ok(FinalFile {
                 machine: uuid,
                 attempt,
-                job: RenderJob::named(state, &context, template).with_secrets(keyring.clone()),
+                job: RenderJob::named_in(state, &context, bootenv, template)
+                    .with_secrets(keyring.clone()),
                 provenance: Provenance::of(
                     state,
                     Some(&machine),

@@ -22,6 +22,11 @@ impl<'a> Dependents<'a> {
         let mut computing = Vec::new();
         for object in objects(state) {
             let named = object.references().map(|it| (it.kind, it.key.into_owned()));
+            let temporary = match object {
+                Object::Machine(it) => state.temporary_bootenv(it.uuid),
+                _ => None,
+            };
+            let named = named.chain(temporary.map(|it| (ObjectKind::Bootenv, it.to_owned())));
             let templates = template_names(object)
                 .into_iter()
                 .map(|it| (ObjectKind::Template, it.to_owned()));

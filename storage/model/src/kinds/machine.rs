@@ -36,6 +36,7 @@ pub struct Machine {
     #[schemars(extend("examples" = [["52:54:00:00:00:50"]]))]
     pub macs: Vec<Mac>,
     /// Name of the bootenv that it boots. `local` is its own disk.
+    // The stored value is configuration. `State::bootenv_of` says what the machine boots now.
     #[serde(default = "local")]
     #[schemars(extend("examples" = ["debian"]))]
     pub bootenv: String,
@@ -103,6 +104,17 @@ impl Machine {
         self.bmc.is_some() && self.driver().is_none()
     }
 
+    /// The objects that it names while it boots this bootenv.
+    pub fn references_with<'a>(&'a self, bootenv: &'a str) -> impl Iterator<Item = Reference<'a>> {
+        let profiles = self.profiles.iter();
+        let profiles = profiles.map(|name| Reference::needed(ObjectKind::Profile, name));
+        Reference::to_bootenv(bootenv, true)
+            .into_iter()
+            .chain(profiles)
+            .chain(Reference::to_driver(self.bmc.as_deref()))
+            .chain(Reference::to_loaders(&self.loaders))
+    }
+
     pub(super) fn bmc_example() -> Value {
         serde_json::json!({"address": "10.77.1.50", "user": "root", "password": "seven-green-herons"})
     }
@@ -164,14 +176,7 @@ impl KindOfObject for Machine {
     }
 
     fn references(&self) -> impl Iterator<Item = Reference<'_>> {
-        let bootenv = Reference::to_bootenv(&self.bootenv, true);
-        let profiles = self.profiles.iter();
-        let profiles = profiles.map(|name| Reference::needed(ObjectKind::Profile, name));
-        bootenv
-            .into_iter()
-            .chain(profiles)
-            .chain(Reference::to_driver(self.bmc.as_deref()))
-            .chain(Reference::to_loaders(&self.loaders))
+        self.references_with(&self.bootenv)
     }
 
     fn params(&self) -> Option<Params<'_>> {
@@ -208,7 +213,8 @@ impl KindOfObject for Machine {
     }
 
     fn problems(&self, state: &State) -> Vec<String> {
-        [state.broken(self.references()), state.unfit_media(self)].concat()
+        let references = self.references_with(state.bootenv_of(self));
+        [state.broken(references), state.unfit_media(self)].concat()
     }
 
     fn against(&self, state: &State) -> Vec<Rejection> {

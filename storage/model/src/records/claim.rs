@@ -49,7 +49,7 @@ pub struct Pooled {
     /// Whether its offer, claim or release is from before a restore.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_restored: bool,
-    /// The bootenv in which a job of its pool, or its last claim, has left it.
+    /// The bootenv in which a job of its pool has left it, or that a diskless claim has given it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub left_in: Option<String>,
     /// The bootenv whose install had failed when a claim ended, or the claim workflow that had failed.

@@ -51,6 +51,7 @@ impl State {
                 };
                 self.undo.clear();
                 self.changes.clear();
+                self.temporary_bootenvs_before.clear();
                 let result = match self.recall(context, proposal.remember) {
                     Ok(Some(first)) => return (first, Vec::new()),
                     Ok(None) => self.carry_out_proposal(context, proposal),

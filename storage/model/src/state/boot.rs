@@ -1,6 +1,8 @@
 //! Network boot: what a machine boots, its install, and its timeline.
 
 pub(super) mod arch;
+pub(super) mod bootenv;
+mod bootenv_in_row;
 pub(super) mod install;
 pub(super) mod install_checks;
 pub(super) mod loaders;

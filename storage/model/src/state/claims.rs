@@ -34,7 +34,8 @@ use crate::event::{ChangeAction, Subject};
 use crate::journal::Act;
 use crate::rules::not_found;
 use crate::{
-    Actor, Machine, MachineClaim, MachinePool, ObjectKind, PoolExit, PoolPhase, Pooled, Revision,
+    Actor, Feature, Machine, MachineClaim, MachinePool, ObjectKind, PoolExit, PoolPhase, Pooled,
+    Revision,
 };
 
 impl State {
@@ -200,7 +201,10 @@ impl State {
                 withdrawn.stop_deferred_release();
                 self.write_pooled(context, withdrawn);
             }
-            None => self.leave_pool(context, uuid),
+            None => {
+                self.keep_bootenv_of_pool(context, uuid);
+                self.leave_pool(context, uuid);
+            }
         }
         Ok(())
     }
@@ -281,6 +285,7 @@ impl State {
     }
 
     pub(super) fn write_pooled(&mut self, context: Context<'_>, pooled: Pooled) {
+        let pooled = self.with_present_bootenv(pooled);
         let action = match self.pooled(pooled.machine) {
             Some(known) if *known == pooled => return,
             Some(_) => ChangeAction::Updated,
@@ -291,8 +296,28 @@ impl State {
     }
 
     fn put_pooled(&mut self, pooled: Pooled) {
+        let pooled = self.with_present_bootenv(pooled);
         let key = RowKey::Pooled(pooled.machine);
         self.put(key, Some(StateRow::Pooled(Arc::new(pooled))));
+    }
+
+    /// A new phase, pool or holder does not change what a machine boots. Only [`State::put_left_in`] does.
+    fn with_present_bootenv(&self, mut pooled: Pooled) -> Pooled {
+        if self.supports(Feature::TemporaryBootenvs) {
+            let known = self.pooled(pooled.machine);
+            pooled.left_in = known.and_then(|known| known.left_in.clone());
+        }
+        pooled
+    }
+
+    /// Writes the temporary bootenv that a machine has from its pool, if it is in one.
+    pub(super) fn put_left_in(&mut self, machine: Uuid, bootenv: Option<&str>) {
+        let is_other = |known: &&Pooled| known.left_in.as_deref() != bootenv;
+        if let Some(mut pooled) = self.pooled(machine).filter(is_other).cloned() {
+            pooled.left_in = bootenv.map(str::to_owned);
+            let row = StateRow::Pooled(Arc::new(pooled));
+            self.put(RowKey::Pooled(machine), Some(row));
+        }
     }
 
     fn put_claim(&mut self, claim: MachineClaim) {

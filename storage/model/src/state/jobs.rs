@@ -52,6 +52,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use super::boot::bootenv::BootenvSource;
 use super::budgets::Budget;
 use super::row::{RowKey, StateRow};
 use super::table::{Context, Meta, State};
@@ -427,12 +428,16 @@ impl State {
             ..
         } = run;
         let deadline = deadline_secs.map(|secs| context.at.plus_secs(secs));
-        self.put_run(Run {
+        let mut run = Run {
             phase,
             deadline,
             since: context.at,
             ..run
-        });
+        };
+        match run.bootenv.take_if(|_| !phase.is_open()) {
+            Some(last) => self.set_bootenv(context, machine, &last, BootenvSource::Run(&mut run)),
+            None => self.put_run(run),
+        }
         self.changed(
             context,
             ChangeAction::Updated,

@@ -4,6 +4,7 @@
 //! newer schema by a log entry.
 
 mod added_steps;
+mod bootenvs;
 mod disks;
 mod encryption;
 mod grants;
@@ -168,6 +169,8 @@ impl State {
 
     /// Adds what only schema 10 can store. The cluster has just got that schema.
     pub(super) fn complete_schema_10(&mut self, context: Context<'_>) {
+        // First, because the other steps ask what machines boot.
+        self.move_temporary_bootenvs(context);
         self.keep_present_passphrases();
         self.note_present_unlocks();
         self.introduce_grants(context);

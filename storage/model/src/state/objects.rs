@@ -2,7 +2,6 @@
 
 pub(super) mod applied;
 pub(super) mod artifacts;
-mod bootenv_in_use;
 pub(super) mod content;
 pub(super) mod label_index;
 pub(super) mod labels;

@@ -95,6 +95,8 @@ pub struct State {
     pending: Vec<RowWrite>,
     pub(super) undo: Vec<(RowKey, Option<StateRow>)>,
     pub(super) changes: Vec<Arc<StateChange>>,
+    /// The temporary bootenvs that the present proposal has changed, as they were before it.
+    pub(super) temporary_bootenvs_before: BTreeMap<Uuid, Option<String>>,
     corrupt: Option<Corrupt>,
 }
 
@@ -370,7 +372,12 @@ impl State {
     pub(super) fn changed(&mut self, context: Context<'_>, action: ChangeAction, subject: Subject) {
         // Secrets are removed now, because events are kept longer than the declaration that makes a param secure.
         let subject = match subject {
-            Subject::Object(object) => {
+            Subject::Object(mut object) => {
+                if let Object::Machine(machine) = &mut object
+                    && let Some(bootenv) = self.temporary_bootenv(machine.uuid)
+                {
+                    bootenv.clone_into(&mut machine.bootenv);
+                }
                 Subject::Object(object.without_secrets(|name| self.is_secure(name)))
             }
             other => other,

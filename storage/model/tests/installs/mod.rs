@@ -184,7 +184,8 @@ impl World {
     }
 
     fn bootenv(&self) -> &str {
-        &self.state.machine("m1").expect("there").bootenv
+        self.state
+            .bootenv_of(self.state.machine("m1").expect("there"))
     }
 
     fn target(&self) -> BootTarget<'_> {

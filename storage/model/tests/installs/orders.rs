@@ -259,7 +259,9 @@ fn another_bootenv_is_refused_until_the_install_is_cancelled() {
     world.put(Object::Machine(tagged));
     assert_eq!(world.install().phase, InstallPhase::Open);
     for bootenv in ["live", "local"] {
-        let refused = world.try_put(machine(bootenv)).unwrap_err().to_string();
+        let (object, mode) = (machine(bootenv), PutMode::SwitchBootenv);
+        let refused = world.propose(Command::Put { object, mode });
+        let refused = refused.unwrap_err().to_string();
         assert!(refused.contains("muster machines cancel m1"), "{refused}");
         assert_eq!(world.install().phase, InstallPhase::Open);
     }

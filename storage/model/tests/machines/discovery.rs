@@ -34,7 +34,7 @@ fn the_first_rule_that_matches_gives_profiles_labels_and_an_os() {
     let machine = world.state.machine("tag1").unwrap();
     assert_eq!(machine.profiles, ["web"]);
     assert_eq!(
-        (&*machine.labels["tag"], &*machine.bootenv),
+        (&*machine.labels["tag"], world.state.bootenv_of(machine)),
         ("tag1", "deb")
     );
     assert!(world.installs(mac(1)));

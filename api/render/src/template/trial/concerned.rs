@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_storage::model::{
-    Bootenv, KindOfObject as _, Listed as _, Machine, Object, ObjectKind, Reference, Subnet,
-    Template,
+    Bootenv, Listed as _, Machine, Object, ObjectKind, Reference, Subnet, Template,
 };
 use muster_storage::state::GLOBAL;
 use serde_json::Value;
@@ -79,8 +78,8 @@ impl<'a> Overlay<'a> {
         };
         others.retain(|machine| !own.contains_key(machine.name.as_str()) && counts(machine));
         let count = written.len() + others.len();
-        let mut found = varied(written);
-        found.extend(varied(others));
+        let mut found = varied_by(written, |it| self.bootenv_of(it).to_owned());
+        found.extend(varied_by(others, |it| self.bootenv_of(it).to_owned()));
         found.truncate(MACHINES_MAX);
         (found, count)
     }
@@ -136,7 +135,7 @@ impl<'a> Overlay<'a> {
         let is_in = |subnet: &Subnet| by_subnet.contains(&subnet.name);
         let is_concerned = |machine: &Machine| {
             whose.all
-                || whose.is_named_by(machine.references())
+                || whose.is_named_by(machine.references_with(self.bootenv_of(machine)))
                 || has_hook(&machine.params)
                 || machine.options.values().any(|value| names_one(value))
                 || (!by_subnet.is_empty() && self.subnets(machine).into_iter().any(is_in))
@@ -158,7 +157,7 @@ impl<'a> Overlay<'a> {
     }
 
     pub(super) fn has_texts(&self, machine: &Machine) -> bool {
-        let bootenv = self.get::<Bootenv>(&machine.bootenv);
+        let bootenv = self.get::<Bootenv>(self.bootenv_of(machine));
         bootenv.is_some_and(|it| it.templates().next().is_some() || it.kernel_args.contains('{'))
             || self.options(machine).next().is_some()
     }
@@ -166,7 +165,14 @@ impl<'a> Overlay<'a> {
 
 /// As many as are tried: first one of each kind of machine, because those of one kind get by or fail
 /// together for the most part.
-pub fn varied(mut machines: Vec<&Machine>) -> Vec<&Machine> {
+pub fn varied(machines: Vec<&Machine>) -> Vec<&Machine> {
+    varied_by(machines, |machine| machine.bootenv.clone())
+}
+
+fn varied_by(
+    mut machines: Vec<&Machine>,
+    bootenv_of: impl Fn(&Machine) -> String,
+) -> Vec<&Machine> {
     machines.truncate(TOLD_APART_MAX);
     if machines.len() <= MACHINES_MAX {
         return machines;
@@ -175,7 +181,7 @@ pub fn varied(mut machines: Vec<&Machine>) -> Vec<&Machine> {
     let (mut varied, others): (Vec<_>, Vec<_>) = machines.into_iter().partition(|machine| {
         let params = machine.params.keys().chain(machine.sealed.keys());
         kinds.insert((
-            &machine.bootenv,
+            bootenv_of(machine),
             &machine.profiles,
             params.collect::<Vec<_>>(),
             machine.labels.keys().collect::<Vec<_>>(),

@@ -65,10 +65,11 @@ pub fn reason_code(state: &State, machine: Option<&Machine>) -> WaitReason {
     let Some(machine) = machine else {
         return WaitReason::Unregistered;
     };
-    if machine.bootenv == Settings::hold() {
+    let name = state.bootenv_of(machine);
+    if name == Settings::hold() {
         return WaitReason::Held;
     }
-    match state.bootenv(&machine.bootenv).map(|bootenv| &bootenv.os) {
+    match state.bootenv(name).map(|bootenv| &bootenv.os) {
         None => WaitReason::NoBootenv,
         Some(Some(os)) if state.medium_for(os, Some(machine)).is_err() => WaitReason::NoMedium,
         Some(_) => WaitReason::Unavailable,

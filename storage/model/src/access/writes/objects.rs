@@ -1,5 +1,6 @@
 //! The permissions for writing an object: on its fields before and after, on what it names, and on the machines that use it.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::{Check, Denied, hidden};
@@ -33,7 +34,13 @@ impl Check<'_> {
         let (permissions, state) = (self.permissions, self.state);
         let (kind, key) = (object.kind(), object.key());
         let new = &state.completed(object, permissions.user());
-        let stored = state.object(kind, &key).map(|record| &record.object);
+        let is_switch = matches!(new, Object::Machine(it) if state.switches_bootenv(it, mode));
+        // The end of a temporary bootenv is a change of the field `bootenv`.
+        let stored = state.object(kind, &key).map(|record| match is_switch {
+            true => state.as_booted(&record.object),
+            false => Cow::Borrowed(&record.object),
+        });
+        let stored = stored.as_deref();
         let fields = stored
             .map(|old| old.changed_fields(new))
             .unwrap_or_default();
@@ -68,10 +75,7 @@ impl Check<'_> {
         if let Object::Machine(machine) = new {
             if old.is_none() {
                 self.first_labels(machine)?;
-            } else if state
-                .check_install_goes_on(machine, &machine.bootenv)
-                .is_err()
-            {
+            } else if is_switch && state.active_install(machine.uuid).is_some() {
                 // Another bootenv needs the install to be cancelled.
                 permissions.require(Verb::Install, &after)?;
             }

@@ -60,16 +60,18 @@ pub struct Run {
     /// The machines that were to do that and have not answered.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub tried: BTreeSet<Uuid>,
+    /// The bootenv that its steps `boot` have given it, until it is installed or leaves the job.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bootenv: Option<String>,
     /// The bootenv that it gets back if its step `boot` is given up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former_bootenv: Option<String>,
     /// Set if it does the steps of `always` after a failure or a cancel, or has done them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<RunFailure>,
-    /// The bootenv that the machine was configured with before a step `boot`, unless that was `local`.
+    /// The diskless bootenv that a step `boot` has overwritten in the machine's row. Only schema 9 writes this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(rename = "diskless_bootenv")]
-    pub configured_bootenv: Option<String>,
+    pub diskless_bootenv: Option<String>,
     /// For each step that installs or erases, what it may destroy.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub grants: BTreeMap<usize, DiskGrant>,

@@ -25,6 +25,10 @@ impl State {
                 if machine.uuid.is_nil() {
                     machine.uuid = known.map(|it| it.uuid).unwrap_or_default();
                 }
+                // Whoever has read the machine sends a temporary bootenv back. That is no configuration.
+                if let Some(known) = known.filter(|it| self.bootenv_of(it) == machine.bootenv) {
+                    machine.bootenv.clone_from(&known.bootenv);
+                }
                 // A file from before its MACs were known must not take them away.
                 if machine.macs.is_empty() && machine.has_real_bmc() {
                     machine.macs = known.map(|it| it.macs.clone()).unwrap_or_default();

@@ -1,5 +1,6 @@
 //! The audit entry for a row that a proposal has created, changed or deleted.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde_json::Value;
@@ -111,26 +112,43 @@ impl State {
         key: &str,
         old: Option<&StoredRecord<Object>>,
     ) -> Option<Act> {
-        let (action, subject, before) = match (old, self.object(kind, key).map(|it| &**it)) {
+        let new = self.object(kind, key);
+        let new = new.map(|it| (&**it, self.as_booted(&it.object)));
+        let former = old.map(|it| (it, self.as_booted_before(&it.object)));
+        let (action, (subject, booted), before) = match (former, new) {
             (None, Some(new)) => ("created", new, None),
-            (Some(old), Some(new)) if old.object != new.object => ("updated", new, Some(old)),
+            (Some(old), Some(new)) if old.0.object != new.0.object || old.1 != new.1 => {
+                ("updated", new, Some(old))
+            }
             (Some(old), None) => ("deleted", old, None),
             _ => return None,
         };
-        let public = |record: &StoredRecord<Object>| {
-            self.version_without_secrets(record.object.clone(), record.revision)
+        let public = |record: &StoredRecord<Object>, booted: Cow<'_, Object>| {
+            self.version_without_secrets(booted.into_owned(), record.revision)
+        };
+        let detail = match &before {
+            Some((_, former)) if *former == booted => "only its configured bootenv has changed",
+            _ => "",
         };
         Some(Act {
             labels: AccessTarget::object(self, &subject.object)
                 .labels
                 .cloned()
                 .unwrap_or_default(),
+            detail: detail.to_owned(),
             fields: before
-                .map(|it| it.object.changed_fields(&subject.object))
+                .as_ref()
+                .map(|(_, former)| former.changed_fields(&booted))
                 .unwrap_or_default(),
-            before: before.map(public).map(Box::new),
+            before: before.map(|(record, former)| Box::new(public(record, former))),
+            temporary_bootenv: matches!(booted, Cow::Owned(_)),
             before_revision: old.map(|record| record.revision),
-            ..about(context, action, key, Subject::Object(public(subject)))
+            ..about(
+                context,
+                action,
+                key,
+                Subject::Object(public(subject, booted)),
+            )
         })
     }
 }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use super::bootenv::BootenvSource;
 use crate::command::{Effect, Rejection, TokenUse};
 use crate::event::{ChangeAction, Subject};
 use crate::rules::{check_attempts, check_reason, invalid, not_found};
@@ -16,8 +17,8 @@ use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
     Alert, AlertKind, Attempt, Bootenv, Content, Ended, Feature, Install, InstallPhase,
-    InstallStatus, InstallVerdict, LOCAL, Lock, Machine, MachineClaim, NodeId, Object, ObjectKind,
-    Served, TimelineStep, Timestamp,
+    InstallStatus, InstallVerdict, LOCAL, Lock, Machine, MachineClaim, NodeId, ObjectKind, Served,
+    TimelineStep, Timestamp,
 };
 
 /// How long after its last script an attempt can continue, if no node reported that it sent the kernel. After this time
@@ -206,7 +207,7 @@ impl State {
             .flatten()
             .map(|taking| self.grant(machine, taking, context.consent));
         // Otherwise a cancel would take a machine that has left its diskless OS back to it.
-        if machine.bootenv == LOCAL {
+        if self.bootenv_of(machine) == LOCAL {
             self.end_diskless_boot(context, uuid, LOCAL, context.at);
         }
         let install = Install {
@@ -225,11 +226,12 @@ impl State {
             grant: grant.map(Box::new),
             lapse: None,
         };
+        self.note_temporary_bootenv(uuid);
         if has_grants {
             self.withdraw_for_install(context, uuid);
         }
         self.note_reuse(uuid);
-        self.set_bootenv(context, uuid, bootenv);
+        self.set_bootenv(context, uuid, bootenv, BootenvSource::Install(&install));
         self.write_install(context, ChangeAction::Created, install.clone());
         Ok(Effect::Install(Box::new(install)))
     }
@@ -401,7 +403,7 @@ impl State {
         Ok(Effect::Install(Box::new(install)))
     }
 
-    /// Cancels the install of a machine if somebody gives the machine another bootenv.
+    /// Cancels the install of a machine if somebody gives the machine another bootenv, as schema 9 does.
     pub(in crate::state) fn supersede_install(&mut self, context: Context<'_>, machine: &Machine) {
         let other = |install: &&Install| install.bootenv != machine.bootenv;
         if let Some(install) = self.active_install(machine.uuid).filter(other).cloned() {
@@ -512,10 +514,12 @@ impl State {
         let bootenv = running
             .map(|boot| boot.report.bootenv.clone())
             .filter(|bootenv| phase == InstallPhase::Cancelled && self.is_diskless(bootenv));
+        let install = Install { phase, ..install };
         self.set_bootenv(
             context,
             install.machine,
             bootenv.as_deref().unwrap_or(LOCAL),
+            BootenvSource::Install(&install),
         );
         self.conclude(context, install, phase, why, node)
     }
@@ -563,22 +567,6 @@ impl State {
         }
         self.follow_order(context, install.machine);
         install
-    }
-
-    pub(in crate::state) fn set_bootenv(
-        &mut self,
-        context: Context<'_>,
-        uuid: Uuid,
-        bootenv: &str,
-    ) {
-        let machine = self.machine_with_uuid(uuid);
-        if let Some(machine) = machine.filter(|machine| machine.bootenv != bootenv) {
-            let machine = Machine {
-                bootenv: bootenv.to_owned(),
-                ..machine.clone()
-            };
-            self.write_object(context, Object::Machine(machine));
-        }
     }
 
     fn write_install(&mut self, context: Context<'_>, action: ChangeAction, install: Install) {

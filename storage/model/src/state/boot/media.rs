@@ -92,7 +92,7 @@ impl State {
     /// The medium for the boot script that a machine is about to get. It is another one than before only if the
     /// machine has turned out to have another architecture.
     pub(in crate::state) fn next_medium(&self, machine: &Machine) -> Option<String> {
-        let os = self.bootenv(&machine.bootenv)?.os.as_ref()?;
+        let os = self.bootenv(self.bootenv_of(machine))?.os.as_ref()?;
         let medium = self.medium_for_arch(os, Some(machine), self.arch_of(Some(machine)));
         Some(medium.ok()?.name.clone())
     }
@@ -156,7 +156,7 @@ impl State {
         };
         if let Some(machine) = self
             .all::<Machine>()
-            .find(|it| boots_it(&it.bootenv, Some(*it)) || runs_it(it))
+            .find(|it| boots_it(self.bootenv_of(it), Some(*it)) || runs_it(it))
         {
             return Some(format!("machine `{}`", machine.name));
         }

@@ -65,7 +65,7 @@ impl State {
         let machine = self.machine_with_mac(client.mac);
         let (name, origin) = match machine {
             Some(machine) => (
-                machine.bootenv.clone(),
+                self.bootenv_of(machine).to_owned(),
                 format!("bootenv of machine `{}`", machine.name),
             ),
             None => self.bootenv_of_unknown(client.mac, subnet),
@@ -202,7 +202,7 @@ impl State {
     /// Why the media of its bootenv do not fit a machine. If there are none, the bootenv itself says so.
     pub fn unfit_media(&self, machine: &Machine) -> Vec<String> {
         let bootenv = self
-            .bootenv(&machine.bootenv)
+            .bootenv(self.bootenv_of(machine))
             .filter(|it| it.os.is_some() && it.problems(self).is_empty());
         bootenv.map_or_else(Vec::new, |it| self.lacking(it, Some(machine)))
     }

@@ -298,8 +298,8 @@ impl State {
         let mac = *machine.macs.first()?;
         match self.boot_plan(&BootClient { mac }).target {
             BootTarget::Local => None,
-            BootTarget::Hold { .. } if machine.bootenv == Settings::hold() => None,
-            _ => Some(machine.bootenv.clone()),
+            BootTarget::Hold { .. } if self.bootenv_of(machine) == Settings::hold() => None,
+            _ => Some(self.bootenv_of(machine).to_owned()),
         }
     }
 

@@ -187,7 +187,7 @@ impl State {
             job: None,
             why: String::new(),
             first_job: self.next_job(),
-            left_in: self.bootenv_by_job(machine),
+            left_in: self.left_in_row(machine),
             ..pooled.clone()
         };
         self.write_pooled(context, handed_over);

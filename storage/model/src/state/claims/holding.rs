@@ -69,6 +69,9 @@ impl State {
                 self.begin_handover(context, held, &job, order.power)?;
             } else {
                 self.write_pooled(context, held);
+                if bootenv.is_none() {
+                    self.keep_bootenv_of_pool(context, machine);
+                }
                 self.start_claimed(context, machine, bootenv, order.power)?;
             }
         }

@@ -137,10 +137,6 @@ impl State {
         if let Some(report) = report.filter(|_| failed_install.is_some()) {
             self.put(RowKey::Report(machine), Some(StateRow::Report(report)));
         }
-        // A release that is cancelled, or boots nothing, leaves the machine in the diskless OS of its claim.
-        let left_in = self.bootenv_by_job(machine).filter(|bootenv| {
-            self.supports(Feature::DisklessLeftByClaim) && self.is_diskless(bootenv)
-        });
         self.take_from_claim(context, &pooled)?;
         let pooled = self.start_or_defer_release(context, pooled);
         let released = Pooled {
@@ -151,7 +147,7 @@ impl State {
             needs_confirmation: false,
             is_reused: false,
             handover: None,
-            left_in,
+            left_in: None,
             failed_install,
             ..pooled
         };
@@ -483,22 +479,16 @@ impl State {
     fn end_release(&mut self, context: Context<'_>, pooled: &Pooled) {
         self.dismiss_before(pooled.machine, pooled.revision);
         if pooled.is_withdrawn {
+            self.keep_bootenv_of_pool(context, pooled.machine);
             return self.leave_pool(context, pooled.machine);
         }
         let freed = Pooled {
             revision: pooled.revision,
             failed_install: pooled.failed_install.clone(),
-            left_in: self.bootenv_by_job(pooled.machine),
+            left_in: self.left_in_row(pooled.machine),
             ..super::free(context, &pooled.pool, pooled.machine)
         };
         self.write_pooled(context, freed);
-    }
-
-    /// The bootenv of a machine, if a step of its pool's job has set it.
-    pub(super) fn bootenv_by_job(&self, machine: Uuid) -> Option<String> {
-        let machine = self.machine_with_uuid(machine)?;
-        self.has_bootenv_by_job(machine)
-            .then(|| machine.bootenv.clone())
     }
 }
 

@@ -175,7 +175,7 @@ impl State {
         let traits = &client.traits;
         let vendor = traits.vendor_class.as_deref();
         let users = || traits.user_classes.iter().map(String::as_str);
-        let stored = || Some(self.machine_of(client)?.bootenv.as_str());
+        let stored = || Some(self.bootenv_of(self.machine_of(client)?));
         let bootenv = || client.bootenv.or_else(stored);
         fits(&condition.vendor_classes, |wanted| {
             vendor.is_some_and(|class| wildcard::matches(wanted, class))

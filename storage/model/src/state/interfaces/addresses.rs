@@ -191,13 +191,13 @@ impl State {
         let is_installing = self.active_install(machine.uuid).is_some();
         let network = self.network_of(machine);
         let Some((source, network)) =
-            network.filter(|_| is_installing || self.is_own_os(&machine.bootenv))
+            network.filter(|_| is_installing || self.is_own_os(self.bootenv_of(machine)))
         else {
             return found;
         };
         let lifecycle = self.lifecycle(machine.uuid);
         let is_certain = is_installing
-            || match self.is_diskless(&machine.bootenv) {
+            || match self.is_diskless(self.bootenv_of(machine)) {
                 true => self
                     .running_diskless(machine.uuid)
                     .is_some_and(|boot| boot.has_static_addresses),

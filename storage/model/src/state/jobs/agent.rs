@@ -68,7 +68,7 @@ impl State {
         // A machine that boots its disk has left the OS in memory, and somebody else may have its token.
         let is_on_disk = self
             .machine_with_uuid(run.worker())
-            .is_some_and(|it| it.bootenv == LOCAL);
+            .is_some_and(|it| self.bootenv_of(it) == LOCAL);
         let leaves_memory = matches!(
             job.work(run.step),
             Some(StepWork::Boot(_) | StepWork::Install(_))

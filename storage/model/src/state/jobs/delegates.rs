@@ -96,8 +96,9 @@ impl State {
             self.has_agent(machine)
                 && self.lock(machine.uuid).is_none()
                 && self.active_install(machine.uuid).is_none()
-                && runs_in
-                    .is_none_or(|it| (it == Environment::Os) == self.is_own_os(&machine.bootenv))
+                && runs_in.is_none_or(|it| {
+                    (it == Environment::Os) == self.is_own_os(self.bootenv_of(machine))
+                })
         };
         let mut candidates = Vec::new();
         for machine in self.runnable(self.user_of_job(job), machines.filter(is_free)) {
@@ -125,7 +126,7 @@ impl State {
             run.tried.contains(&candidate),
             was_silent,
             self.machine_with_uuid(candidate)
-                .is_some_and(|it| !self.is_own_os(&it.bootenv)),
+                .is_some_and(|it| !self.is_own_os(self.bootenv_of(it))),
             candidate == run.machine,
             last_failure,
             has_own_step,

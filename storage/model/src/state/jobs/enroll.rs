@@ -41,7 +41,7 @@ impl State {
             }),
             // This needs nothing in the timeline, so a machine that has booted without a quorum enrolls later.
             Admission::Diskless(token_end) => self.machine_with_uuid(machine).is_some_and(|it| {
-                (self.is_diskless(&it.bootenv) || self.running_diskless(machine).is_some())
+                (self.is_diskless(self.bootenv_of(it)) || self.running_diskless(machine).is_some())
                     && self.wants_agent(it)
                     && agents.diskless_token_end < Some(token_end)
             }),
@@ -49,11 +49,11 @@ impl State {
             Admission::Boot => {
                 let bootenv = self
                     .machine_with_uuid(machine)
-                    .map(|it| &it.bootenv)
+                    .map(|it| self.bootenv_of(it))
                     .filter(|it| !self.is_own_os(it));
                 let mut facts = self.timeline(machine).into_iter().flat_map(|it| &it.facts);
                 facts.any(|fact| {
-                    matches!(&fact.step, TimelineStep::Script { boots, attempt: None, .. } if Some(boots) == bootenv)
+                    matches!(&fact.step, TimelineStep::Script { boots, attempt: None, .. } if Some(boots.as_str()) == bootenv)
                         && agents.booted_at < fact.until.or(Some(fact.at))
 && now < fact.until.unwrap_or(fact.at).plus_secs(Agents::TOKEN_SECS)
                 })

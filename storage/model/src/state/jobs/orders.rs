@@ -4,99 +4,23 @@ use uuid::Uuid;
 
 use crate::command::Rejection;
 use crate::state::DISCOVERY;
+use crate::state::boot::bootenv::BootenvSource;
 use crate::state::table::{Context, State};
 use crate::{
-    BmcChange, Bootenv, DiskConsent, DiskGrant, Feature, InstallPhase, Job, LOCAL, Machine,
-    PoolPhase, PowerPhase, Run, RunPhase, StepOutcome, StepWork,
+    BmcChange, DiskConsent, DiskGrant, InstallPhase, Job, PowerPhase, Run, RunPhase, StepOutcome,
+    StepWork,
 };
 
 impl State {
-    /// Whether a machine has its bootenv from a step `boot`: of the job that it is in, or of its release. Such a bootenv
-    /// is not configuration, and neither is the diskless one of its claim.
-    pub fn has_bootenv_by_job(&self, machine: &Machine) -> bool {
-        let pooled = self.pooled(machine.uuid);
-        if pooled.is_some_and(|pooled| pooled.left_in.as_ref() == Some(&machine.bootenv)) {
-            return true;
+    /// Gives a machine the bootenv of its step `boot`.
+    fn boot_for_step(&mut self, context: Context<'_>, run: &mut Run, bootenv: &str) {
+        let uuid = run.machine;
+        if let Some(machine) = self.machine_with_uuid(uuid) {
+            run.former_bootenv
+                .get_or_insert_with(|| self.bootenv_of(machine).to_owned());
+            self.keep_diskless_bootenv(machine, run);
         }
-        if self.is_diskless_by_claim(machine) {
-            return true;
-        }
-        self.run_that_boots(machine.uuid)
-            .is_some_and(|run| self.has_set_bootenv(run, machine))
-    }
-
-    /// The open run that has given a machine its bootenv. Not one that is stuck, because a person may have to boot
-    /// something else to repair the machine.
-    pub(in crate::state) fn run_that_needs_bootenv(&self, machine: &Machine) -> Option<&Run> {
-        let run = self.open_runs_of(machine.uuid).next()?;
-        (!run.phase.is_stuck() && self.has_set_bootenv(run, machine)).then_some(run)
-    }
-
-    /// Whether a run has begun a step `boot` with the bootenv that its machine has now.
-    fn has_set_bootenv(&self, run: &Run, machine: &Machine) -> bool {
-        let Some((job, _)) = self.job(run.job) else {
-            return false;
-        };
-        let has_begun = |step: usize| {
-            step == run.step && run.former_bootenv.is_some()
-                || run
-                    .results
-                    .iter()
-                    .any(|result| result.step == step && result.outcome != StepOutcome::Skipped)
-        };
-        let mut steps = job.steps_of(run);
-        steps.any(|(number, step)| {
-            matches!(&step.work, StepWork::Boot(bootenv) if *bootenv == machine.bootenv)
-                && has_begun(number)
-        })
-    }
-
-    /// The bootenv that belongs in a file: the machine's own, without the change of an install, a job or a claim.
-    ///
-    /// During an install that is `local`, because whoever requests one wants the machine to boot its disk afterwards.
-    pub fn configured_bootenv<'a>(&'a self, machine: &'a Machine) -> &'a str {
-        if self.active_install(machine.uuid).is_some() {
-            return LOCAL;
-        }
-        if !self.has_bootenv_by_job(machine) {
-            return &machine.bootenv;
-        }
-        self.run_that_boots(machine.uuid)
-            .and_then(|run| run.configured_bootenv.as_deref())
-            .filter(|bootenv| self.boots_without_install(bootenv))
-            .unwrap_or(LOCAL)
-    }
-
-    /// Whether a bootenv exists and is no installer, which must not come back without its order.
-    fn boots_without_install(&self, bootenv: &str) -> bool {
-        Bootenv::is_built_in(bootenv) || self.bootenv(bootenv).is_some_and(|it| !it.installs)
-    }
-
-    /// The run of the job that a machine is in, or else of its last release.
-    fn run_that_boots(&self, machine: Uuid) -> Option<&Run> {
-        let release = || Some(&**self.run_of(self.pooled(machine)?.job?, machine)?);
-        self.open_runs_of(machine).next().or_else(release)
-    }
-
-    /// Notes the bootenv that a step `boot` is about to replace.
-    fn remember_bootenv(&self, run: &mut Run) {
-        let Some(machine) = self.machine_with_uuid(run.machine) else {
-            return;
-        };
-        if run.former_bootenv.is_none() {
-            run.former_bootenv = Some(machine.bootenv.clone());
-        }
-        // The bootenv of a released machine may be that of its former claim.
-        let is_released = self
-            .pooled(run.machine)
-            .is_some_and(|pooled| matches!(pooled.phase, PoolPhase::Releasing | PoolPhase::Failed));
-        if !is_released && !self.has_bootenv_by_job(machine) {
-            let is_kept = match self.supports(Feature::WritesAbortNothing) {
-                true => machine.bootenv != LOCAL,
-                false => self.is_diskless(&machine.bootenv),
-            };
-            run.configured_bootenv = is_kept.then(|| machine.bootenv.clone());
-        }
+        self.set_bootenv(context, uuid, bootenv, BootenvSource::Run(run));
     }
 
     /// Orders the install and the power that a step needs. Says whether it has ordered either.
@@ -146,11 +70,12 @@ impl State {
                 let granted = run.grants.get(&run.step).map(DiskGrant::consent);
                 let consent = granted.as_ref().unwrap_or(DiskConsent::NONE);
                 self.arm_install(Context { consent, ..context }, run.machine, bootenv, None)?;
+                // The machine boots its disk afterwards, whatever an earlier step has booted.
+                run.bootenv = None;
                 job.power_action(run.step)
             }
             Some(StepWork::Boot(bootenv)) => {
-                self.remember_bootenv(run);
-                self.set_bootenv(context, run.machine, bootenv);
+                self.boot_for_step(context, run, bootenv);
                 job.power_action(run.step)
             }
             _ => return Ok(false),
@@ -266,9 +191,10 @@ impl State {
         else {
             return;
         };
-        let machine = self.machine_with_uuid(run.machine);
-        if self.boots_without_install(&former) && machine.is_some_and(|it| it.bootenv == *ordered) {
-            self.set_bootenv(context, run.machine, &former);
+        let uuid = run.machine;
+        let present = self.machine_with_uuid(uuid).map(|it| self.bootenv_of(it));
+        if self.boots_without_install(&former) && present == Some(ordered.as_str()) {
+            self.set_bootenv(context, uuid, &former, BootenvSource::Run(run));
         }
     }
 }

@@ -173,6 +173,8 @@ impl State {
     /// the OS on its disk.
     pub(super) fn has_agent(&self, machine: &Machine) -> bool {
         let agents = self.agents_of(machine.uuid);
-        agents.is_some_and(|it| it.os.is_some() || it.memory.is_some() && machine.bootenv != LOCAL)
+        agents.is_some_and(|it| {
+            it.os.is_some() || it.memory.is_some() && self.bootenv_of(machine) != LOCAL
+        })
     }
 }

@@ -4,6 +4,7 @@ use uuid::Uuid;
 
 use super::host_keys::check_size;
 use crate::command::Rejection;
+use crate::state::boot::bootenv::BootenvSource;
 use crate::state::table::{Context, State};
 use crate::{
     Content, DISKLESS_HOST_KEY, DisklessBoot, DisklessReport, Feature, InstalledMedium, LOCAL,
@@ -34,20 +35,21 @@ impl State {
 
     /// The diskless OS that a machine runs. One that is to boot its disk may have done so without asking a node.
     pub fn running_diskless(&self, machine: Uuid) -> Option<&DisklessBoot> {
-        let boots_disk = self.machine_with_uuid(machine)?.bootenv == LOCAL;
+        let boots_disk = self.bootenv_of(self.machine_with_uuid(machine)?) == LOCAL;
         self.last_diskless_os(machine).filter(|_| !boots_disk)
     }
 
     /// Whether the users of a diskless OS can read the token of a machine's boot, on its kernel's line.
     pub fn has_public_boot_token(&self, machine: &Machine) -> bool {
-        self.is_diskless(&machine.bootenv)
-            || machine.bootenv == LOCAL && self.last_diskless_os(machine.uuid).is_some()
+        self.is_diskless(self.bootenv_of(machine))
+            || self.bootenv_of(machine) == LOCAL && self.last_diskless_os(machine.uuid).is_some()
     }
 
     /// Whether a claim has given a machine its diskless bootenv. After a rebuild of some machines, the claim names another.
     pub fn is_diskless_by_claim(&self, machine: &Machine) -> bool {
         let claim = self.claim_of(machine.uuid);
-        claim.is_some_and(|claim| claim.bootenv.is_some()) && self.is_diskless(&machine.bootenv)
+        claim.is_some_and(|claim| claim.bootenv.is_some())
+            && self.is_diskless(self.bootenv_of(machine))
     }
 
     /// Why a machine does not get its diskless OS. After a restore, that could give a former holder's keys and user data to
@@ -55,7 +57,7 @@ impl State {
     pub fn why_diskless_waits(&self, machine: &Machine) -> Option<String> {
         let pooled = self.pooled(machine.uuid)?;
         self.why_holder_waits(pooled)
-            .filter(|_| pooled.needs_confirmation && self.is_diskless(&machine.bootenv))
+            .filter(|_| pooled.needs_confirmation && self.is_diskless(self.bootenv_of(machine)))
     }
 
     /// Whether a machine runs a diskless OS, or has or may still have one that was installed.
@@ -67,9 +69,9 @@ impl State {
 
     /// Whether a reboot would give a machine the OS of this boot again.
     pub fn is_current_boot(&self, machine: &Machine, boot: &DisklessBoot) -> bool {
-        let next = self.medium_of(&machine.bootenv, Some(machine));
+        let next = self.medium_of(self.bootenv_of(machine), Some(machine));
         !boot.is_outdated
-            && boot.report.bootenv == machine.bootenv
+            && boot.report.bootenv == self.bootenv_of(machine)
             && next.is_none_or(|medium| self.has_image_of(medium, &boot.report))
     }
 
@@ -132,7 +134,7 @@ impl State {
     pub(in crate::state) fn open_disks_to_holder(&mut self, uuid: Uuid) {
         let machine = self.machine_with_uuid(uuid);
         if (self.claim_of(uuid).is_some() || self.supports(Feature::DiskGrants))
-            && machine.is_some_and(|known| self.is_diskless(&known.bootenv))
+            && machine.is_some_and(|known| self.is_diskless(self.bootenv_of(known)))
         {
             self.change_disks(uuid, Lifecycle::open_to_os);
         }
@@ -170,7 +172,7 @@ impl State {
         self.check_not_being_serviced(uuid)?;
         self.check_install_goes_on(machine, bootenv)?;
         self.check_user_data_stays_secret(machine, bootenv)?;
-        self.set_bootenv(context, uuid, bootenv);
+        self.set_bootenv(context, uuid, bootenv, BootenvSource::Claim);
         if let Some(boot) = self.diskless_boot(uuid).cloned() {
             let outdated = DisklessBoot {
                 is_outdated: true,
@@ -192,7 +194,7 @@ impl State {
 
     /// Whether a node has to make the host key of a diskless machine, because the pack wants one and no param has it.
     pub fn lacks_host_key(&self, machine: &Machine) -> bool {
-        self.is_diskless(&machine.bootenv)
+        self.is_diskless(self.bootenv_of(machine))
             && self
                 .host_key_param()
                 .is_some_and(|name| !self.params(Some(machine)).contains_key(name))

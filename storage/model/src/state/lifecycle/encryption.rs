@@ -112,8 +112,10 @@ impl State {
         let Some(machine) = self.machine_with_uuid(run.machine) else {
             return false;
         };
-        let (mut boots_disk, mut asks) =
-            (machine.bootenv == LOCAL, self.os_needs_passphrase(machine));
+        let (mut boots_disk, mut asks) = (
+            self.bootenv_of(machine) == LOCAL,
+            self.os_needs_passphrase(machine),
+        );
         job.steps_of(run).any(|(number, step)| {
             let restarts = match &step.work {
                 StepWork::Install(bootenv) => {

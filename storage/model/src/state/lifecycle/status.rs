@@ -144,7 +144,7 @@ impl State {
     fn status_of_diskless(&self, machine: &Machine) -> Option<Explained> {
         let boot = self
             .diskless_boot(machine.uuid)
-            .filter(|_| self.is_diskless(&machine.bootenv))?;
+            .filter(|_| self.is_diskless(self.bootenv_of(machine)))?;
         Some(match &boot.report.failure {
             Some(why) => (
                 MachineStatus::Failed,
@@ -162,11 +162,11 @@ impl State {
 
     /// The bootenv in which a release has left a machine says nothing about it.
     fn status_of_bootenv(&self, machine: &Machine) -> Option<Explained> {
-        let name = &machine.bootenv;
+        let name = self.bootenv_of(machine);
         let left_in = self
             .pooled(machine.uuid)
-            .and_then(|pooled| pooled.left_in.as_ref());
-        if name == LOCAL || left_in == Some(name) {
+            .and_then(|pooled| pooled.left_in.as_deref());
+        if name == LOCAL || left_in == Some(name) && !self.is_diskless_by_claim(machine) {
             return None;
         }
         let status = if name.starts_with(RESCUE) {

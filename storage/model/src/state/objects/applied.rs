@@ -30,12 +30,7 @@ impl State {
         if now != context.revision {
             is_at(now, read)?;
         }
-        if let Object::Machine(machine) = object
-            && let Some(known) = self.machine(&machine.name)
-            && self.check_install_goes_on(known, &machine.bootenv).is_err()
-        {
-            // The install was ordered after the client read the machine. The revision
-            // shows that only if the order changed the bootenv.
+        if self.overwrites_installer(object) {
             return Err(Rejection::Stale { current: now });
         }
         let effect = self.put_object(

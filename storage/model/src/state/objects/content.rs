@@ -128,7 +128,7 @@ impl State {
                 .filter(|name| self.get::<Template>(name).is_some())
                 .collect();
             *judged
-                .entry((&machine.bootenv, hooks))
+                .entry((self.bootenv_of(machine), hooks))
                 .or_insert_with_key(|(bootenv, hooks)| {
                     let used = self.names_used(bootenv, hooks);
                     names.iter().any(|name| used.contains(name.as_str()))

@@ -126,7 +126,7 @@ impl State {
             .next()
             .and_then(|run| self.job(run.job));
         let is_booted_by_other = job.is_some_and(|(job, _)| !self.claim_steers(job, Some(machine)))
-            && !self.is_own_os(&machine.bootenv)
+            && !self.is_own_os(self.bootenv_of(machine))
             && self.has_bootenv_by_job(machine);
         (!is_booted_by_other).then_some(claim)
     }

@@ -95,7 +95,9 @@ impl State {
                     key,
                 });
             }
-            (PutMode::Replace | PutMode::Reseal, None) => return Err(not_found(kind, &key)),
+            (PutMode::Replace | PutMode::Reseal | PutMode::SwitchBootenv, None) => {
+                return Err(not_found(kind, &key));
+            }
             (PutMode::Reseal, Some(known)) if !known.object.is_but_resealed(object) => {
                 return Err(invalid("sealed", "only the keys of secrets may change"));
             }
@@ -123,16 +125,18 @@ impl State {
         }
         let created = known.is_none();
         let old = known.as_ref().map(|record| &record.object);
+        let is_switch = matches!(&object, Object::Machine(new) if self.switches_bootenv(new, mode));
         // An object that is written again as it is does not change. So people can apply the same file many times.
-        if old != Some(&object) {
+        if old != Some(&object) || is_switch {
             self.check_object_cost(old, &object)?;
             if let Object::Machine(machine) = &object {
                 if mode != PutMode::Reseal {
                     self.check_unlocked(machine)?;
                 }
-                match self.supports(Feature::WritesAbortNothing) {
-                    true => self.check_bootenv_of(&object)?,
-                    false => self.supersede_install(context, machine),
+                if !self.supports(Feature::TemporaryBootenvs) {
+                    self.supersede_install(context, machine);
+                } else if is_switch {
+                    self.make_way_for_bootenv(machine)?;
                 }
             }
             if let Object::Param(param) = &object
@@ -252,6 +256,7 @@ impl State {
             self.check_not_held(machine)?;
             self.check_no_flash(machine.uuid)?;
             self.check_in_no_job(machine)?;
+            self.note_temporary_bootenv(machine.uuid);
             self.keep_deleted(context, machine);
             self.remove_from_pool(context, machine);
             self.forget_boots(machine.uuid);
@@ -265,11 +270,8 @@ impl State {
         self.put(RowKey::Object(kind, key.to_owned()), None);
         self.leave_all_sets(kind, key);
         self.follow_change(context, Some(&record.object), kind, key)?;
-        self.changed(
-            context,
-            ChangeAction::Deleted,
-            Subject::Object(record.object.clone()),
-        );
+        let deleted = self.as_booted_before(&record.object).into_owned();
+        self.changed(context, ChangeAction::Deleted, Subject::Object(deleted));
         Ok(Effect::Done)
     }
 
@@ -288,10 +290,16 @@ impl State {
         if !kind.can_be_needed() {
             return None;
         }
+        let boots_it = |object: &Object| match object {
+            Object::Machine(machine) if kind == ObjectKind::Bootenv => {
+                self.bootenv_of(machine) == key
+            }
+            _ => false,
+        };
         let objects = self.objects.values().flat_map(BTreeMap::values);
         objects
             .map(|record| &record.object)
-            .find(|object| object.needs(kind, key))
+            .find(|object| object.needs(kind, key) || boots_it(object))
             .map(|object| format!("{} `{}`", object.kind(), object.key()))
     }
 

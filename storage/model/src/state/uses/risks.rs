@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::{MachineUse, purpose_marks};
 use crate::command::{
-    ClaimCommand, JobCommand, JobOrder, PowerCommand, Proposal, Rejection, Steering,
+    ClaimCommand, JobCommand, JobOrder, PowerCommand, Proposal, PutMode, Rejection, Steering,
 };
 use crate::journal::Act;
 use crate::state::table::{Context, State};
@@ -140,12 +140,12 @@ impl State {
             Command::OrderInstall { machine, .. } => Vec::from_iter(of_uuid(*machine, Harm::Erase)),
             Command::Put {
                 object: Object::Machine(new),
-                ..
-            }
-            | Command::Apply {
+                mode,
+            } => self.risks_of_change(new, *mode, by),
+            Command::Apply {
                 object: Object::Machine(new),
                 ..
-            } => self.risks_of_change(new, by),
+            } => self.risks_of_change(new, PutMode::Apply, by),
             Command::Delete {
                 kind: ObjectKind::Machine,
                 key,
@@ -218,15 +218,15 @@ impl State {
         })
     }
 
-    fn risks_of_change(&self, new: &Machine, by: &Actor) -> Vec<Risk> {
+    fn risks_of_change(&self, new: &Machine, mode: PutMode, by: &Actor) -> Vec<Risk> {
         let Some(known) = self.get::<Machine>(&new.name) else {
             return Vec::new();
         };
-        let boot = match new.bootenv == LOCAL && !self.is_diskless(&known.bootenv) {
+        let boot = match new.bootenv == LOCAL && !self.is_diskless(self.bootenv_of(known)) {
             true => Harm::BootDisk,
             false => Harm::BootOther,
         };
-        let boot = (new.bootenv != known.bootenv).then_some(boot);
+        let boot = self.switches_bootenv(new, mode).then_some(boot);
         let boot = boot.and_then(|harm| self.risk(known, harm, by, |_| true));
         let is_removed = |used: &MachineUse| !self.purposes_of(new).any(|staying| staying == *used);
         let loses_mac = known.macs.iter().any(|mac| !new.macs.contains(mac));
@@ -356,9 +356,9 @@ impl State {
     /// The worst that the steps of one machine do to its uses.
     fn risk_of_run(&self, plan: &JobPlan, run: &Run, by: &Actor) -> Option<Risk> {
         let (job, machine) = (&plan.job, self.machine_with_uuid(run.machine)?);
-        let own_os = match self.is_diskless(&machine.bootenv) {
-            true => &machine.bootenv,
-            false => LOCAL,
+        let own_os = match self.bootenv_of(machine) {
+            bootenv if self.is_diskless(bootenv) => bootenv,
+            _ => LOCAL,
         };
         let mut steps_by_harm = BTreeMap::<Harm, Vec<usize>>::new();
         for (number, step) in job.steps_of(run) {

@@ -22,6 +22,7 @@ mod rolling;
 mod scheduler;
 mod schema_10;
 mod steps;
+mod temporary_bootenvs;
 mod time;
 mod transitions;
 mod uses;

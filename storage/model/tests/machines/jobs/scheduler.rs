@@ -185,9 +185,9 @@ fn a_cancelled_boot_gives_the_bootenv_back() {
     let mut world = site(1);
     world.workflow("w", json!([{"boot": "ram"}]));
     world.order("w");
-    assert_eq!(world.state.machine("m1").unwrap().bootenv, "ram");
+    assert_eq!(world.booted("m1"), "ram");
     world.tidy_after(1800);
     world.steer(Retry, &[]);
     world.steer(Cancel, &[]);
-    assert_eq!(world.state.machine("m1").unwrap().bootenv, "local");
+    assert_eq!(world.booted("m1"), "local");
 }

@@ -1,6 +1,7 @@
 //! What the switch to schema 10 changes, and how a cluster decides until then.
 
 mod added_steps;
+mod bootenvs;
 mod common;
 mod passphrases;
 mod selectors;

@@ -82,12 +82,12 @@ fn a_machine_erases_in_memory_and_returns_to_its_disk_only_if_that_has_succeeded
     world.run(enroll(machine, Admission::Boot, 2));
     let report = world.script("m1", in_memory);
     world.send(failure(report));
-    assert_eq!(world.state.machine("m1").unwrap().bootenv, "ram");
+    assert_eq!(world.booted("m1"), "ram");
 
     world.steer(Steering::Retry, &[]);
     let report = world.script("m1", in_memory);
     world.send(report);
-    assert_eq!(world.state.machine("m1").unwrap().bootenv, "local");
+    assert_eq!(world.booted("m1"), "local");
     assert_eq!(world.call("m1", in_memory), AgentAction::Reboot);
     world.call("m1", process(3, 4));
     world.shows("done: done");

@@ -1,6 +1,6 @@
 //! Who uses a machine, what is refused for it, and what a restore leaves to a person.
 
-use muster_model::command::{ClaimCommand, PowerCommand, Steering, StepReport};
+use muster_model::command::{ClaimCommand, PowerCommand, PutMode, Steering, StepReport};
 use muster_model::state::{BootClient, BootTarget, MachineUse};
 use muster_model::{
     Actor, ClaimCreation, Command, DiskConsent, GrantLapse, Object, ObjectKind, Revision,
@@ -54,11 +54,19 @@ impl World {
         matches!(plan.target, BootTarget::Install { .. })
     }
 
-    /// The machine with other values in some fields.
+    /// The machine with other values in some fields. As in the API, a `bootenv` among them is the one that it is to boot.
     pub(super) fn changed(&self, name: &str, fields: serde_json::Value) -> Command {
-        let mut all = Object::Machine(self.state.machine(name).unwrap().clone()).fields();
+        let known = self.state.machine(name).unwrap();
+        let mut all = Object::Machine(known.clone()).fields();
         all.extend(fields.as_object().unwrap().clone());
-        put("machine", all.into())
+        let is_switch = fields["bootenv"] == known.bootenv && self.booted(name) != known.bootenv;
+        match put("machine", all.into()) {
+            Command::Put { object, .. } if is_switch => Command::Put {
+                object,
+                mode: PutMode::SwitchBootenv,
+            },
+            plain => plain,
+        }
     }
 }
 
@@ -347,7 +355,7 @@ fn a_write_does_not_undo_the_boot_step_of_a_job() {
     let to_disk = world.changed("m1", json!({"bootenv": "local"}));
     world.refuses(to_disk.clone(), "muster jobs cancel");
     let machine = world.state.machine("m1").unwrap();
-    assert_eq!(machine.bootenv, "ram");
+    assert_eq!(world.booted("m1"), "ram");
     assert_eq!(world.state.configured_bootenv(machine), "hold");
     world.steer(Steering::Cancel, &[]);
     world.run(to_disk);

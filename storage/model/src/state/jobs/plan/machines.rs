@@ -310,8 +310,9 @@ fn new_run(job: &Job, machine: &Machine) -> Run {
         entered: BTreeSet::new(),
         delegate: None,
         tried: BTreeSet::new(),
+        bootenv: None,
         former_bootenv: None,
-        configured_bootenv: None,
+        diskless_bootenv: None,
         grants: BTreeMap::new(),
         failure: None,
     }

@@ -129,7 +129,7 @@ fn of_machine(state: &State, plan: &JobPlan, machine: &Machine, found: &mut Pref
 
 /// Follows the machine from OS to OS, and looks whether each has the agent that its steps need.
 fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut PreflightErrors) {
-    let mut environment = match state.is_own_os(&machine.bootenv) {
+    let mut environment = match state.is_own_os(state.bootenv_of(machine)) {
         true => Environment::Os,
         false => Environment::Memory,
     };
@@ -138,7 +138,7 @@ fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut
     let mut os_lacks = in_os.is_none().then_some(NO_AGENT);
     let new_os_lacks =
         (!state.wants_agent(machine)).then(|| Obstacle::Other(NO_NEW_AGENT.to_owned()));
-    let mut is_diskless = state.is_diskless(&machine.bootenv);
+    let mut is_diskless = state.is_diskless(state.bootenv_of(machine));
     for (number, step) in job.steps_of(run) {
         if let StepWork::Install(name) | StepWork::Boot(name) = &step.work {
             is_diskless = state.is_diskless(name);

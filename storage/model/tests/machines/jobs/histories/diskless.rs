@@ -14,7 +14,7 @@ use crate::machines::jobs::lifecycle::diskless::{DISKLESS, diskless_process};
 impl History {
     pub fn use_diskless(&mut self, sender: User, machine: Uuid) -> Result<(), String> {
         let object = self.object(machine);
-        if object.bootenv != DISKLESS {
+        if self.world.booted(&object.name) != DISKLESS {
             let command = self
                 .world
                 .changed(&object.name, json!({"bootenv": DISKLESS}));

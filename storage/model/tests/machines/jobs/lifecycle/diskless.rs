@@ -83,7 +83,7 @@ impl World {
     }
 
     /// `m1` boots, reports, and enrolls its agent. Returns the end of its token.
-    fn boot_diskless(&mut self) -> Timestamp {
+    pub fn boot_diskless(&mut self) -> Timestamp {
         self.pass(60);
         let machine = self.uuid("m1");
         let report = self.diskless_report(machine);
@@ -244,7 +244,7 @@ fn the_diskless_bootenv_of_a_claim_does_not_become_configuration_by_its_release(
     world.run(claim_diskless("a"));
     world.run(release("a"));
     let machine = world.state.machine("m1").unwrap();
-    assert_eq!(machine.bootenv, "ram");
+    assert_eq!(world.booted("m1"), "ram");
     assert_eq!(world.state.configured_bootenv(machine), "local");
 }
 
@@ -257,7 +257,7 @@ fn the_diskless_bootenv_of_a_claim_is_no_configuration_after_a_cancelled_release
     world.run(release("a"));
     world.steer(Steering::Cancel, &[]);
     let machine = world.state.machine("m1").unwrap();
-    assert_eq!(machine.bootenv, DISKLESS);
+    assert_eq!(world.booted("m1"), DISKLESS);
     assert_eq!(world.state.configured_bootenv(machine), "local");
 }
 
@@ -289,14 +289,14 @@ fn a_new_medium_changes_no_machine_until_it_is_chosen() {
 fn a_cancelled_install_leaves_the_machine_diskless() {
     let mut world = running();
     world.order_and_cancel_install("m1");
-    assert_eq!(world.state.machine("m1").unwrap().bootenv, DISKLESS);
+    assert_eq!(world.booted("m1"), DISKLESS);
     assert_eq!(world.status("m1"), "diskless: v1 compute@1");
 
     // It may have booted its disk without asking a node.
     world.run(world.changed("m1", json!({"bootenv": "local"})));
     assert!(world.state.host_keys(world.uuid("m1")).is_empty());
     world.order_and_cancel_install("m1");
-    assert_eq!(world.state.machine("m1").unwrap().bootenv, "local");
+    assert_eq!(world.booted("m1"), "local");
 }
 
 #[test]
@@ -406,7 +406,7 @@ fn a_claim_boots_a_diskless_os_and_its_host_key_ends_with_the_release() {
     let mut world = lab(1);
     world.declare_diskless();
     assert_eq!(world.gets(claim_diskless("ann")), "m1");
-    assert_eq!(world.state.machine("m1").unwrap().bootenv, DISKLESS);
+    assert_eq!(world.booted("m1"), DISKLESS);
     assert!(world.state.install(world.uuid("m1")).is_none());
     assert_eq!(world.offer_host_key(1), world.offer_host_key(2));
     world.boot_diskless();
