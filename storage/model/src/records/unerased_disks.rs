@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Machine, MachinePool};
+use crate::{GrantLapse, Machine, MachinePool};
 
 /// Why a release does not make a machine free, or would not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,6 +29,8 @@ pub struct UnerasedDisks {
 pub enum UnerasedCause {
     /// That from before its offer. A person has to start the release.
     NotReleased,
+    /// All, because the grant of a step has lapsed.
+    Lapsed(GrantLapse),
     /// All, because the workflow erases nothing.
     NoErase,
     /// All, because the method of the erase leaves it readable.

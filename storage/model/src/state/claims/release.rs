@@ -413,11 +413,7 @@ impl State {
             },
             RunPhase::Cancelled => (PoolPhase::Failed, format!("job {job} was cancelled")),
             RunPhase::Failed | RunPhase::Interrupted | RunPhase::Dropped => {
-                let why = match run.lapse() {
-                    Some(_) => format!("job {job}"),
-                    None => format!("job {job}: {}", run.message()),
-                };
-                (PoolPhase::Failed, why)
+                (PoolPhase::Failed, format!("job {job}: {}", run.message()))
             }
             RunPhase::Later
             | RunPhase::Queued
@@ -428,9 +424,12 @@ impl State {
             | RunPhase::Waiting => (PoolPhase::Releasing, String::new()),
         };
         if phase != pooled.phase {
+            let unerased = self.unerased_by_lapse(&pooled, &run);
+            let unerased = unerased.filter(|_| phase == PoolPhase::Failed);
             let followed = Pooled {
                 phase,
-                why,
+                why: if unerased.is_some() { String::new() } else { why },
+                unerased,
                 since: context.at,
                 ..pooled
             };
