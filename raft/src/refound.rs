@@ -41,7 +41,7 @@ pub struct Refounded {
     pub node_id: NodeId,
     /// Revision of its first entry.
     pub revision: Revision,
-    /// What the old cluster had pending that can erase machines. It waits for a person.
+    /// The passwords of the old cluster, and what it had pending that can erase machines. They wait for a person.
     pub pending: Vec<PendingAction>,
     /// The zones that no longer adopt the names of another DHCP server.
     pub ended_adoptions: Vec<String>,
@@ -206,6 +206,7 @@ fn apply(
                 .map_err(refused)?;
         }
         Occasion::Loss(mut commands) => {
+            state.suspend_passwords();
             commands.push(Command::Refound(Box::new(refounding)));
             let proposals = commands.into_iter().map(|command| Proposal {
                 origin: Some(Box::new(origin.clone())),

@@ -43,7 +43,7 @@ pub use step::{
 };
 pub use worker::{COMMAND as WORKER_COMMAND, isolate, work};
 
-use context::{PARAMS, Seen};
+use context::{PARAMS, PUBLIC_PARAMS, Seen};
 use engine::render_here;
 use variables::Variables;
 
@@ -274,6 +274,10 @@ impl RenderJob {
         let names = self.seen.withheld.iter();
         let mut lacking =
             BTreeMap::from_iter(names.map(|name| (name.clone(), withheld::NOT_SHARED)));
+        if self.keyring.is_some() && !self.seen.secrets.is_empty() {
+            let variables = Arc::make_mut(&mut self.seen.variables);
+            variables[PUBLIC_PARAMS] = variables[PARAMS].clone();
+        }
         for secret in std::mem::take(&mut self.seen.secrets) {
             let Some(keyring) = &self.keyring else {
                 lacking.insert(

@@ -18,6 +18,7 @@ mod ratcheting;
 mod records;
 mod seal;
 mod sets;
+mod shared_secrets;
 mod size;
 mod steps;
 mod user_data;
@@ -34,6 +35,7 @@ pub use param_typos::misspelt_params;
 pub use seal::{
     Sealing, open_headers, open_secret, open_value, reseal, reseal_bmc_password, resealed,
     seal_bmc_password, seal_secret, seal_user_data, sealed_for_key, sealing,
+    with_uncompared_secrets,
 };
 pub use size::weight;
 pub use steps::{check_outputs, step_warnings};

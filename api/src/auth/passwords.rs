@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use muster_storage::State;
+use muster_storage::model::User;
 use muster_types::{Code, Problem};
 use parking_lot::Mutex;
 use ring::hmac;
@@ -30,6 +31,32 @@ pub async fn check_password(
     password: &str,
     from: Option<IpAddr>,
 ) -> Result<String, Problem> {
+    let hash = matching_hash(app, name, password, from).await?;
+    let is_suspended = |state: &State| state.user(name).is_some_and(User::is_password_suspended);
+    if !app.cluster.read(is_suspended) {
+        return Ok(hash);
+    }
+    // It may have been confirmed on another node a moment ago.
+    confirm(app).await?;
+    if !app.cluster.read(is_suspended) {
+        return Ok(hash);
+    }
+    Err(Problem::new(
+        Code::Unauthorized,
+        format!(
+            "this password is from before a restore; an administrator, or root on a node, must run `muster cluster pending \
+             confirm user/{name}`"
+        ),
+    ))
+}
+
+/// The hash of a password that is right, also if it is suspended.
+async fn matching_hash(
+    app: &App,
+    name: &str,
+    password: &str,
+    from: Option<IpAddr>,
+) -> Result<String, Problem> {
     let AuthMemory {
         guesses,
         verified,
@@ -38,7 +65,8 @@ pub async fn check_password(
     } = &app.auth;
     let stored = |state: &State| {
         let user = state.user(name).filter(|it| !it.disabled);
-        user.map(|it| it.password_hash.clone()).unwrap_or_default()
+        user.map(|it| it.confirmed_hash().to_owned())
+            .unwrap_or_default()
     };
     // Also for a password that is remembered, or a quick answer would tell that a guess is right.
     let turn = guesses.turn(name, from, sign_ons.knows(name, from)).await?;

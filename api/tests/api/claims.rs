@@ -542,6 +542,33 @@ async fn scripts_carry_neither_a_claim_to_an_operator_nor_a_secret_of_the_site_t
 }
 
 #[tokio::test]
+async fn a_pool_shares_only_names_that_can_mean_a_secret() {
+    let api = site(1).await;
+    let pool = |names: Value| json!({"kind": "pool", "name": "ci", "shared_secrets": names});
+    let plain = json!({"kind": "param", "name": "motd"});
+    let task = json!({"kind": "task", "name": "invite", "script": "date >secrets/token"});
+    for (name, advice) in [
+        ("proxy_credentials", "did you mean `proxy-credentials`?"),
+        ("motd", "secure: true"),
+        ("tok", "no script writes `secrets/tok`"),
+    ] {
+        let file = json!([pool(json!([name])), plain, task]);
+        let (_, detail) = api.apply(&file).await.problem(422);
+        assert!(detail.contains(advice), "{name}: {detail}");
+    }
+
+    let names = json!(["key", "proxy-credentials", "secret", "token", "user-data"]);
+    let key = json!({"kind": "param", "name": "key", "secure": true});
+    api.apply(&json!([pool(names), key, task]))
+        .await
+        .expect(200);
+    api.delete("/api/v1/tasks/invite").await.expect(204);
+    api.patch("/api/v1/pools/ci", &json!({"description": "CI"}))
+        .await
+        .expect(200);
+}
+
+#[tokio::test]
 async fn a_claim_is_extended_and_transferred_and_the_audit_log_says_so() {
     let api = site(1).await;
     let (ana, bob) = (claimer(&api, "ana").await, claimer(&api, "bob").await);

@@ -3,6 +3,7 @@
 use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 
+use crate::claims::{self, claimer};
 use crate::common::Api;
 use crate::common::rack::{column, machine};
 
@@ -130,4 +131,33 @@ async fn a_machine_that_was_created_anew_gets_it_back_for_good() {
     let deleted = api.get("/api/v1/deleted-secrets").await.expect(200);
     assert_eq!(column(&deleted.json(), "machine"), "");
     assert_eq!(passphrases(&api, "m1").await, FIRST);
+}
+
+#[tokio::test]
+async fn the_new_user_of_a_claim_rebuilds_only_with_another_passphrase() {
+    let api = claims::site(1).await;
+    let param = json!([{"kind": "param", "name": "install-passphrase", "secure": true}]);
+    api.apply(&param).await.expect(200);
+    claimer(&api, "bob").await;
+    let params = json!({"install-passphrase": FIRST});
+    let order = json!({"pool": "ci", "holder": "a", "bootenv": "deb", "params": params});
+    api.post("/api/v1/claims", &order).await.expect(200);
+    api.finish_install("m1", InstallStatus::Done, "").await;
+    let transfer = json!({"holder": "a", "user": "bob"});
+    api.post("/api/v1/claims/transfer?override_in_use=m1", &transfer)
+        .await
+        .expect(200);
+    assert_eq!(passphrases(&api, "m1").await, FIRST);
+
+    let rebuild = async |params: Value| {
+        let path = "/api/v1/claims/rebuild?force=true&override_in_use=m1&give_up=m1";
+        api.post(path, &json!({"holder": "a", "params": params}))
+            .await
+    };
+    let (_, detail) = rebuild(json!({})).await.problem(409);
+    assert!(detail.contains("needs a new one"), "{detail}");
+    let (_, detail) = rebuild(params).await.problem(422);
+    assert!(detail.contains("choose another one"), "{detail}");
+    let other = json!({"install-passphrase": "nine-grey-cranes"});
+    rebuild(other).await.expect(200);
 }

@@ -26,6 +26,8 @@ endpoints! {
     /// Set the password of a user.
     pub const SET_PASSWORD: Endpoint<Done, NewPassword> =
         put("/users/{name}/password", Owner(Write)).dry(Dry::Report).conditional();
+    /// Let a user log in with the password from before a restore.
+    pub const CONFIRM_PASSWORD: Endpoint<Done> = delete("/users/{name}/suspension", Owner(Admin)).dry(Dry::Report);
     /// Create a token for a user.
     pub const CREATE_TOKEN: Endpoint<Token, NewToken> =
         post("/users/{name}/tokens", Owner(Admin)).dry(Dry::Report).statuses(&[201]);

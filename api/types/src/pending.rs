@@ -12,9 +12,10 @@ endpoints! {
 }
 
 words! {
-    /// What waits. An `offer` is the machines that were free in a pool.
+    /// What waits. An `offer` is the machines that were free in a pool, and a `user` is its password.
     pub enum PendingKind {
         Install = "install", Release = "release", Claim = "claim", Offer = "offer", Job = "job", Rule = "rule",
+        User = "user",
     }
 }
 
@@ -25,7 +26,7 @@ answers! {
         pub id: String = "install/m1",
         /// What it is.
         pub kind: PendingKind,
-        /// The machine of an install or a release, the holder of a claim, the pool of an offer, the number of a job, or the name of a rule.
+        /// The machine of an install or a release, the holder of a claim, the pool of an offer, the number of a job, or the name of a rule or a user.
         pub key: String = "m1",
         /// Its machines, as far as you may read them.
         pub machines: Vec<String> = ["m1"],

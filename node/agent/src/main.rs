@@ -26,9 +26,10 @@ const USAGE: &str = "usage: muster-agent hardware           prints what this mac
        muster-agent start              enrolls and serves in the background, without systemd
        muster-agent serve              does the steps of jobs
        muster-agent check              prints its version, if a node accepts its login
+       muster-agent fetch PATH         prints a file of this machine, which it gets by HTTPS
 
-`discover`, `install` and `start` read MUSTER_NODES (URLs with commas between them), MUSTER_CA_SHA256 and MUSTER_TOKEN;
-the last two also MUSTER_MACHINE. `muster machines enroll` prints a command that sets them.";
+`discover`, `install`, `start` and `fetch` read MUSTER_NODES (URLs with commas between them), MUSTER_CA_SHA256 and
+MUSTER_TOKEN; the last three also MUSTER_MACHINE. `muster machines enroll` prints a command that sets them.";
 
 type AgentError = Box<dyn std::error::Error>;
 
@@ -46,6 +47,7 @@ fn main() -> ExitCode {
             ["install"] => install::run(When::Now),
             ["install", "--later"] => install::run(When::Later),
             ["start"] => install::run(When::InBackground),
+            ["fetch", path] => fetch(path),
             ["serve"] => service::run(),
             ["step"] => script::runner::run(),
             ["check"] => service::check().map(|()| version()),
@@ -87,6 +89,16 @@ fn given_authority() -> Authorities {
         ca_sha256: variable("MUSTER_CA_SHA256"),
         next_ca_sha256: None,
     }
+}
+
+/// For an installer that has no TLS of its own.
+fn fetch(path: &str) -> Result<(), AgentError> {
+    let nodes = Nodes::new(&variable("MUSTER_NODES"), given_authority())?;
+    let path = format!("/machines/{}/{path}", variable("MUSTER_MACHINE"));
+    let text = nodes.with_token(&variable("MUSTER_TOKEN")).get(&path)?;
+    let mut output = io::stdout();
+    output.write_all(&text)?;
+    Ok(output.flush()?)
 }
 
 fn discover(nic: &str) -> Result<(), AgentError> {

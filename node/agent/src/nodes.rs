@@ -39,8 +39,10 @@ const SPREAD: Duration = Duration::from_secs(600);
 /// After so long a silence the kernel asks whether the node is still there, each second and three times.
 const KEEPALIVE: Duration = Duration::from_secs(7);
 
-/// The longest program, in bytes.
-const PROGRAM_MAX: usize = 64 << 20;
+/// The longest program or file, in bytes.
+const FILE_MAX: usize = 64 << 20;
+
+type TlsStream = StreamOwned<ClientConnection, TcpStream>;
 
 /// The nodes of a cluster.
 pub struct Nodes {
@@ -76,10 +78,20 @@ impl Nodes {
     }
 
     pub fn logged_in(self, Login { machine, secret }: &Login) -> Self {
+        self.with_token(&format!("{machine}:{secret}"))
+    }
+
+    pub fn with_token(self, token: &str) -> Self {
         Self {
-            headers: format!("Authorization: Bearer {machine}:{secret}\r\n"),
+            headers: format!("Authorization: Bearer {token}\r\n"),
             ..self
         }
+    }
+
+    /// Reads a file from the first node that gives it.
+    pub fn get(&mut self, path: &str) -> Result<Vec<u8>, String> {
+        let line = format!("GET {path}");
+        self.first_answer(|stream, head| exchange(stream, &line, head, &[], FILE_MAX))
     }
 
     /// Sends a request to the first node that takes it.
@@ -117,37 +129,36 @@ impl Nodes {
         answer_from(stream, MESSAGE_MAX).map(drop)
     }
 
-    /// The error is the refusal of a node, if there is one, because a dead node says less.
     fn ask_any<A: DeserializeOwned>(
         &mut self,
         path: &str,
         request: &impl Serialize,
         may_be_held: bool,
     ) -> Result<A, String> {
-        let (body, mut worst) = (
-            serde_json::to_vec(request).map_err(|it| it.to_string())?,
-            None,
-        );
+        let body = serde_json::to_vec(request).map_err(|it| it.to_string())?;
+        let line = format!("POST {path}");
+        self.first_answer(|mut stream, head| {
+            let answer = exchange(&mut stream, &line, head, &body, MESSAGE_MAX)?;
+            if may_be_held {
+                stream
+                    .sock
+                    .set_read_timeout(Some(ANSWER + Duration::from_secs(HOLD_SECS)))?;
+                // However the wait ends, the next call follows.
+                let _ = stream.sock.read(&mut [0]);
+            }
+            Ok(serde_json::from_slice(&answer)?)
+        })
+    }
+
+    /// Asks one node after the other. The error is the refusal of a node, if there is one, because a dead node says less.
+    fn first_answer<A>(
+        &mut self,
+        ask: impl Fn(TlsStream, (SocketAddr, &str)) -> Result<A, AgentError>,
+    ) -> Result<A, String> {
+        let mut worst = None;
         for address in self.addresses.clone() {
-            let answer = self.tls(address).and_then(|tls| {
-                let mut stream = secured(address, tls)?;
-                let answer = exchange(
-                    &mut stream,
-                    &format!("POST {path}"),
-                    (address, &self.headers),
-                    &body,
-                    MESSAGE_MAX,
-                )?;
-                if may_be_held {
-                    stream
-                        .sock
-                        .set_read_timeout(Some(ANSWER + Duration::from_secs(HOLD_SECS)))?;
-                    // However the wait ends, the next call follows.
-                    let _ = stream.sock.read(&mut [0]);
-                }
-                Ok(answer)
-            });
-            match answer.and_then(|it| Ok(serde_json::from_slice(&it)?)) {
+            let stream = self.tls(address).and_then(|tls| secured(address, tls));
+            match stream.and_then(|stream| ask(stream, (address, self.headers.as_str()))) {
                 Ok(answer) => return Ok(answer),
                 Err(error) if error.is::<std::io::Error>() => {
                     worst = worst.or(Some(format!("{address}: {error}")))
@@ -201,7 +212,7 @@ pub fn download(url: &str) -> Result<Vec<u8>, AgentError> {
         &format!("GET /{path}"),
         (address, ""),
         &[],
-        PROGRAM_MAX,
+        FILE_MAX,
     )
 }
 
@@ -242,10 +253,7 @@ fn connect(address: SocketAddr, patience: Duration) -> Result<TcpStream, AgentEr
     Ok(socket)
 }
 
-fn secured(
-    address: SocketAddr,
-    tls: Arc<ClientConfig>,
-) -> Result<StreamOwned<ClientConnection, TcpStream>, AgentError> {
+fn secured(address: SocketAddr, tls: Arc<ClientConfig>) -> Result<TlsStream, AgentError> {
     // A node that is stopped still takes connections, and must not cost the patience for an answer.
     let (mut connection, mut socket) = (
         ClientConnection::new(tls, ServerName::from(address.ip()))?,
@@ -286,9 +294,18 @@ fn answer_from(stream: impl Read, most: usize) -> Result<Vec<u8>, AgentError> {
     };
     let body = answer.get(length..).unwrap_or_default();
     match response.code {
+        Some(200) if content_length(&response).is_some_and(|whole| body.len() < whole) => {
+            Err(std::io::Error::from(std::io::ErrorKind::UnexpectedEof).into())
+        }
         Some(200) => Ok(body.to_vec()),
         _ => Err(printable(&String::from_utf8_lossy(body)).into()),
     }
+}
+
+fn content_length(response: &httparse::Response<'_, '_>) -> Option<usize> {
+    let mut headers = response.headers.iter();
+    let header = headers.find(|header| header.name.eq_ignore_ascii_case("content-length"))?;
+    std::str::from_utf8(header.value).ok()?.parse().ok()
 }
 
 /// Trusts every certificate of the cluster's authority, which signs only those of nodes.
@@ -359,6 +376,13 @@ mod tests {
             CertificateParams::default(),
             KeyPair::generate()?,
         )?)
+    }
+
+    #[test]
+    fn half_a_file_from_a_dying_node_is_no_answer() {
+        let whole = b"HTTP/1.0 200 OK\r\ncontent-length: 4\r\n\r\ntext".as_slice();
+        assert_eq!(answer_from(whole, FILE_MAX).ok(), Some(b"text".to_vec()));
+        assert!(answer_from(&whole[..whole.len() - 2], FILE_MAX).is_err());
     }
 
     #[test]

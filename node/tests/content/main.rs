@@ -8,6 +8,7 @@ mod disks;
 mod expected;
 mod folders;
 mod hooks;
+mod image_secrets;
 mod kubernetes;
 mod operations;
 mod params;

@@ -51,6 +51,7 @@ pub fn run_with_cloud_init(release: &str, program: &str, rendered: &str) -> Valu
 #[ignore = "needs the lab"]
 fn the_values_of_the_user_win_and_those_of_muster_are_added() {
     let site = ContentTestSite::start();
+    site.add_agent();
     for os in oses().filter(|os| template_of(*os).is_some()) {
         for release in ["bookworm", "trixie"] {
             println!("{} with {release}", os.name);
@@ -83,6 +84,7 @@ fn the_values_of_the_user_win_and_those_of_muster_are_added() {
 #[ignore = "needs the lab"]
 fn no_os_ignores_user_data_silently() {
     let site = ContentTestSite::start();
+    site.add_agent();
     for os in oses().filter(|os| os.bootenv.installs) {
         let refusal = site.assign(os, &with_user_data("packages: [nginx]"));
         if let Some(template) = template_of(os) {

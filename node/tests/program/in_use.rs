@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use crate::offered::calls::argument;
 use crate::offered::stored;
 use crate::process::workstation::{Workstation, WorkstationSite};
 use crate::process::{serve, started};
@@ -176,6 +177,7 @@ fn one_list_has_all_work_from_before_a_restore_until_it_is_confirmed_or_cancelle
         ids.sort_unstable();
         ids.join(" ")
     };
+    pending("confirm user/admin", 0, "user/admin is confirmed");
     let all = "claim/db install/m5 install/m6 job/2 offer/ci release/m3";
     assert_eq!(listed(), format!("{all} rule/all"));
     pending("confirm rule/all", 2, "muster cluster resume");
@@ -214,6 +216,51 @@ fn one_list_has_all_work_from_before_a_restore_until_it_is_confirmed_or_cancelle
         0,
         "m2",
     );
+}
+
+#[test]
+fn a_password_from_before_a_restore_works_only_once_it_is_confirmed() {
+    let (user, site) = logged_in();
+    let users = ["ann", "ben", "eve"].map(|name| {
+        format!("- {{kind: user, name: {name}, password: seven-green-herons, roles: [viewer]}}\n")
+    });
+    fs::write(user.path("users.yaml"), users.concat()).unwrap();
+    user.done("apply -f users.yaml");
+    user.done("backup backup.tar --passphrase-file password");
+    drop(site);
+    user.check(
+        "--data-dir new restore backup.tar --passphrase-file password",
+        0,
+        "the password of user `ann`",
+    );
+    let dir = user.path("new");
+    let mut command = serve(&dir);
+    let port = argument(&command, "--api-port");
+    let _node = started(&mut command, &dir);
+    let log_in = |name: &str, password: &str| {
+        let line = format!(
+            "--endpoint https://127.0.0.1:{port} --ca-file new/ca.pem --username {name} --password {password} machines list"
+        );
+        let output = user.command(&line).output().unwrap();
+        (output.status.success(), crate::process::said(&output))
+    };
+    let (is_in, why) = log_in("ann", "seven-green-herons");
+    assert!(!is_in && why.contains("confirm user/ann"), "{why}");
+
+    user.done("--data-dir new cluster pending confirm user/ann");
+    user.done("--data-dir new cluster pending cancel user/eve");
+    fs::write(user.path("other"), "nine-grey-cranes").unwrap();
+    user.done("--data-dir new users passwd ben --password-file other");
+    let waiting = user.done("--data-dir new cluster pending list -o name");
+    assert_eq!(waiting.trim(), "user/admin");
+    for (name, password, works) in [
+        ("ann", "seven-green-herons", true),
+        ("ben", "nine-grey-cranes", true),
+        ("eve", "seven-green-herons", false),
+    ] {
+        let (is_in, why) = log_in(name, password);
+        assert_eq!(is_in, works, "{name}: {why}");
+    }
 }
 
 #[test]

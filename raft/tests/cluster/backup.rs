@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use muster_raft::{Backup, Cluster, ClusterError, Inspection, Purpose, Start, restore};
 use muster_storage::command::PutMode;
-use muster_storage::model::{Artifact, JoinToken, Object, Sha256, Token};
+use muster_storage::model::{Artifact, JoinToken, Object, ObjectKind, Sha256, Token};
 use muster_storage::state::StateRow;
 use muster_storage::{Actor, Command, State, Timestamp};
 
@@ -76,13 +76,12 @@ fn kept(state: &State) -> BTreeMap<Vec<u8>, Vec<u8>> {
     let rows = rows.filter_map(|row| Some((row.key, row.value?)));
     rows.filter(|(key, value)| {
         let (_, row) = StateRow::decode(key, value).unwrap();
-        matches!(
-            row,
-            StateRow::Object(_)
-                | StateRow::Lease(_)
-                | StateRow::Report(_)
-                | StateRow::Remembered(_)
-        )
+        match row {
+            // The password of a user is suspended.
+            StateRow::Object(record) => record.object.kind() != ObjectKind::User,
+            StateRow::Lease(_) | StateRow::Report(_) | StateRow::Remembered(_) => true,
+            _ => false,
+        }
     })
     .collect()
 }
@@ -140,6 +139,8 @@ async fn a_new_cluster_is_made_of_a_backup() {
         state.token(&hash, Timestamp(0)).is_some() || state.join_token(&hash).is_some()
     });
     assert!(!tokens, "a token may have been revoked since");
+    let admin = new.read(|state| state.user("admin").cloned()).unwrap();
+    assert!(admin.is_password_suspended(), "so may a password");
     let kernel = new.read(|state| match &state.artifact("lab/vmlinuz") {
         Some(artifact) => artifact.sha256,
         None => panic!("the artifact is not recorded"),

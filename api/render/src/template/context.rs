@@ -31,6 +31,9 @@ impl NodeView {
 /// The variable that holds the params.
 pub(super) const PARAMS: &str = "params";
 
+/// The variable that holds the params as they were before secrets were added. Absent if there are none.
+pub(super) const PUBLIC_PARAMS: &str = "__public_params";
+
 /// The variable that holds the outputs of earlier steps.
 pub(super) const OUTPUTS: &str = "outputs";
 

@@ -12,6 +12,7 @@ use muster_input::read;
 use serde_json::Value;
 use tera::{Kwargs, State, TeraResult};
 
+use super::context::{PARAMS, PUBLIC_PARAMS};
 use super::inspection::Inspector;
 use super::variables::Variables;
 use super::{OUTPUT_MAX, Problem, RANGE_MAX, SharedSet, What, artifacts};
@@ -97,6 +98,40 @@ impl RunningRendering {
             Some(merged) if merged.len() > OUTPUT_MAX => Err(too_long()),
             merged => Ok(merged.unwrap_or(text)),
         }
+    }
+
+    /// Whether a template gives another text, or none, without the secure params.
+    fn uses_secrets(&self, name: &str) -> TeraResult<bool> {
+        // Neither rendering has this variable, so a template that asks about itself comes to an end.
+        let mut with = self.context.clone();
+        let Some(public) = with.remove(PUBLIC_PARAMS) else {
+            return Ok(false);
+        };
+        let mut without = with.clone();
+        without.insert_value(PARAMS, public);
+        match [with, without].map(|context| self.render_aside(name, context)) {
+            texts if texts.iter().any(artifacts::is_wanted_by) => {
+                Err(tera::Error::message(artifacts::WANTED))
+            }
+            [Ok(with), Ok(without)] => Ok(with != without),
+            _ => Ok(true),
+        }
+    }
+
+    /// Renders a template with other variables. Nobody gets the text, so it is not inspected.
+    fn render_aside(&self, name: &str, context: tera::Context) -> Result<String, Problem> {
+        let aside = Rc::new(Self {
+            templates: Arc::clone(&self.templates),
+            context,
+            artifacts: self.artifacts.clone(),
+            range_left: self.range_left.clone(),
+            depth: self.depth.clone(),
+            inspector: RefCell::new(None),
+        });
+        let outer = RUNNING.replace(Some(Rc::clone(&aside)));
+        let text = aside.render(&What::Named(name.to_owned()));
+        RUNNING.set(outer);
+        text
     }
 
     fn inspect(&self, name: &str) -> Result<String, Problem> {
@@ -285,10 +320,12 @@ fn render(arguments: Kwargs, _: &State<'_>) -> TeraResult<String> {
     }
 }
 
+/// Whether a template exists. With `with_secrets`, its text must also depend on a secure param.
 fn has_template(arguments: Kwargs, _: &State<'_>) -> TeraResult<bool> {
-    Ok(running()?
-        .templates
-        .has(arguments.must_get::<&str>("name")?))
+    let name = arguments.must_get::<&str>("name")?;
+    let with_secrets = arguments.get::<bool>("with_secrets")?.unwrap_or_default();
+    let running = running()?;
+    Ok(running.templates.has(name) && (!with_secrets || running.uses_secrets(name)?))
 }
 
 /// The URL, digest and size of an artifact. With `optional`, none if it does not exist.

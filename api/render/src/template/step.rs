@@ -186,7 +186,7 @@ impl StepScript<'_> {
         for name in given.keys().copied().chain(job.sealed.keys()) {
             values.remove(name.as_str());
         }
-        let withheld = withheld::params_of_script(state, (job, run), &values);
+        let withheld = state.withheld_from_script((job, run), &values);
         let mut seen = context.seen_without(state, context.bootenv(state), values, withheld);
         let sealed = job
             .sealed
@@ -385,7 +385,7 @@ impl JobView<'_> {
         let (state, step) = (self.others.state, (self.script.job, self.script.run));
         let (kept_back, given): (Vec<&Output>, Vec<&Output>) = all
             .into_iter()
-            .partition(|output| withheld::is_output_withheld(state, step, output));
+            .partition(|output| state.is_output_withheld(step, output));
         self.withheld
             .extend(kept_back.into_iter().map(|output| output.name.clone()));
         given

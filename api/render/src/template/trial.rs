@@ -486,8 +486,12 @@ impl Tried {
 
     /// Takes what was found in the files of a machine.
     fn inspected(&mut self, machine: &str, files: &[Inspection], needs_report: bool) {
-        for file in files {
-            self.checked(machine, &file.lines.join("\n"));
+        // Several files may have the same template in them.
+        let mut known = BTreeSet::new();
+        for line in files.iter().flat_map(|file| &file.lines) {
+            if known.insert(line) {
+                self.checked(machine, line);
+            }
         }
         if needs_report
             && files.iter().any(|file| file.is_kickstart)

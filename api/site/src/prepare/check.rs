@@ -11,7 +11,7 @@ use muster_types::Problem;
 use serde_json::Value;
 
 use super::content::{origins, unpacked};
-use super::{bios_passwords, newer_params, ratcheting, size, user_data};
+use super::{bios_passwords, newer_params, ratcheting, shared_secrets, size, user_data};
 use crate::param_schemas::Schemas;
 
 /// A problem of an object, with the position of the object among those that were checked.
@@ -52,6 +52,7 @@ pub fn check_all(
     found.extend(newer_params::check(state, objects));
     found.extend(size::check(state, objects));
     found.extend(user_data::check(state, objects));
+    found.extend(shared_secrets::check(state, objects));
     found.extend(bios_passwords::check(state, objects));
     move |objects| {
         let objects = &*unpacked(objects);

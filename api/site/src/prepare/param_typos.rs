@@ -31,6 +31,12 @@ static BUILT_IN: LazyLock<Vec<(String, bool)>> = LazyLock::new(|| {
         .collect()
 });
 
+/// The names of the secure params of the built-in content.
+pub(super) fn built_in_secrets() -> impl Iterator<Item = &'static str> {
+    let secure = BUILT_IN.iter().filter(|(_, is_secure)| *is_secure);
+    secure.map(|(name, _)| name.as_str())
+}
+
 fn is_built_in(name: &str) -> bool {
     BUILT_IN.iter().any(|(known, _)| known == name)
 }
@@ -68,10 +74,7 @@ fn harm_of_near_miss(state: &State, written: &[Object], name: &str) -> Option<St
             "Muster would ignore it, and could erase other disks; did you mean `{meant}`?"
         ));
     }
-    if let Some((meant, _)) = BUILT_IN
-        .iter()
-        .find(|(known, secure)| *secure && is_near(known))
-    {
+    if let Some(meant) = built_in_secrets().find(|known| is_near(known)) {
         return Some(format!("{LEAK}; did you mean `{meant}`?"));
     }
     // The user may have no permission to read its name.
@@ -168,11 +171,18 @@ impl<'a> ParamTypos<'a> {
 }
 
 /// The stored objects of a kind, and the written ones.
-fn all<'a, K: Listed + 'static>(
+pub(super) fn all<'a, K: Listed + 'static>(
     state: &'a State,
     written: &'a [Object],
 ) -> impl Iterator<Item = &'a K> {
     state.all::<K>().chain(written.iter().filter_map(K::of))
+}
+
+/// Whether a text has this form of a name, and not only as the start of a longer name.
+pub(super) fn mentions(text: &str, form: &str) -> bool {
+    let is_in_name = |next: char| next.is_ascii_alphanumeric() || "_-".contains(next);
+    let mut found = text.split(form).skip(1);
+    found.any(|after| !after.starts_with(is_in_name))
 }
 
 /// Whether a template, a bootenv, a task or a workflow reads a param with this name.
@@ -183,14 +193,7 @@ fn is_used(state: &State, written: &[Object], name: &str) -> bool {
         format!("'{name}'"),
         format!("${name}"),
     ];
-    let reads = |text: &str| {
-        let mut found = forms
-            .iter()
-            .flat_map(|form| text.split(form.as_str()).skip(1));
-        found.any(|after| {
-            !after.starts_with(|next: char| next.is_ascii_alphanumeric() || "_-".contains(next))
-        })
-    };
+    let reads = |text: &str| forms.iter().any(|form| mentions(text, form));
     all::<Template>(state, written).any(|template| reads(&template.contents))
         || all::<Bootenv>(state, written).any(|bootenv| reads(&bootenv.kernel_args))
         || all::<Task>(state, written).any(|task| {

@@ -30,12 +30,11 @@ pub struct Sealing {
     secure: BTreeSet<String>,
     /// The objects that have passwords in `bios-settings` to encrypt.
     with_bios_passwords: BTreeSet<(ObjectKind, String)>,
-    /// The objects that have user data to encrypt, each with its stored version if the writer may replace that user
-    /// data. So an unchanged file is no change, also for a writer who may not read secrets.
-    with_user_data: BTreeMap<(ObjectKind, String), Option<Arc<StoredRecord<Object>>>>,
+    /// The objects that have user data to encrypt.
+    with_user_data: BTreeSet<(ObjectKind, String)>,
     /// Whether an object has a secret outside of params.
     has_secret_field: bool,
-    /// The stored objects whose secrets the writer may read. For the others every secret that is sent counts as a
+    /// The stored objects with whose secrets the new ones are compared. For the others every secret that is sent counts as a
     /// change, or the answer would tell whether a guess is right.
     known: BTreeMap<(ObjectKind, String), Arc<StoredRecord<Object>>>,
     /// Objects that have values of params that become secure.
@@ -43,12 +42,14 @@ pub struct Sealing {
     restored: Restored,
 }
 
-/// Takes from the state what is needed to encrypt `objects`.
+/// Takes from the state what is needed to encrypt `objects`. Secrets are compared with the stored ones if the writer may
+/// read these, or their object is in `compared`.
 pub fn sealing(
     state: &State,
     objects: &[Object],
     permissions: &Permissions,
     restored: Restored,
+    compared: &BTreeSet<(ObjectKind, String)>,
 ) -> Result<Sealing, Problem> {
     let mut secure = BTreeSet::new();
     let mut holders: BTreeMap<(ObjectKind, String), Arc<StoredRecord<Object>>> = BTreeMap::new();
@@ -90,11 +91,11 @@ pub fn sealing(
         }
     }
     let known = objects.iter().filter_map(|object| {
-        let (kind, key) = (object.kind(), object.key());
-        let record = state.object(kind, &key)?;
+        let key = (object.kind(), object.key());
+        let record = state.object(key.0, &key.1)?;
         let may_compare =
-            permissions.may(Verb::Secrets, &AccessTarget::object(state, &record.object));
-        may_compare.then(|| ((kind, key), Arc::clone(record)))
+            compared.contains(&key) || reads_secrets(permissions, state, &record.object);
+        may_compare.then(|| (key, Arc::clone(record)))
     });
     Ok(Sealing {
         known: known.collect(),
@@ -106,10 +107,7 @@ pub fn sealing(
         with_user_data: objects
             .iter()
             .filter(|object| user_data::is_given(state, object))
-            .map(|object| {
-                let stored = with_replaceable_user_data(permissions, state, object);
-                ((object.kind(), object.key()), stored)
-            })
+            .map(|object| (object.kind(), object.key()))
             .collect(),
         has_secret_field: objects
             .iter()
@@ -120,16 +118,25 @@ pub fn sealing(
     })
 }
 
-/// The stored version of an object, if the writer may replace its user data.
-fn with_replaceable_user_data(
+fn reads_secrets(permissions: &Permissions, state: &State, stored: &Object) -> bool {
+    permissions.may(Verb::Secrets, &AccessTarget::object(state, stored))
+}
+
+/// Those of these encrypted objects that replace a secret, perhaps with the same value, which the writer may not read.
+pub fn with_uncompared_secrets(
     permissions: &Permissions,
     state: &State,
-    object: &Object,
-) -> Option<Arc<StoredRecord<Object>>> {
-    let record = state.object(object.kind(), &object.key())?;
-    let target = AccessTarget::object(state, &record.object);
-    let may_replace = permissions.may(Verb::Write, &target.field(user_data::FIELD));
-    may_replace.then(|| Arc::clone(record))
+    objects: &[Object],
+) -> BTreeSet<(ObjectKind, String)> {
+    let uncompared = objects.iter().filter_map(|object| {
+        let key = (object.kind(), object.key());
+        let stored = &state.object(key.0, &key.1)?.object;
+        let mut secrets = object.sealed();
+        let replaces =
+            secrets.any(|(name, new)| sealed_in(stored, name).is_some_and(|old| old != new));
+        (replaces && !reads_secrets(permissions, state, stored)).then_some(key)
+    });
+    uncompared.collect()
 }
 
 impl Sealing {
@@ -151,8 +158,7 @@ impl Sealing {
             if self.with_bios_passwords.contains(&key) {
                 seal_bios_passwords(keyring, object, known, self.restored)?;
             }
-            if let Some(stored) = self.with_user_data.get(&key) {
-                let known = stored.as_ref().map(|record| &record.object);
+            if self.with_user_data.contains(&key) {
                 seal_object(&only_user_data(), keyring, object, known, self.restored)?;
             }
         }

@@ -10,9 +10,6 @@ use serde_json::Value;
 
 use super::check::FoundProblem;
 
-/// The field that has the user data of a machine, a profile or a job.
-pub const FIELD: &str = "params.user-data";
-
 /// The text that is stored for the user data in this field.
 pub fn user_data_text(field: &str, given: &Value) -> Result<Value, Problem> {
     match UserData::of_value(given) {

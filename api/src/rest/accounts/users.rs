@@ -3,7 +3,7 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use muster_storage::command::PutMode;
-use muster_storage::model::{HIDDEN, Object, ObjectKind};
+use muster_storage::model::{HIDDEN, Object, ObjectKind, User};
 use muster_storage::{Command, Revision, State as Remembered};
 use muster_types::access::{self as api, NewPassword};
 use muster_types::{Code, Problem};
@@ -19,6 +19,19 @@ use crate::{SharedApp, auth};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::SET_PASSWORD, set_password);
+    handlers.on(&api::CONFIRM_PASSWORD, confirm_password);
+}
+
+async fn confirm_password(
+    State(app): State<SharedApp>,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
+    KeyInPath(name): KeyInPath,
+) -> Result<StatusCode, Problem> {
+    let (command, read) = app.cluster.read(|state| {
+        let hash = state.user(&name).map(User::confirmed_hash);
+        with_hash(state, &name, hash.unwrap_or_default())
+    })?;
+    write(&app, caller, Some(read), command).await.map(|_| DONE)
 }
 
 async fn set_password(

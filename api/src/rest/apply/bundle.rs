@@ -21,7 +21,7 @@ use muster_site::prepare::{self, Applying, Digests, Warning, warnings_for};
 use muster_storage::access::Permissions;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, SetName};
-use muster_storage::{Command, Effect};
+use muster_storage::{Command, Effect, Revision};
 use muster_types::apply::{self as api, Applied, AppliedObject, Became, Expectation};
 use muster_types::fields::PARTIAL;
 use muster_types::limits::{BUNDLE_OBJECTS_MAX, DELETIONS_DEFAULT};
@@ -42,8 +42,8 @@ use crate::rest::request::body::{Document, word};
 use crate::rest::request::extract::Forced;
 use crate::rest::request::extract::Params;
 use crate::rest::write::conditions::unchanged_since;
-use crate::rest::write::dry_run::readable;
-use crate::rest::write::settle::{admitted, check_file, settle_together};
+use crate::rest::write::dry_run::{DryRun, readable};
+use crate::rest::write::settle::{admitted, check_file, settle_comparing};
 use crate::rest::write::trial::{self, WriteTrialReport};
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, permit};
 use crate::{App, SharedApp};
@@ -314,14 +314,35 @@ impl Bundle<'_> {
         Err(busy())
     }
 
+    /// A secret that the sender may not read counts as changed, or the answer would test a guess. But an unchanged file
+    /// should write nothing. So such secrets are compared once a copy of the state has taken them as changed: then a
+    /// wrong guess replaces the secret, and is in the audit log.
     async fn apply(&self, renames: &[Rename]) -> Result<Applied, Problem> {
-        let Self {
-            app, caller, set, ..
-        } = self;
+        let Self { app, caller, .. } = self;
         let repeats = caller.repeats(app);
-        let mut prepared = self.prepare(repeats)?;
+        let mut prepared = self.prepare(repeats, &BTreeSet::new())?;
+        let uncompared = app.read_for(prepared.objects.len(), |state| {
+            prepare::with_uncompared_secrets(caller.permissions(), state, &prepared.objects)
+        });
+        if !uncompared.is_empty() && caller.dry_run.is_none() && !repeats {
+            let mut on_copy = caller.for_object("copy").without_key();
+            on_copy.dry_run = Some(DryRun::default());
+            self.write(&on_copy, &mut prepared, repeats).await?;
+            prepared = self.prepare(repeats, &uncompared)?;
+        }
+        let (revision, report) = self.write(caller, &mut prepared, repeats).await?;
+        Ok(self.answer(prepared, renames, revision.0, report))
+    }
+
+    async fn write(
+        &self,
+        caller: &Caller,
+        prepared: &mut Prepared,
+        repeats: bool,
+    ) -> Result<(Revision, Option<WriteTrialReport>), Problem> {
+        let Self { app, set, .. } = self;
         if self.options.prune && !repeats {
-            Pruning::plan(app, caller, set, &mut prepared).await?;
+            Pruning::plan(app, caller, set, prepared).await?;
         }
         let report = trial::before_write(
             app,
@@ -344,7 +365,7 @@ impl Bundle<'_> {
         let secrets = app
             .cluster
             .read(|state| kept_secrets::of_pruned(state, now, &prepared.deleted));
-        prepared.hurts = [hurts, secrets, prepared.hurts].concat();
+        prepared.hurts = [hurts, secrets, std::mem::take(&mut prepared.hurts)].concat();
         let commands = prepared.first.drain(..).chain(prepared.writes.drain(..));
         let (effects, revision) = steps::write_all(app, caller, commands.collect()).await?;
         // The cluster says so again for a request that was sent twice.
@@ -358,10 +379,14 @@ impl Bundle<'_> {
         prepared.told.extend(caller.read_written(app, |state| {
             kept_secrets::of_created(caller.permissions(), state, &prepared.items)
         }));
-        Ok(self.answer(prepared, renames, revision.0, report))
+        Ok((revision, report))
     }
 
-    fn prepare(&self, repeats: bool) -> Result<Prepared, Problem> {
+    fn prepare(
+        &self,
+        repeats: bool,
+        compared: &BTreeSet<(ObjectKind, String)>,
+    ) -> Result<Prepared, Problem> {
         let (app, permissions) = (self.app, self.caller.permissions());
         let digests = Digests::new(&app.cluster);
         let mut prepared = Prepared::default();
@@ -377,7 +402,7 @@ impl Bundle<'_> {
             }
         });
         permit::objects(app, permissions, &objects, PutMode::Apply)?;
-        let before = settle_together(app, permissions, &mut objects, self.force)?;
+        let before = settle_comparing(app, permissions, &mut objects, compared, self.force)?;
         if self.options.skip_protected {
             prepared.skipped = app.read_for(objects.len(), |state| {
                 Skipped::find(&self.caller, state, &objects)

@@ -1,5 +1,7 @@
 //! Extends and transfers claims.
 
+use std::collections::BTreeMap;
+
 use axum::Json;
 use axum::extract::State;
 use muster_input::params::ssh_keys;
@@ -79,7 +81,7 @@ pub(super) async fn transfer(
     let mut answer = held(&app, &caller, &asked.holder, None);
     if let Some(former) = former.filter(|former| former.0 != asked.user) {
         answer.warnings.push(format!(
-            "the transfer cancels the pending installs and power actions of user `{}`, and takes that user's keys and secrets out of the claim, except a disk passphrase; logins on the installed machines stay until a rebuild",
+            "the transfer cancels the pending installs and power actions of user `{}`, and takes that user's keys and secrets out of the claim; logins and disk passphrases on the installed machines stay until a rebuild",
             former.0
         ));
     }
@@ -92,17 +94,19 @@ fn check_nothing_is_handed_on(
     caller: &Caller,
     asked: &ClaimTransfer,
 ) -> Result<(), Problem> {
+    if state.supports(Feature::DiskGrants) {
+        return Ok(());
+    }
     let held = state.held_by(&asked.holder);
     let held = held.filter(|pooled| visible::pooled(caller.permissions(), state, pooled));
     let claims = held.filter_map(|pooled| state.claim_of(pooled.machine));
-    let mut inputs = claims
+    let by_pool = BTreeMap::from_iter(claims.map(|claim| (&claim.pool, claim)));
+    let mut inputs = by_pool
+        .into_values()
         .filter(|claim| claim.user.0 != asked.user)
         .flat_map(|claim| state.personal_inputs(claim));
-    let stays = |name: &&String| *name != MachineClaim::SSH_KEYS || asked.ssh_keys.is_empty();
-    match inputs
-        .find(stays)
-        .filter(|_| !state.supports(Feature::DiskGrants))
-    {
+    let stays = |name: &String| name != MachineClaim::SSH_KEYS || asked.ssh_keys.is_empty();
+    match inputs.find(stays) {
         Some(name) => Err(Problem::new(
             Code::Conflict,
             format!(

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use axum::extract::State;
+use muster_render::template::may_open;
+use muster_site::cluster_error::OrProblem as _;
 use muster_site::{view, visible};
 use muster_storage::Command;
 use muster_storage::access::Permissions;
@@ -14,6 +16,7 @@ use muster_types::lifecycle::{IN_MAINTENANCE, PlannedMachine};
 use muster_types::{Code, Problem};
 use uuid::Uuid;
 
+use crate::rest::machines::passphrases;
 use crate::rest::os_inputs::{self, Values};
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
@@ -47,6 +50,7 @@ pub(super) async fn rebuild(
     app.cluster
         .read(|state| check_kept_user_data(state, &claim, &asked))?;
     let (values, mut warnings) = new_values(&app, permissions, &claim, &asked)?;
+    check_passphrase_is_new(&app, permissions, &claim, &values)?;
     warnings.extend(app.cluster.read(|state| other_installs(state, &order)));
     (order.params, order.sealed) = os_inputs::sealed(
         &app,
@@ -203,6 +207,32 @@ fn check_kept_user_data(
             "user_data",
             "that of the claim is the configuration of its present OS; give new user data, or add --replace",
         ));
+    }
+    Ok(())
+}
+
+/// Refuses a passphrase that a former user of the claim knows. Only one that the caller may read is compared, because
+/// the answer would test a guess.
+fn check_passphrase_is_new(
+    app: &App,
+    permissions: &Permissions,
+    claim: &MachineClaim,
+    values: &Values,
+) -> Result<(), Problem> {
+    let former = app.cluster.read(|state| {
+        let all = state.passphrases_before_transfer(claim).into_iter();
+        let readable = all.filter(|(machine, kept)| may_open(permissions, machine, kept.owner()));
+        Vec::from_iter(readable.map(|(_, kept)| kept))
+    });
+    let keyring = app.cluster.keyring().or_problem()?;
+    for kept in former {
+        let known = passphrases::opened(&keyring, &kept)?;
+        if values.get(&kept.param).is_some_and(|new| *new == known) {
+            return Err(Problem::invalid(
+                &format!("params.{}", kept.param),
+                "the former user of the claim knows this passphrase; choose another one",
+            ));
+        }
     }
     Ok(())
 }

@@ -61,6 +61,9 @@ fn readable_part(
             ObjectKind::DiscoveryRule,
             name.as_str(),
         )),
+        PendingAction::User(name) => {
+            permissions.sees(&AccessTarget::named(ObjectKind::User, name.as_str()))
+        }
     };
     is_readable.then_some(action)
 }
@@ -97,6 +100,7 @@ fn shown(action: PendingAction) -> PendingWork {
             ..job(id, &name, &erased, &erased_on_cancel)
         },
         PendingAction::Rule(name) => rule(name),
+        PendingAction::User(name) => password(name),
     };
     PendingWork { id, ..work }
 }
@@ -184,6 +188,17 @@ fn rule(name: String) -> PendingWork {
         confirm_erases: true,
         cancel: "sets `overwrite: false` in the rule".to_owned(),
         key: name,
+        ..PendingWork::default()
+    }
+}
+
+fn password(user: String) -> PendingWork {
+    PendingWork {
+        kind: PendingKind::User,
+        confirm: "lets the user log in with the password that the backup has".to_owned(),
+        cancel: "disables the user".to_owned(),
+        key: user.clone(),
+        user: Some(user),
         ..PendingWork::default()
     }
 }

@@ -95,7 +95,8 @@ fn find(
     Ok((machine, found))
 }
 
-fn opened(keyring: &Keyring, kept: &KeptPassphrase) -> Result<String, Problem> {
+/// The text of a passphrase.
+pub fn opened(keyring: &Keyring, kept: &KeptPassphrase) -> Result<String, Problem> {
     let json = keyring
         .open_sealed(Purpose::Params, &kept.sealed, &kept.place())
         .or_problem()?;

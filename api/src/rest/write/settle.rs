@@ -1,5 +1,7 @@
 //! Prepares objects for a write: asks for the permissions, checks them as far as a node can, and encrypts their secrets.
 
+use std::collections::BTreeSet;
+
 use muster_bmc_service::drivers;
 use muster_input::{Draft, Restored};
 use muster_journal::webhooks;
@@ -105,7 +107,7 @@ pub fn settle(
         None => None,
     };
     let objects = std::slice::from_mut(&mut object);
-    let before = check_and_seal(app, permissions, objects, restored, force)?;
+    let before = check_and_seal(app, permissions, objects, restored, &BTreeSet::new(), force)?;
     Ok(Settled {
         object,
         read: read.or(compared).or(unchanged),
@@ -150,7 +152,26 @@ pub fn settle_together(
     objects: &mut [Object],
     force: Force,
 ) -> Result<Vec<Command>, Problem> {
-    check_and_seal(app, permissions, objects, Restored::Nothing, force)
+    settle_comparing(app, permissions, objects, &BTreeSet::new(), force)
+}
+
+/// As [`settle_together`], but the same secret is no change in these objects, even if the writer may not read it. That
+/// tells whether a guess is right, so a wrong one must be sure to replace the secret.
+pub fn settle_comparing(
+    app: &App,
+    permissions: &Permissions,
+    objects: &mut [Object],
+    compared: &BTreeSet<(ObjectKind, String)>,
+    force: Force,
+) -> Result<Vec<Command>, Problem> {
+    check_and_seal(
+        app,
+        permissions,
+        objects,
+        Restored::Nothing,
+        compared,
+        force,
+    )
 }
 
 fn check_and_seal(
@@ -158,6 +179,7 @@ fn check_and_seal(
     permissions: &Permissions,
     objects: &mut [Object],
     restored: Restored,
+    compared: &BTreeSet<(ObjectKind, String)>,
     Force { force }: Force,
 ) -> Result<Vec<Command>, Problem> {
     let is_about_restored_placeholder = |problem: &Problem| {
@@ -174,7 +196,7 @@ fn check_and_seal(
         let all = prepare::unpacked(objects);
         (
             param_schemas::affected(permissions, state, &all),
-            prepare::sealing(state, &all, permissions, restored),
+            prepare::sealing(state, &all, permissions, restored, compared),
         )
     });
     if !force && !affected.is_none() {

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{NONE, rule, ways};
 use crate::common::Api;
-use crate::common::rack::{mac, machine};
+use crate::common::rack::{column, mac, machine};
 
 /// Requests that compare the secret of `m1` with a guess.
 fn guesses(guess: &str) -> Vec<(String, Value)> {
@@ -65,6 +65,66 @@ async fn a_guess_is_confirmed_only_with_the_permission_to_secrets() {
                 can_tell,
                 "{verb} {request}:\n{right}\n{wrong}"
             );
+        }
+    }
+}
+
+/// A site file that gives `m1` this secret.
+fn file(param: &str, value: &str) -> Value {
+    let mut own = machine(1);
+    own["params"] = json!({param: value});
+    json!([own])
+}
+
+/// The service account has applied the secret `#!right`, and may not read it.
+async fn applied(param: &str) -> (Api, String) {
+    let api = Api::with_machines(1).await;
+    let writer = api
+        .service_account("ci", json!([rule("write", &["*"])]))
+        .await;
+    api.by(&writer, "POST /apply", file(param, "#!right"))
+        .await
+        .expect(200);
+    (api, writer)
+}
+
+#[tokio::test]
+async fn an_unchanged_apply_writes_nothing_and_a_wrong_guess_replaces_the_secret() {
+    for param in ["secret", "user-data"] {
+        let (api, writer) = applied(param).await;
+        let result = async |request: &str, guess: &str| {
+            let answer = api.by(&writer, request, file(param, guess)).await;
+            column(&answer.expect(200).json(), "result")
+        };
+        let revision = async || api.get("/api/v1/machines/m1").await.json()["revision"].clone();
+        for guess in ["#!right", "#!wrong"] {
+            assert_eq!(
+                result("POST /dry-run/apply", guess).await,
+                "changed",
+                "{param}"
+            );
+        }
+        let before = revision().await;
+        assert_eq!(
+            result("POST /apply", "#!right").await,
+            "unchanged",
+            "{param}"
+        );
+        assert_eq!(revision().await, before, "{param}");
+        assert_eq!(result("POST /apply", "#!wrong").await, "changed", "{param}");
+        assert_eq!(result("POST /apply", "#!right").await, "changed", "{param}");
+    }
+}
+
+#[tokio::test]
+async fn an_apply_that_cannot_replace_a_secret_does_not_confirm_a_guess() {
+    for param in ["secret", "user-data"] {
+        let (api, writer) = applied(param).await;
+        api.lock("m1").await;
+        for guess in ["#!right", "#!wrong"] {
+            let answer = api.by(&writer, "POST /apply", file(param, guess)).await;
+            let (_, detail) = answer.problem(423);
+            assert!(detail.contains("locked"), "{param} {guess}: {detail}");
         }
     }
 }

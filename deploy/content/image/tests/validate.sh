@@ -53,6 +53,21 @@ check_own_sources() {
     check_stops early-fails choose-disk
 }
 
+# The installer has fetched seed/ by HTTP. The agent brings the text with the passwords, unless it is too old.
+check_secrets() {
+    machine_for "$1" bios
+    install -D "$1/seed/user-data" "$root/tmp/files/seed/user-data"
+    printf '#!/bin/sh\necho usage: >&2; exit 2\n' | install /dev/stdin "$root/tmp/muster-agent"
+    check_stops old-agent choose-disk
+    grep -q 'muster agent upload' said
+
+    install "$1/seed/user-data" "$root/tmp/files/seed/user-data"
+    printf '#!/bin/sh\ncat "/files/$2"\n' | install /dev/stdin "$root/tmp/muster-agent"
+    inside choose-disk >&2
+    cmp "$1/user-data" "$root/tmp/files/seed/user-data" >&2
+    rm -r "$root"/tmp/{files,muster-agent}
+}
+
 # The volume group has 10 free extents, and 510 once its partition has grown.
 check_lvm_growth() {
     machine lvm
@@ -109,7 +124,8 @@ check_root_archive() {
     machine_for "$rendering" bios
     [ "$(install_root 'curl() { first_node_fails "$@"; }; pieces 7')" = archive ]
     # Of the made-up curl, only HTTPS gives files.
-    [ "$(install_root "$(grep -E '^ +download .*user-data' "$rendering/install-root.sh")")" = "$(<"$rendering/user-data")" ]
+    [ "$(install_root 'mkdir -p seed; echo https_only >seed/user-data; download_seed user-data')" = "$(<"$rendering/user-data")" ]
+    rm "$root/reports"
     install_root 'muster_check_storage && check_room' >&2
     [ ! -e "$root/reports" ]
     if install_root 'space1=1200; check_room' >&2; then false; fi
@@ -139,12 +155,13 @@ check_unpacking() {
     grep -q 'The root archive is damaged' said
 }
 
-echo 'again() { exit 1; }; . /files/choose-disk.sh' >choose-disk
+echo 'again() { exit 1; }; fail() { echo "$1"; exit 1; }; . /files/choose-disk.sh' >choose-disk
 machine_for "$1" bios
 check_stops cancelled choose-disk
 
 for rendering; do
     [[ $rendering != *-own-sources ]] || check_own_sources "$rendering"
+    [[ $rendering != *-full ]] || check_secrets "$rendering"
     [[ $rendering != *-infiniband ]] || check_infiniband "$rendering"
     [[ $rendering != *-root-archive ]] || { check_root_archive; check_unpacking; }
     if [[ $rendering = *-trunk ]]; then

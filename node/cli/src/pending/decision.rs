@@ -4,6 +4,7 @@
 
 use muster_client::ApiCall;
 use muster_model::command::Steering;
+use muster_types::access::CONFIRM_PASSWORD;
 use muster_types::claims::{
     ClaimTransfer, OFFER_MACHINES, Offer, RELEASE_MACHINES, Release, TRANSFER_CLAIMS,
     WITHDRAW_MACHINES, Withdrawal,
@@ -55,6 +56,7 @@ pub fn confirmation<'a>(
             };
             vec![disks.add_to(ApiCall::to(&OFFER_MACHINES, &[]).body(&offer).cast())]
         }
+        (PendingKind::User, _) => vec![ApiCall::to(&CONFIRM_PASSWORD, &[work.key.as_str()]).cast()],
         (PendingKind::Rule, _) => {
             return Err(CliError::Usage(format!(
                 "`{}` needs no confirmation; add the machines that came after the backup, then run `muster cluster resume`",
@@ -84,6 +86,9 @@ pub fn cancellation(work: &PendingWork) -> Result<PendingDecision<'_>, CliError>
         (PendingKind::Job, Some(job)) => steer(job, Steering::Cancel, &[]),
         (PendingKind::Rule, _) => ApiCall::to(&PATCH_OBJECT, &["rules", work.key.as_str()])
             .body(&PatchBody(json!({"overwrite": false})))
+            .cast(),
+        (PendingKind::User, _) => ApiCall::to(&PATCH_OBJECT, &["users", work.key.as_str()])
+            .body(&PatchBody(json!({"disabled": true})))
             .cast(),
         (PendingKind::Job | PendingKind::Other(_), _) => return Err(unknown(work)),
     };

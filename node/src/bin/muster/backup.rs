@@ -75,7 +75,7 @@ pub fn report_pending(pending: &[PendingAction]) -> Vec<String> {
     if !pending.is_empty() {
         muster_cli::tell(
             format_args!(
-                "muster: what could erase machines waits for you, and is listed under `pending`; once the node runs, `muster cluster pending list` shows how to confirm or cancel it"
+                "muster: passwords, and what could erase machines, wait for you, and are listed under `pending`; once the node runs, `muster cluster pending list` on it shows how to confirm or cancel them"
             ),
             "\n",
         );
@@ -99,7 +99,7 @@ fn tell_of_users(users: Vec<String>, at: Timestamp) {
     let users = shortened(users, USERS_NAMED_MAX, "");
     muster_cli::tell(
         format_args!(
-            "muster: users, their roles and their passwords are back as they were at {at}, also those that were deleted or disabled since; \
+            "muster: users and their roles are back as they were at {at}, also those that were deleted or disabled since; \
          check `muster users list`. These users are enabled: {}",
             users.join(", ")
         ),

@@ -256,13 +256,7 @@ fn withhold(params: &mut Map<String, Value>, secret: &str) {
 /// its token, which travels in clear text, would be enough to read them.
 fn withhold_secrets(state: &State, machine: &Machine, params: &mut Map<String, Value>) {
     let bootenv = state.bootenv(state.bootenv_of(machine));
-    // The manual makes an exception for the built-in bootenv `image`, because sites rely on its `params.json`.
-    let pack = state.content_with(model::ObjectKind::Bootenv, state.bootenv_of(machine));
-    let is_image = pack.is_some_and(|pack| pack.name == "image");
-    let is_restricting = |file: &RenderedFile| {
-        file.https_only && !(is_image && file.template == "common/passphrase")
-    };
-    let all = bootenv.is_some_and(|it| it.files.iter().any(is_restricting));
+    let all = bootenv.is_some_and(|it| it.files.iter().any(|file| file.https_only));
     for (name, found) in state.params(Some(machine)) {
         let is_secret = matches!(found.value, Kept::Sealed(_)) || state.is_secure(name);
         let uses = |pack: &model::Content| pack.uses_param(bios_passwords::param_of(name));

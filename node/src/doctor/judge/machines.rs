@@ -190,7 +190,7 @@ fn of_missing_agent((arch, machines): (&Arch, &Vec<String>)) -> Finding {
 
 /// All of them are listed, because each needs a decision.
 fn of_pending(pending: &PendingAction) -> Finding {
-    let meaning = "it waits for you, because the old cluster may have gone on, and it could erase what somebody uses now";
+    let meaning = "it waits for you, because the old cluster may have gone on, and it could erase or open what somebody uses now";
     let finding = found(
         Severity::Warning,
         "restore",
@@ -209,6 +209,7 @@ fn of_pending(pending: &PendingAction) -> Finding {
         PendingAction::Offer { pool, .. } => finding.about("pool", pool),
         PendingAction::Job { id, .. } => finding.about("job", &id.to_string()),
         PendingAction::Rule(name) => finding.about("rule", name),
+        PendingAction::User(name) => finding.about("user", name),
     }
 }
 

@@ -152,7 +152,9 @@ fn opened_and_restored(version: &str) -> Value {
     Operator::of(&restored).done(&["backup", "--check", backup.to_str().unwrap()]);
     Operator::of(&restored).done(&restore);
     let ca = restored.join("ca.pem");
-    let (_node, port, restored) = open(&restored);
+    let (_node, port, answers) = open(&restored);
+    // The login shows the result. A release that is recorded may lack the command.
+    Operator::of(&restored).run(&["cluster", "pending", "confirm", "user/bob"]);
     let login = muster()
         .args([
             "--endpoint",
@@ -168,7 +170,7 @@ fn opened_and_restored(version: &str) -> Value {
         "the password is good no more"
     );
 
-    json!({"opened": opened, "restored": restored})
+    json!({"opened": opened, "restored": answers})
 }
 
 /// The status of the cluster has too much of the present run for a record.

@@ -48,9 +48,9 @@ pub struct MachinePool {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub allow_unerased_disks: bool,
-    /// The secure params of the site that its machines get, and so their holders. Default: none.
+    /// The secure params and secret outputs of the site that its machines get, and so their holders. Default: none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(extend("examples" = [["activation-key"]]), transform = kept_by_put)]
+    #[schemars(extend("examples" = [["proxy-credentials"]]), transform = kept_by_put)]
     pub shared_secrets: Vec<String>,
 }
 

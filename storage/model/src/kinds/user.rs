@@ -66,6 +66,20 @@ impl User {
     /// Begins the names of people who sign on with a provider. No other user can have a `:` in its name.
     pub const PERSON: &'static str = "sso:";
 
+    /// Begins the hash of a password that is from before a restore, as that of a locked account in `/etc/shadow`. So no
+    /// password matches it, also on a node of an older version, and a new password takes the mark away.
+    pub(crate) const SUSPENDED: char = '!';
+
+    /// Whether its password waits for an administrator, because it may have been changed or revoked since a backup.
+    pub fn is_password_suspended(&self) -> bool {
+        self.password_hash.starts_with(Self::SUSPENDED)
+    }
+
+    /// The hash that it has once its password is confirmed.
+    pub fn confirmed_hash(&self) -> &str {
+        self.password_hash.trim_start_matches(Self::SUSPENDED)
+    }
+
     /// Whether it can sign on with a password.
     pub fn has_password(&self) -> bool {
         !self.password_hash.is_empty()

@@ -46,6 +46,9 @@ pub struct Pooled {
     pub first_job: u64,
     /// The params that jobs have added to the machine during its claim.
     pub kept: BTreeSet<String>,
+    /// Those of them that have come from a delegate which is not the holder's. The secrets among them are the site's.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub kept_for_site: BTreeSet<String>,
     /// Whether its offer, claim or release is from before a restore.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_restored: bool,
@@ -142,6 +145,9 @@ pub struct MachineClaim {
     /// The revision at which it last got new inputs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inputs_changed: Option<Revision>,
+    /// Whether a transfer has taken its disk passphrase away. Its installs then need another one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_passphrase: bool,
 }
 
 /// When a claim expires.

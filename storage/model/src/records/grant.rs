@@ -72,6 +72,8 @@ pub enum GrantLapse {
     LongPassphrase,
     /// The machine has no room to keep another passphrase.
     TooManyPassphrases,
+    /// The claim had a passphrase before its transfer, and has none now.
+    NoPassphraseSinceTransfer,
 }
 
 /// A step that has failed because its grant had lapsed.

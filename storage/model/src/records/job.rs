@@ -237,6 +237,9 @@ pub struct Output {
     /// In that copy, the step that has left it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub step: Option<usize>,
+    /// For a secret, the machine on which its script has run. That can be a delegate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub author: Option<Uuid>,
 }
 
 /// The value of an output.

@@ -44,7 +44,7 @@ impl RunningOs<'_> {
         let hall = self.server.hall;
         let mut seed = String::new();
         for file in self.argument("muster.seed=")?.split(',') {
-            seed += &self.ask(file, None)?;
+            seed += &self.seed_file(file)?;
         }
         while hall.holds_installers.load(Ordering::Relaxed) {
             self.server.pause(AGAIN)?;
@@ -55,6 +55,25 @@ impl RunningOs<'_> {
         drop(history);
         self.ask("report?status=done", Some("the image is written"))
             .map(drop)
+    }
+
+    /// A file for cloud-init. One with secrets comes by HTTPS, from the nodes that the installer's script names.
+    fn seed_file(&self, path: &str) -> Result<String> {
+        let text = self.ask(path, None)?;
+        if text != "https_only" {
+            return Ok(text);
+        }
+        let script = self.ask("choose-disk.sh", None)?;
+        let value = |name: &str| {
+            let found = script
+                .split([' ', '('])
+                .find_map(|word| word.strip_prefix(name));
+            found.context("the installer starts no agent")
+        };
+        let name = path.trim_start_matches("seed/");
+        let path = format!("machines/{}/{name}", value("MUSTER_MACHINE=")?);
+        let nodes = value("MUSTER_NODES=")?.trim_matches('\'');
+        self.insist(nodes, &path, self.argument("muster.token=")?, None)
     }
 
     fn rescue(&self) -> Result<()> {

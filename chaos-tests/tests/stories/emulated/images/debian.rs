@@ -8,7 +8,7 @@ use muster_chaos::lab::mirror::Mirror;
 use super::{ImageSite, SET_UP, STEP, has_all};
 use crate::MAC;
 
-const HASH: &str = "$5$example$rootrootrootrootrootrootrootrootrootrootroo";
+pub(super) const HASH: &str = "$5$example$rootrootrootrootrootrootrootrootrootrootroo";
 const LATE: &str =
     "kind: template\nname: late\ncontents: hello -g 'late on {{ machine.name }}' >/etc/late\n";
 
@@ -51,6 +51,7 @@ mod long {
         ImageSite::run(|site| {
             let archive = Mirror::serve(site.cluster.lab())?;
             site.add("image")?;
+            site.cluster.upload_agent()?;
             site.cluster.apply(LATE)?;
             site.muster(&format!("media mirror image {}", archive.url()))?;
             for (param, value) in [

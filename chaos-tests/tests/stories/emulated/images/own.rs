@@ -5,6 +5,7 @@ use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::machine::{Firmware, Machine};
 use serde_json::json;
 
+use super::debian::HASH;
 use super::{ImageSite, STEP, has_all};
 use crate::MAC;
 
@@ -78,6 +79,9 @@ mod long {
             site.disk("large", 128)?;
             let install = |phase| site.install(Firmware::Bios, &["small", "large"], phase);
             site.set("install-disk", "{size: largest}")?;
+            // The hash comes by HTTPS, through the agent.
+            site.cluster.upload_agent()?;
+            site.set("root-password-hash", HASH)?;
             install("installed")?;
             let found = site.shell(
             "cmp -i 1M -n 5M raw large; sfdisk --verify large; blkid --probe --offset 93M large
@@ -89,6 +93,7 @@ mod long {
                     "No errors",
                     " LABEL=\"CIDATA\"",
                     "ssh-ed25519",
+                    HASH,
                     "instance-id",
                     "dhcp4",
                 ],

@@ -4,6 +4,7 @@ use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::proof::{self, Degree};
 use muster_chaos::lab::machine::{Firmware, Machine};
 
+use super::debian::HASH;
 use super::{ImageSite, STEP, has_all};
 use crate::BOOT;
 
@@ -29,10 +30,14 @@ setsid sleep 9999 </dev/null >/mnt/open 2>&1 &";
 fn it_comes_up_by_bios_and_shuts_down_by_the_button() -> Result<()> {
     ImageSite::run(|site| {
         site.add("rescue")?;
+        site.set("root-password-hash", HASH)?;
         site.muster("machines boot web1 --bootenv rescue")?;
         site.disk("data", 32)?;
         let mut machine = site.start(Firmware::Bios, &["data"])?;
         is_reached(site, &mut machine)?;
+        // The hash comes by HTTPS, after the report.
+        let has_password = format!("until grep -qF 'root:{HASH}:' /etc/shadow; do sleep 1; done");
+        site.ssh(&site.root()?, &has_password)?;
         site.ssh(&site.root()?, WRITE)?;
         machine.shut_down(BOOT)?;
         let file_system = site.shell("/sbin/dumpe2fs -h data")?;
@@ -41,15 +46,12 @@ fn it_comes_up_by_bios_and_shuts_down_by_the_button() -> Result<()> {
     })
 }
 
-/// The report has the address and the host key that SSH then finds. Root has no password.
+/// The report has the address and the host key that SSH then finds.
 fn is_reached(site: &ImageSite, machine: &mut Machine) -> Result<()> {
     println!("up after {:?}", machine.wait_for("MUSTER-REPORTED", STEP)?);
     machine.wait_for(" login:", STEP)?;
     let root = site.root()?;
-    has_all(
-        &site.ssh(&root, "hostname; passwd --status")?,
-        &["web1-rescue", "root L"],
-    )?;
+    has_all(&site.ssh(&root, "hostname")?, &["web1-rescue"])?;
     let key = site.shell("ssh-keygen -l -f known | grep -o 'SHA256:[^ ]*'")?;
     has_all(&site.report()?, &[&root, key.trim()])
 }
@@ -67,6 +69,7 @@ mod long {
             site.disk("lvm", 32)?;
             let mut machine = site.start(Firmware::Uefi, &["raid", "lvm"])?;
             is_reached(site, &mut machine)?;
+            has_all(&site.ssh(&site.root()?, "passwd --status")?, &["root L"])?;
             site.ssh(&site.root()?, WORK)?;
             drop(machine);
             site.shell("sha256sum raid lvm >sums")?;

@@ -30,6 +30,7 @@ mod long {
     fn cloud_init_carries_out_the_multipart_user_data_of_a_claim() -> Result<()> {
         ImageSite::run(|site| {
             site.add("image")?;
+            site.cluster.upload_agent()?;
             site.cluster.apply(POOL)?;
             site.muster("machines offer web1 --pool lab")?;
             let parts = MULTIPART.replace("hello", "grüezi").replace('\n', "\r\n");

@@ -1,6 +1,7 @@
 {#- Installs a root archive. It runs in the rescue system, in place of that system's own script. -#}
 {%- if medium.facts.root -%}
 {%- set builds_all = true -%}
+{%- set secret_files %}{% include "image/secret-files" %}{% endset -%}
 {%- set unlocks = params["install-unlock"] and (params["install-unlock"].tang or params["install-unlock"].tpm) or false -%}
 {%- set system = [group for group in storage_plan.groups if group.is_system] | first -%}
 {% include "common/report.sh" %}
@@ -24,7 +25,7 @@
 {%- if params["install-passphrase"] %}
 {% include "common/secret.sh" %}
 {%- endif %}
-{%- if params["install-early"] %}
+{%- if params["install-early"] and "early.sh" not in secret_files %}
 {% include "common/early.sh" %}
 {%- endif %}
 # again REASON: ends this attempt without a report, because the next one may succeed. The cluster limits the attempts.
@@ -45,7 +46,7 @@ tell() {
     muster_report "" "$1" || true
 }
 
-# download HTTP|HTTPS PATH FILE: fetches a file of this machine from any node. One that can have secrets needs HTTPS.
+# download HTTP|HTTPS PATH FILE: fetches a file of this machine from any node. One that has secrets needs HTTPS.
 download() {
     download_by=$1 download_path=$2 download_file=$3
     case $download_by in
@@ -63,6 +64,12 @@ download() {
     again "no node sent $download_path"
 }
 
+# download_seed NAME: fetches a file for cloud-init.
+download_seed() {
+    download HTTP "seed/$1" "seed/$1"
+    [ "$(head -c 11 "seed/$1")" != https_only ] || download HTTPS "$1" "seed/$1"
+}
+
 # All that can fail without a write to a disk.
 prepare() {
     if [ -d /sys/firmware/efi ]; then firmware=uefi; else firmware=bios; fi
@@ -72,10 +79,18 @@ prepare() {
     esac
     mkdir seed
     download HTTP meta-data seed/meta-data
-    download HTTPS user-data seed/user-data
-    download {{ "HTTPS " if params.network or params["network-hook"] else "HTTP var/lib/cloud/seed/nocloud/" }}network-config seed/network-config
+    download_seed user-data
+    {%- if params.network or params["network-hook"] %}
+    download_seed network-config
+    {%- else %}
+    download HTTP var/lib/cloud/seed/nocloud/network-config seed/network-config
+    {%- endif %}
     {%- if params["install-passphrase"] %}
     muster_secret passphrase >"$muster_key_file"
+    {%- endif %}
+    {%- if "early.sh" in secret_files %}
+    download HTTPS early.sh early.sh
+    . ./early.sh
     {%- endif %}
     {%- if params["install-early"] %}
     muster_early || again "the script of param install-early has not succeeded"

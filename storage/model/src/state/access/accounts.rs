@@ -113,6 +113,24 @@ impl State {
         }
     }
 
+    /// Lets the passwords of a lost cluster wait for an administrator. Root on the socket of a node needs none.
+    ///
+    /// This is no log entry, because a restore keeps the schema, and no rule may refuse it.
+    pub fn suspend_passwords(&mut self) {
+        for known in Vec::from_iter(self.objects_after(ObjectKind::User, None).cloned()) {
+            let mut record = StoredRecord::clone(&known);
+            if let Object::User(user) = &mut record.object
+                && user.has_password()
+                && !user.is_password_suspended()
+            {
+                user.password_hash.insert(0, User::SUSPENDED);
+                let key = RowKey::Object(ObjectKind::User, user.name.clone());
+                self.put(key, Some(StateRow::Object(Box::new(record))));
+            }
+        }
+        self.undo.clear();
+    }
+
     /// Refuses a proposal whose user or token was taken back while it was on its way, or that cannot be recorded.
     pub(in crate::state) fn check_author(
         &self,

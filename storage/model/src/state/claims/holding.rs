@@ -96,6 +96,7 @@ impl State {
             creation: order.creation,
             is_unfinished: order.creation.is_some(),
             inputs_changed: None,
+            needs_passphrase: false,
             expiry: self.expiry_of_order(context, order)?,
         };
         self.check_claim_cost(&claim)?;

@@ -143,6 +143,7 @@ impl State {
             since: context.at,
             revision: context.revision,
             kept: BTreeSet::new(),
+            kept_for_site: BTreeSet::new(),
             is_restored: false,
             needs_confirmation: false,
             is_reused: false,

@@ -1,16 +1,16 @@
 //! Gives the claims of a holder to another user. Nothing is erased, and nothing that the former user has requested
 //! happens afterwards.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::Value;
 use uuid::Uuid;
 
 use crate::access::Permissions;
 use crate::command::Rejection;
 use crate::rules::invalid;
-use crate::state::lifecycle::encryption::INSTALL_PASSPHRASE;
 use crate::state::table::{Context, State};
-use crate::{Actor, Feature, InstallPhase, Machine, MachineClaim, Object, Pooled};
+use crate::{Actor, Feature, InstallPhase, Machine, MachineClaim, Object, Pooled, Sealed};
 
 impl State {
     /// A holder is one user's, so its claims on all pools move together.
@@ -34,7 +34,8 @@ impl State {
         for mut claim in claims {
             let detail = format!("from user {} to user {user}", claim.user.0);
             if claim.user.0 != user && self.supports(Feature::DiskGrants) {
-                for name in Vec::from_iter(self.personal_inputs(&claim).cloned()) {
+                claim.needs_passphrase |= self.has_own_passphrase(&claim);
+                for name in self.personal_params(&claim.params, &claim.sealed) {
                     claim.inputs_changed = Some(context.revision);
                     claim.params.remove(&name);
                     claim.sealed.remove(&name);
@@ -70,18 +71,38 @@ impl State {
         Ok(())
     }
 
-    /// The keys and secrets of a claim's user. The passphrase belongs to the disks, which the next user gets.
-    pub fn personal_inputs<'a>(
-        &'a self,
-        claim: &'a MachineClaim,
-    ) -> impl Iterator<Item = &'a String> {
+    /// The names of the keys and secrets of a claim's user: in the claim, and those that jobs have stored on its machines.
+    /// The passphrase that has encrypted a disk is kept apart from these.
+    pub fn personal_inputs(&self, claim: &MachineClaim) -> BTreeSet<String> {
+        let mut names = self.personal_params(&claim.params, &claim.sealed);
+        for pooled in self.rows_of_claim(claim) {
+            names.extend(self.personal_outputs(&pooled));
+        }
+        names
+    }
+
+    fn personal_outputs(&self, pooled: &Pooled) -> BTreeSet<String> {
+        let machine = self.machine_with_uuid(pooled.machine);
+        let all = machine.map(|machine| self.personal_params(&machine.params, &machine.sealed));
+        &all.unwrap_or_default() & &pooled.kept
+    }
+
+    fn personal_params(
+        &self,
+        plain: &BTreeMap<String, Value>,
+        sealed: &BTreeMap<String, Sealed>,
+    ) -> BTreeSet<String> {
         let is_personal = |name: &&String| *name == MachineClaim::SSH_KEYS || self.is_secret(name);
-        let names = claim
-            .params
-            .keys()
-            .filter(is_personal)
-            .chain(claim.sealed.keys());
-        names.filter(|name| *name != self.install_param(INSTALL_PASSPHRASE))
+        let names = plain.keys().filter(is_personal).chain(sealed.keys());
+        names.cloned().collect()
+    }
+
+    /// Whether an install would encrypt with a passphrase of the claim, or with one that a job has stored for it.
+    fn has_own_passphrase(&self, claim: &MachineClaim) -> bool {
+        self.rows_of_claim(claim).iter().any(|pooled| {
+            let present = self.present_passphrase(pooled.machine);
+            present.is_some_and(|present| present.is_of_holder)
+        })
     }
 
     /// Refuses a user who could not have claimed these machines.
@@ -118,11 +139,11 @@ impl State {
         // With another id, the former user's Terraform state can no longer release it.
         claim.id = context.revision;
         claim.is_unfinished = false;
-        for pooled in self.rows_of_claim(claim) {
+        for mut pooled in self.rows_of_claim(claim) {
             self.check_transferable(self.named_machine(pooled.machine)?)?;
             self.cancel_requests(context, pooled.machine, &former)?;
             self.delete_host_key(context, pooled.machine);
-            self.remove_secret_outputs(context, &pooled)?;
+            self.remove_personal_outputs(context, &mut pooled)?;
             let transferred = Pooled {
                 user: Some(claim.user.clone()),
                 // These end the boot tokens, and hide the former user's events and jobs.
@@ -135,21 +156,25 @@ impl State {
         Ok(())
     }
 
-    /// Removes the secrets that jobs have stored on a machine for its former user.
-    fn remove_secret_outputs(
+    /// Removes the keys and secrets that jobs have stored on a machine for its former user.
+    fn remove_personal_outputs(
         &mut self,
         context: Context<'_>,
-        pooled: &Pooled,
+        pooled: &mut Pooled,
     ) -> Result<(), Rejection> {
-        let known = self.named_machine(pooled.machine)?;
-        let passphrase = self.install_param(INSTALL_PASSPHRASE);
-        let mut machine = known.clone();
-        machine
-            .sealed
-            .retain(|name, _| name == passphrase || !pooled.kept.contains(name));
-        if machine != *known && self.supports(Feature::DiskGrants) {
-            self.write_object(context, Object::Machine(machine));
+        let names = self.personal_outputs(pooled);
+        if names.is_empty() || !self.supports(Feature::DiskGrants) {
+            return Ok(());
         }
+        let mut machine = self.named_machine(pooled.machine)?.clone();
+        for name in &names {
+            machine.params.remove(name);
+            machine.sealed.remove(name);
+            // Otherwise a value that the site sets later would count as the claim's.
+            pooled.kept.remove(name);
+            pooled.kept_for_site.remove(name);
+        }
+        self.write_object(context, Object::Machine(machine));
         Ok(())
     }
 

@@ -11,8 +11,8 @@ use crate::state::budgets::{Budget, row_cost};
 use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
-    Job, NextAction, Object, Output, ParamsMut, Profile, Revision, Run, RunPhase, StepOutcome,
-    StepResult,
+    Feature, Job, NextAction, Object, Output, OutputValue, ParamsMut, Profile, Revision, Run,
+    RunPhase, StepOutcome, StepResult,
 };
 
 impl StepResult {
@@ -134,7 +134,8 @@ impl State {
         run: &Run,
         report: &StepReport,
     ) -> Result<(), Rejection> {
-        let outputs = outputs_in(report, run.step);
+        let author = self.supports(Feature::DiskGrants).then(|| run.worker());
+        let outputs = outputs_in(report, run.step, author);
         let known = outputs.iter().filter_map(|it| {
             let key = (it.job, it.machine, it.name.clone());
             self.jobs.outputs.get(&key)
@@ -174,6 +175,7 @@ impl State {
             let kept = self.kept_for_claim(report.machine, self.user_of_job(job), &written)?;
             self.store_object(context, &machine, PutMode::Replace)?;
             self.note_kept(report.machine, kept);
+            self.note_author(job, run, &written);
         }
         if let Some(name) = profile.filter(|_| has_params) {
             let (stored, mode) = match self.profile(name) {
@@ -220,7 +222,7 @@ fn without<V: Clone>(values: &BTreeMap<String, V>, names: &[&String]) -> BTreeMa
 }
 
 /// Each output of a report twice: as that of its machine, and with its step as the newest of its name.
-fn outputs_in(report: &StepReport, step: usize) -> Vec<Output> {
+fn outputs_in(report: &StepReport, step: usize, author: Option<Uuid>) -> Vec<Output> {
     let both = report.outputs.iter().flat_map(|(name, value)| {
         [(report.machine, None), (Uuid::nil(), Some(step))].map(|(machine, step)| Output {
             job: report.job,
@@ -228,6 +230,7 @@ fn outputs_in(report: &StepReport, step: usize) -> Vec<Output> {
             name: name.clone(),
             value: value.clone(),
             step,
+            author: author.filter(|_| matches!(value, OutputValue::Sealed(_))),
         })
     });
     both.collect()

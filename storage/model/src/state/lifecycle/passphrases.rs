@@ -14,7 +14,7 @@ use crate::state::table::State;
 use crate::state::{Kept, ParamValue};
 use crate::{
     DeletedMachine, DiskContents, Feature, GrantLapse, Install, InstallDisks, InstallPhase,
-    InstallStatus, KeptPassphrase, Lifecycle, ObjectKind, Revision, Sealed,
+    InstallStatus, KeptPassphrase, Lifecycle, Machine, MachineClaim, ObjectKind, Revision, Sealed,
 };
 
 /// The most passphrases with which an attempt begins. Its end may add one, if the param has changed meanwhile.
@@ -68,10 +68,30 @@ impl State {
         })
     }
 
-    /// Why the passphrase that an installer would get now could not be kept.
+    /// The passphrases that the former users of a claim know, each with its machine.
+    pub fn passphrases_before_transfer(
+        &self,
+        claim: &MachineClaim,
+    ) -> Vec<(&Machine, KeptPassphrase)> {
+        let is_former = |kept: &&KeptPassphrase| {
+            claim.needs_passphrase && kept.is_of_holder && kept.order < Some(claim.id)
+        };
+        let mut found = Vec::new();
+        for machine in self.machines_of_claim(&claim.holder, &claim.pool) {
+            let lifecycle = self.lifecycle(machine.uuid);
+            let former = lifecycle.passphrases.iter().filter(is_former);
+            found.extend(former.map(|kept| (machine, kept.clone())));
+        }
+        found
+    }
+
+    /// Why the passphrase that an installer would get now could not be kept, or why it would get none.
     pub(in crate::state) fn lapse_of_passphrase(&self, machine: Uuid) -> Option<GrantLapse> {
         if !self.supports(Feature::DiskGrants) {
             return None;
+        }
+        if self.why_claim_needs_passphrase(machine).is_some() {
+            return Some(GrantLapse::NoPassphraseSinceTransfer);
         }
         let (lifecycle, present) = (self.lifecycle(machine), self.present_passphrase(machine));
         if present.as_ref().is_some_and(|present| !present.is_small()) {
@@ -86,6 +106,10 @@ impl State {
     pub(in crate::state) fn check_passphrase_fits(&self, machine: Uuid) -> Result<(), Rejection> {
         match self.lapse_of_passphrase(machine) {
             None => Ok(()),
+            Some(GrantLapse::NoPassphraseSinceTransfer) => {
+                let why = self.why_claim_needs_passphrase(machine);
+                Err(Rejection::Conflict(why.unwrap_or_default()))
+            }
             Some(GrantLapse::LongPassphrase) => {
                 let field = format!("params.{}", self.install_param(INSTALL_PASSPHRASE));
                 Err(invalid(&field, "is too long; set a shorter passphrase"))

@@ -5,7 +5,7 @@ use std::fmt;
 
 use crate::listing::some_of;
 use crate::state::table::State;
-use crate::{Actor, DiscoveryRule, Job, JobPhase, PoolPhase, Pooled, Run, RunPhase};
+use crate::{Actor, DiscoveryRule, Job, JobPhase, PoolPhase, Pooled, Run, RunPhase, User};
 
 /// How many machines of an entry a message names.
 const NAMED_MAX: usize = 10;
@@ -68,6 +68,8 @@ pub enum PendingAction {
     },
     /// A discovery rule that overwrites data, by its name. It does not know the machines that came after the backup.
     Rule(String),
+    /// The password of a user, by the user's name.
+    User(String),
 }
 
 impl State {
@@ -77,12 +79,17 @@ impl State {
             .all::<DiscoveryRule>()
             .filter(|rule| self.is_paused() && rule.overwrite && rule.may_erase())
             .map(|rule| PendingAction::Rule(rule.name.clone()));
+        let users = self
+            .all::<User>()
+            .filter(|user| user.is_password_suspended() && !user.disabled)
+            .map(|user| PendingAction::User(user.name.clone()));
         self.pending_installs_of_restore()
             .chain(self.pending_releases())
             .chain(self.pending_claims())
             .chain(self.pending_offers())
             .chain(self.pending_jobs())
             .chain(rules)
+            .chain(users)
             .collect()
     }
 
@@ -210,6 +217,7 @@ impl PendingAction {
             Self::Offer { pool, .. } => format!("offer/{pool}"),
             Self::Job { id, .. } => format!("job/{id}"),
             Self::Rule(name) => format!("rule/{name}"),
+            Self::User(name) => format!("user/{name}"),
         }
     }
 }
@@ -261,6 +269,10 @@ impl fmt::Display for PendingAction {
                     "rule `{name}` overwrites disks, and does not know the machines that came after the backup"
                 )
             }
+            Self::User(name) => write!(
+                f,
+                "the password of user `{name}` is from before the restore, and may have been changed or revoked"
+            ),
         }
     }
 }

@@ -437,7 +437,7 @@ fn a_transfer_drops_the_keys_and_secrets_of_the_former_user() {
     assert_eq!(answer(&mut world, transfer, json!({})), "ok");
     let claim = world.state.claim("a", "lab").unwrap();
     assert_eq!(Vec::from_iter(claim.params.keys()), ["timezone"]);
-    assert_eq!(Vec::from_iter(claim.sealed.keys()), ["install-passphrase"]);
+    assert!(claim.sealed.is_empty());
 }
 
 #[test]
@@ -578,7 +578,12 @@ fn a_transfer_removes_the_secrets_that_jobs_have_stored_for_the_former_user() {
     world.send(report);
     assert_eq!(stored(&world), ["install-passphrase", "token"]);
     world.run(transfer("bob"));
-    assert_eq!(stored(&world), ["install-passphrase"]);
+    assert!(stored(&world).is_empty());
+
+    world.run(world.changed("m1", json!({"sealed": {"token": secret(1)}})));
+    let params = world.state.params(world.state.machine("m1"));
+    let withheld = world.state.withheld_secrets(world.uuid("m1"), &params);
+    assert_eq!(Vec::from_iter(withheld), ["token"]);
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod always;
 mod claim_changes;
 mod claims;
 mod conditions;
+mod delegated_secrets;
 mod delegates;
 mod fence;
 mod grants;

@@ -1,6 +1,8 @@
 //! A passphrase stays until no disk is left that it may open.
 
-use muster_model::command::{DiscoveryCommand, LifecycleCommand};
+use std::collections::BTreeMap;
+
+use muster_model::command::{ClaimCommand, DiscoveryCommand, LifecycleCommand};
 use muster_model::event::Subject;
 use muster_model::{
     CONFIRM_INSTALL, Command, DiskUnlock, GrantLapse, InstallPhase, InstallStatus, NodeId, Octets,
@@ -8,9 +10,12 @@ use muster_model::{
 };
 use serde_json::{Value, json};
 
+use super::rebuild_of;
+use crate::machines::jobs::claim_changes::transfer;
 use crate::machines::jobs::claims::{claim_with, lab, release};
+use crate::machines::jobs::holders::tenants;
 use crate::machines::jobs::{enroll, site};
-use crate::machines::{World, disk, mac, server_with};
+use crate::machines::{World, disk, has, mac, server_with};
 
 const PARAM: &str = "install-passphrase";
 
@@ -264,6 +269,56 @@ fn the_passphrase_of_a_holder_goes_with_the_release() {
     assert_eq!(kept(&world), "1=any");
     world.run(release("a"));
     assert_eq!(kept(&world), "");
+}
+
+/// `ann` has encrypted `m1` with the passphrase 1, and `bob` has got her claim.
+fn transferred() -> World {
+    let mut world = tenants(json!([{"verbs": ["claim"], "kinds": ["pools"]}]));
+    world.put("param", json!({"name": PARAM, "secure": true}));
+    let order = claim_with("a", 1, |order| {
+        order.sealed = [(PARAM.into(), passphrase(1))].into();
+    });
+    world.try_as("ann", order).unwrap();
+    world.run_installer("m1", InstallStatus::Done);
+    world.run(transfer("bob"));
+    world
+}
+
+fn rebuild(world: &World, own: Option<u8>) -> ClaimCommand {
+    let mut order = rebuild_of(world.state.claim("a", "lab").unwrap(), world.uuid("m1"));
+    order.sealed = BTreeMap::from_iter(own.map(|number| (PARAM.to_owned(), passphrase(number))));
+    ClaimCommand::Rebuild(order)
+}
+
+#[test]
+fn after_a_transfer_the_passphrase_stays_with_the_disks_and_a_rebuild_needs_a_new_one() {
+    let mut world = transferred();
+    assert_eq!(kept(&world), "1=any");
+    let refusal = world.try_as("bob", rebuild(&world, None)).unwrap_err();
+    has(refusal, "needs a new one");
+
+    world.try_as("bob", rebuild(&world, Some(2))).unwrap();
+    world.begin_install(world.uuid("m1"));
+    assert_eq!(kept(&world), "1=any 2=any");
+}
+
+#[test]
+fn after_a_transfer_the_passphrase_of_the_site_is_enough_if_the_pool_shares_it() {
+    let mut world = transferred();
+    world.put(
+        "profile",
+        json!({"name": "global", "sealed": {PARAM: passphrase(3)}}),
+    );
+    let refusal = world.try_as("bob", rebuild(&world, None)).unwrap_err();
+    has(refusal, "needs a new one");
+
+    world.put(
+        "pool",
+        json!({"name": "lab", "release_workflow": "twice", "shared_secrets": [PARAM]}),
+    );
+    world.try_as("bob", rebuild(&world, None)).unwrap();
+    world.begin_install(world.uuid("m1"));
+    assert_eq!(kept(&world), "1=any 3=any");
 }
 
 #[test]

@@ -1,0 +1,1 @@
+{% if params["install-early"] %}{% include "common/early.sh" %}{% endif -%}
