@@ -16,7 +16,7 @@ use crate::coercion::fit_to;
 use crate::findings::LISTED_MAX;
 use crate::params::{self, Fitted};
 use crate::read::{Content, InputNode};
-use crate::{Empty, Finding, Restored, fit_object, refusal, required, rules, steps};
+use crate::{Empty, Finding, RestoredSecrets, fit_object, refusal, required, rules, steps};
 
 /// The field in which people send the password of a user.
 pub const PASSWORD: &str = "password";
@@ -41,7 +41,7 @@ pub struct Draft {
     /// Whether an apply was told that it has only some of its fields.
     pub is_partial: bool,
     /// Its secrets in plain text that nobody has sent.
-    pub restored: Restored,
+    pub restored: RestoredSecrets,
     /// Stored secrets of params or headers that were put back.
     pub(crate) sealed: BTreeMap<String, Sealed>,
     /// The stored secret outside of params, if it was put back.
@@ -147,7 +147,7 @@ impl Draft {
                 fields,
                 read_at: None,
                 is_partial: false,
-                restored: Restored::Nothing,
+                restored: RestoredSecrets::Nothing,
                 sealed: BTreeMap::new(),
                 own_sealed: None,
                 needs_password: false,

@@ -17,7 +17,7 @@ use crate::secrets::{self, has_hidden_part};
 /// The secrets in a write that the node itself has taken from what is stored. They are not new, so they are not refused
 /// for what they contain. Otherwise one odd value would cost a machine all of its secrets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Restored {
+pub enum RestoredSecrets {
     /// All were sent.
     Nothing,
     /// An expected machine hands it on to its machine.
@@ -26,7 +26,7 @@ pub enum Restored {
     ParamsAndBmcPassword,
 }
 
-impl Restored {
+impl RestoredSecrets {
     /// Whether the secret in this field is one of them.
     pub fn has(self, field: &str) -> bool {
         match self {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::IntoResponse as _;
-use muster_input::{Draft, Restored};
+use muster_input::{Draft, RestoredSecrets};
 use muster_raft::Kept;
 use muster_site::cluster_error::OrProblem as _;
 use muster_storage::Revision;
@@ -226,7 +226,7 @@ impl Restore<'_> {
         let mut writer = Caller::clone(caller);
         writer.restores_tenant_network = earlier.act.as_ref().is_some_and(|act| act.tenant_network);
         let mut draft = Draft::new(Some(kind), document)?;
-        draft.restored = Restored::ParamsAndBmcPassword;
+        draft.restored = RestoredSecrets::ParamsAndBmcPassword;
         let answer = put_draft(app, writer, &key, draft, revision, mode, *force).await?;
         match &caller.dry_run {
             Some(dry_run) => {

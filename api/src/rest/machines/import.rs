@@ -10,7 +10,7 @@ use axum::Json;
 use axum::extract::State;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use muster_input::{Draft, Restored};
+use muster_input::{Draft, RestoredSecrets};
 use muster_sheet::{Sheet, SheetFault};
 use muster_site::prepare;
 use muster_storage::Command;
@@ -295,7 +295,7 @@ async fn step(
             let mut draft = draft(kind, all)?.with_key(&key)?;
             // Any other password than that of the row is the stored one of its expected machine.
             if fields["bmc"]["password"].is_null() {
-                draft.restored = Restored::BmcPassword;
+                draft.restored = RestoredSecrets::BmcPassword;
             }
             let draft = admitted(app, permissions, &key, draft, PutMode::Create).await?;
             let object = settle(app, permissions, draft, PutMode::Create, force)?.object;

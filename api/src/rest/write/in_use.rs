@@ -43,9 +43,9 @@ impl UseWarnings {
 }
 
 /// The machines that a request names in `override_in_use`.
-pub(super) struct Overrides<'a>(BTreeSet<&'a str>);
+pub(super) struct OverriddenMachines<'a>(BTreeSet<&'a str>);
 
-impl<'a> Overrides<'a> {
+impl<'a> OverriddenMachines<'a> {
     pub(super) fn of(caller: &'a Caller) -> Self {
         let named = caller.override_in_use.as_deref().unwrap_or_default();
         Self(named.split(',').map(str::trim).collect())
@@ -88,7 +88,7 @@ impl Assessment {
                 ..Self::default()
             };
         }
-        let named = Overrides::of(caller);
+        let named = OverriddenMachines::of(caller);
         let is_named = |risk: &&Risk| named.has(&risk.name, risk.machine);
         let protected = Vec::from_iter(risks.iter().filter(|risk| risk.is_protected));
         let (overridden, refused): (Vec<&Risk>, Vec<&Risk>) =

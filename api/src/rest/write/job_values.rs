@@ -7,7 +7,7 @@ use muster_storage::{Command, State};
 use muster_types::Problem;
 
 use super::Caller;
-use super::in_use::{Overrides, refusal};
+use super::in_use::{OverriddenMachines, refusal};
 
 /// Passes a command that removes no such value, or whose request names the values or the machines.
 pub(super) fn check(caller: &Caller, state: &State, command: &Command) -> Result<(), Problem> {
@@ -41,7 +41,10 @@ fn check_profile(
     if lost.is_empty() {
         return Ok(());
     }
-    let (machines, named) = (state.machines_relying_on(key), Overrides::of(caller));
+    let (machines, named) = (
+        state.machines_relying_on(key),
+        OverriddenMachines::of(caller),
+    );
     if machines.iter().all(|it| named.has(&it.name, it.uuid)) {
         return Ok(());
     }
