@@ -24,7 +24,7 @@ use muster_types::{Code, Problem};
 
 use super::lookup;
 use super::request::body::Document;
-use super::write::{AuthenticatedCaller, Caller, write};
+use super::write::{AuthenticatedCaller, Caller, checked};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Forced, ResourcePath};
 use crate::{App, SharedApp, audit};
@@ -251,10 +251,9 @@ fn skipped(spared: PlannedMachine) -> BulkItem {
 
 /// Writes, and returns what the answer says about it.
 async fn carry_out(app: &App, caller: &Caller, plan: BulkPlan) -> Result<BulkItem, Problem> {
-    let erased = app
-        .cluster
-        .read(|state| caller.disk_plan(state, &plan.command));
-    let outcome = write(app, caller.clone(), plan.if_match, plan.command).await?;
+    let write = checked(app, caller, plan.if_match, plan.command)?;
+    let erased = write.plan(app);
+    let outcome = write.send(app).await?;
     let warnings = [
         caller.use_warnings.take(),
         prepare::told(&plan.warnings),

@@ -26,6 +26,7 @@ use muster_site::prepare::{self, Proposed, Warning};
 use muster_site::view;
 use muster_storage::access::Permissions;
 use muster_storage::model::{DiskConsent, Feature, Object, ObjectKind, Sha256};
+use muster_storage::state::DiskPlan;
 use muster_storage::{
     Command, Proposal, ProposalOutcome, Rejection, Remember, RequestId, Revision,
 };
@@ -146,25 +147,6 @@ impl Caller {
         hurts
     }
 
-    /// What a command of this caller would do to disks now.
-    pub fn disk_plan(
-        &self,
-        state: &muster_storage::State,
-        command: &Command,
-    ) -> Vec<PlannedMachine> {
-        let mut lines = view::planned(state, &state.disk_plan(command, &self.access.actor));
-        for line in &mut lines {
-            line.detail = rejected::without_hidden(self.permissions(), state, &line.detail);
-        }
-        lines
-    }
-
-    /// The answer if a command would erase what this caller has not agreed to.
-    fn disk_refusal(&self, state: &muster_storage::State, command: &Command) -> Option<Problem> {
-        let plan = state.disk_plan(command, &self.access.actor);
-        disk_consent::refusal(self.permissions(), state, &plan, &self.consent)
-    }
-
     /// The id of a proposal, and how the cluster remembers it.
     fn identity(&self, app: &App) -> (RequestId, Remember) {
         match &self.key {
@@ -186,9 +168,32 @@ pub async fn write(
     if_match: Option<Revision>,
     command: Command,
 ) -> Result<ProposalOutcome, Problem> {
+    let checked = checked(app, &caller, if_match, command)?;
+    if let Some(dry_run) = &caller.dry_run {
+        dry_run.would_erase(checked.plan(app));
+    }
+    checked.send(app).await
+}
+
+/// A write that this node has checked, and that the cluster has yet to decide.
+pub struct CheckedWrite<'a> {
+    caller: &'a Caller,
+    permissions: Permissions,
+    assessment: Assessment,
+    disks: DiskPlan,
+    proposal: Proposal,
+}
+
+/// The first half of [`write`], for an answer that has the plan of the write.
+pub fn checked<'a>(
+    app: &App,
+    caller: &'a Caller,
+    if_match: Option<Revision>,
+    command: Command,
+) -> Result<CheckedWrite<'a>, Problem> {
     let (access, now) = (&caller.access, app.cluster.now());
     let (request, remember) = caller.identity(app);
-    let (permissions, command, assessment, has_grants) = app.cluster.read(|state| {
+    let (permissions, command, mut assessment, disks, has_grants) = app.cluster.read(|state| {
         let permissions = access.permissions_now(state, now)?;
         let command = match permit::check(&permissions, state, &command) {
             // The first try has deleted the object. The cluster answers with that outcome, whatever is proposed.
@@ -197,15 +202,17 @@ pub async fn write(
             }
             checked => checked.map(|()| command)?,
         };
+        let disks = state.disk_plan(&command, &access.actor);
         if !state.remembers(request) {
-            job_values::check(&caller, state, &command)?;
+            job_values::check(caller, state, &command)?;
         }
-        let assessment = Assessment::of(&caller, &permissions, state, &command);
+        let assessment = Assessment::of(caller, &permissions, state, &command);
         let has_grants = state.supports(Feature::DiskGrants);
         // Until the cluster is finalized, its rules would let these through.
         if !has_grants && !state.remembers(request) {
             let refusal = assessment.refusal.clone();
-            let refusal = refusal.or_else(|| caller.disk_refusal(state, &command));
+            let refusal = refusal
+                .or_else(|| disk_consent::refusal(&permissions, state, &disks, &caller.consent));
             refusal.map_or(Ok(()), Err)?;
         }
         if !state.supports(Feature::TemporaryBootenvs) && !state.remembers(request) {
@@ -213,52 +220,94 @@ pub async fn write(
                 .check_bootenvs_in(if_match, &command)
                 .map_err(|rejection| rejected::problem(&permissions, state, rejection))?;
         }
-        if let Some(dry_run) = &caller.dry_run {
-            dry_run.would_erase(caller.disk_plan(state, &command));
-        }
-        Ok::<_, Problem>((permissions, command, assessment, has_grants))
+        Ok::<_, Problem>((permissions, command, assessment, disks, has_grants))
     })?;
-    let erasing = command.may_take_disks().then(|| command.clone());
     let proposal = Proposal {
         request,
         actor: access.actor.clone(),
         origin: Some(Box::new(access.origin.clone())),
         if_match,
-        overridden: assessment.overridden,
+        overridden: std::mem::take(&mut assessment.overridden),
         tenant_network: caller.restores_tenant_network,
-        consent: match has_grants && erasing.is_some() {
+        consent: match has_grants && command.may_take_disks() {
             true => caller.consent.clone(),
             false => DiskConsent::default(),
         },
         remember: Some(remember),
         command,
     };
-    let done = async {
-        if let Some(dry_run) = &caller.dry_run {
-            return dry_run.apply(app, proposal);
+    Ok(CheckedWrite {
+        caller,
+        permissions,
+        assessment,
+        disks,
+        proposal,
+    })
+}
+
+impl CheckedWrite<'_> {
+    /// What it does to disks.
+    pub fn plan(&self, app: &App) -> Vec<PlannedMachine> {
+        if self.disks.takings.is_empty() {
+            return Vec::new();
         }
+        app.cluster.read(|state| {
+            let mut lines = view::planned(state, &self.disks);
+            for line in &mut lines {
+                line.detail = rejected::without_hidden(&self.permissions, state, &line.detail);
+            }
+            lines
+        })
+    }
+
+    /// Writes it. Returns when it is committed and this node has applied it.
+    pub async fn send(self, app: &App) -> Result<ProposalOutcome, Problem> {
+        let Self {
+            caller,
+            permissions,
+            assessment,
+            disks,
+            proposal,
+        } = self;
+        let outcome = propose(app, caller, proposal).await?;
+        match (outcome.result.as_ref().err().cloned(), assessment.refusal) {
+            (None, _) => {
+                caller.use_warnings.add(assessment.warnings);
+                Ok(outcome)
+            }
+            (Some(Rejection::Protected { .. }), Some(refusal)) => Err(refusal),
+            (Some(rejection), _) => Err(app.cluster.read(|state| {
+                let refusal = match rejection {
+                    Rejection::DataLoss { .. } => {
+                        disk_consent::refusal(&permissions, state, &disks, &caller.consent)
+                    }
+                    _ => None,
+                };
+                refusal.unwrap_or_else(|| rejected::problem(&permissions, state, rejection))
+            })),
+        }
+    }
+}
+
+async fn propose(
+    app: &App,
+    caller: &Caller,
+    proposal: Proposal,
+) -> Result<ProposalOutcome, Problem> {
+    if let Some(dry_run) = &caller.dry_run {
+        return dry_run.apply(app, proposal);
+    }
+    let done = async {
         let outcome = app.cluster.propose(proposal).await.or_problem()?;
         app.cluster.applied(outcome.revision).await;
         Ok::<_, Problem>(outcome)
     };
-    let outcome = tokio::time::timeout(WRITE_WAIT, done).await.map_err(|_| {
+    tokio::time::timeout(WRITE_WAIT, done).await.map_err(|_| {
         Problem::new(
             Code::Timeout,
             "the write may or may not have been applied; read the object before you retry",
         )
-    })??;
-    match (outcome.result.as_ref().err().cloned(), assessment.refusal) {
-        (None, _) => {
-            caller.use_warnings.add(assessment.warnings);
-            Ok(outcome)
-        }
-        (Some(Rejection::Protected { .. }), Some(refusal)) => Err(refusal),
-        (Some(rejection), _) => Err(app.cluster.read(|state| {
-            let lossy = erasing.filter(|_| matches!(rejection, Rejection::DataLoss { .. }));
-            let refusal = lossy.and_then(|command| caller.disk_refusal(state, &command));
-            refusal.unwrap_or_else(|| rejected::problem(&permissions, state, rejection))
-        })),
-    }
+    })?
 }
 
 /// How often a write is tried that depends on the stored object, while others change that object.

@@ -20,7 +20,7 @@ use crate::rest::machines::passphrases;
 use crate::rest::os_inputs::{self, Values};
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
-use crate::rest::write::{AuthenticatedCaller, permit, rejected, write};
+use crate::rest::write::{AuthenticatedCaller, checked, permit, rejected};
 use crate::{App, SharedApp};
 
 pub(super) async fn rebuild(
@@ -68,16 +68,6 @@ pub(super) async fn rebuild(
             order.sealed.insert(name, sealed.clone());
         }
     }
-    let erased = app
-        .cluster
-        .read(|state| caller.disk_plan(state, &command(&order)));
-    let mut erased =
-        BTreeMap::from_iter(erased.into_iter().map(|line| (line.machine.clone(), line)));
-    for line in &mut plan {
-        if let Some(with_disks) = erased.remove(&line.machine) {
-            *line = with_disks;
-        }
-    }
     if !caller.repeats(&app) {
         app.cluster.read(|state| {
             state
@@ -96,7 +86,9 @@ pub(super) async fn rebuild(
             .await?,
         );
     }
-    write(&app, caller.clone(), None, command(&order)).await?;
+    let write = checked(&app, &caller, None, command(&order))?;
+    add_disks(&mut plan, write.plan(&app));
+    write.send(&app).await?;
     let shown = super::order::held(&app, &caller, &claim.holder, &claim.pool)?;
     warnings.extend(shown.warnings.iter().cloned());
     Ok(Json(Claim {
@@ -104,6 +96,17 @@ pub(super) async fn rebuild(
         plan,
         ..shown
     }))
+}
+
+/// Replaces the lines of the machines that lose disks.
+fn add_disks(plan: &mut [PlannedMachine], erased: Vec<PlannedMachine>) {
+    let mut erased =
+        BTreeMap::from_iter(erased.into_iter().map(|line| (line.machine.clone(), line)));
+    for line in plan {
+        if let Some(with_disks) = erased.remove(&line.machine) {
+            *line = with_disks;
+        }
+    }
 }
 
 fn command(order: &RebuildOrder) -> Command {
