@@ -169,10 +169,12 @@ pub async fn write(
     command: Command,
 ) -> Result<ProposalOutcome, Problem> {
     let checked = checked(app, &caller, if_match, command)?;
-    if let Some(dry_run) = &caller.dry_run {
-        dry_run.would_erase(checked.plan(app));
-    }
-    checked.send(app).await
+    let Some(dry_run) = &caller.dry_run else {
+        return checked.send(app).await;
+    };
+    dry_run.would_erase(checked.plan(app));
+    let outcome = checked.send(app).await;
+    outcome.inspect_err(|_| dry_run.drop_unchanged_copy())
 }
 
 /// A write that this node has checked, and that the cluster has yet to decide.

@@ -123,11 +123,16 @@ impl DryRun {
             }
         }
         progress.changes.insert(outcome.revision, changes);
-        if outcome.result.is_err() && progress.changes.values().all(Vec::is_empty) {
-            // The request may try again, with objects that are newer than this copy.
+        Ok(outcome)
+    }
+
+    /// After a refusal, the request may try again with objects that are newer than the copy. A bulk request does not,
+    /// and would copy the whole state for each object that is refused.
+    pub fn drop_unchanged_copy(&self) {
+        let mut progress = self.0.lock();
+        if progress.changes.values().all(Vec::is_empty) {
             progress.copy = None;
         }
-        Ok(outcome)
     }
 
     /// Begins again, as if these installs had ended.
