@@ -232,7 +232,7 @@ pub fn checked<'a>(
         overridden: std::mem::take(&mut assessment.overridden),
         tenant_network: caller.restores_tenant_network,
         consent: match has_grants && command.may_take_disks() {
-            true => caller.consent.clone(),
+            true => disk_consent::for_plan(&caller.consent, &disks),
             false => DiskConsent::default(),
         },
         remember: Some(remember),

@@ -25,6 +25,7 @@ mod deleted_secrets;
 mod descriptions;
 mod dhcp;
 mod dhcp_notes;
+mod disk_consent;
 mod diverged;
 mod drain;
 mod drivers;

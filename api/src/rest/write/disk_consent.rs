@@ -31,6 +31,22 @@ pub fn of_parameters(given: &Protection) -> DiskConsent {
     }
 }
 
+/// What the proposal of one write needs of a consent. A bulk request has a digest for each machine, and the log would
+/// otherwise get all of them once for each machine.
+pub fn for_plan(consent: &DiskConsent, plan: &DiskPlan) -> DiskConsent {
+    let own = (consent.reviewed.len() > 1).then(|| plan.digest());
+    let reviewed = match own.filter(|digest| consent.reviewed.contains(digest)) {
+        Some(digest) => BTreeSet::from([digest]),
+        // This node may be behind, so the cluster decides.
+        None => consent.reviewed.clone(),
+    };
+    DiskConsent {
+        reinstall: consent.reinstall,
+        give_up: consent.give_up.clone(),
+        reviewed,
+    }
+}
+
 /// The answer to a request that has not agreed to this plan.
 pub fn refusal(
     permissions: &Permissions,
