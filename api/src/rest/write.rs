@@ -207,6 +207,7 @@ pub fn checked<'a>(
         let disks = state.disk_plan(&command, &access.actor);
         if !state.remembers(request) {
             job_values::check(caller, state, &command)?;
+            disk_consent::check_other_machines(&permissions, state, &disks)?;
         }
         let assessment = Assessment::of(caller, &permissions, state, &command);
         let has_grants = state.supports(Feature::DiskGrants);

@@ -1,9 +1,10 @@
 //! Which machines the consent of a request covers.
 
+use muster_storage::command::DiscoveryCommand;
 use serde_json::json;
 
 use crate::common::Api;
-use crate::common::rack::column;
+use crate::common::rack::{column, mac};
 
 #[tokio::test]
 async fn each_machine_of_a_bulk_request_is_held_to_its_own_reviewed_plan() {
@@ -17,4 +18,33 @@ async fn each_machine_of_a_bulk_request_is_held_to_its_own_reviewed_plan() {
     let answer = api.post(&path, &order).await.expect(200).json();
     assert_eq!(column(&answer, "outcome"), "done refused done");
     assert_eq!(column(&answer, "code"), "- plan_changed -");
+}
+
+#[tokio::test]
+async fn only_who_may_install_a_machine_gives_up_its_disks_through_another_one() {
+    let api = Api::with_machines(2).await;
+    // `m2` is the second NIC of `m1`, whose disk has data.
+    let hardware = json!({"disks": [{"name": "sda", "serial": "OS", "size_mb": 480_000}],
+        "cards": [{"name": "eth0", "mac": mac(1)}, {"name": "eth1", "mac": mac(2)}]});
+    let report = json!({"mac": mac(1), "address": "10.77.0.90", "agent": "07".repeat(32), "hardware": hardware});
+    let inventory = DiscoveryCommand::Inventory {
+        machine: api.cluster.read(|state| state.machine("m1").unwrap().uuid),
+        sighting: serde_json::from_value(report).unwrap(),
+    };
+    api.propose(inventory.into()).await;
+    let install_as = async |user: &str, machines: &[&str]| {
+        let rules = json!([
+            {"verbs": ["install"], "kinds": ["machines"], "names": machines},
+            {"verbs": ["use"], "kinds": ["bootenvs"]},
+        ]);
+        let user = api.service_account(user, rules).await;
+        let request = "POST /machines/m2/install?give_up=OS";
+        api.by(&user, request, json!({"bootenv": "deb"})).await
+    };
+    let (_, detail) = install_as("ana", &["m2"]).await.problem(403);
+    assert!(
+        detail.contains("same hardware") && !detail.contains("m1"),
+        "{detail}"
+    );
+    install_as("bob", &["m1", "m2"]).await.expect(201);
 }

@@ -5,9 +5,9 @@
 use std::collections::BTreeSet;
 
 use muster_site::view;
-use muster_storage::access::Permissions;
-use muster_storage::model::DiskConsent;
-use muster_storage::state::DiskPlan;
+use muster_storage::access::{AccessTarget, Permissions, Verb};
+use muster_storage::model::{DiskConsent, Machine};
+use muster_storage::state::{DiskLoss, DiskPlan, LossKind};
 use muster_storage::{Rejection, State, listing};
 use muster_types::query::Protection;
 use muster_types::{Code, Problem};
@@ -29,6 +29,31 @@ pub fn of_parameters(given: &Protection) -> DiskConsent {
         give_up: items(&given.give_up),
         reviewed: items(&given.reviewed),
     }
+}
+
+/// Refuses a plan that erases the data of another machine, unless the sender may install that one too. Otherwise anybody
+/// could add a machine with the second NIC of another team's, and give up its disks.
+pub fn check_other_machines(
+    permissions: &Permissions,
+    state: &State,
+    plan: &DiskPlan,
+) -> Result<(), Problem> {
+    let is_forbidden = |loss: &DiskLoss| {
+        loss.kind == LossKind::OtherMachine
+            && state
+                .get::<Machine>(&loss.machine)
+                .is_some_and(|other| !permissions.may(Verb::Install, &AccessTarget::machine(other)))
+    };
+    let mut takings = plan.takings.iter();
+    let Some(taking) = takings.find(|taking| taking.losses.iter().any(is_forbidden)) else {
+        return Ok(());
+    };
+    let detail = format!(
+        "machine `{}` has the same hardware as another machine, whose data this would erase; that needs the permission \
+         `install` on the other one too, so ask an administrator",
+        taking.machine
+    );
+    Err(Problem::new(Code::Forbidden, detail))
 }
 
 /// What the proposal of one write needs of a consent. A bulk request has a digest for each machine, and the log would
