@@ -48,3 +48,22 @@ async fn only_who_may_install_a_machine_gives_up_its_disks_through_another_one()
     );
     install_as("bob", &["m1", "m2"]).await.expect(201);
 }
+
+#[tokio::test]
+async fn an_offer_says_like_its_dry_run_why_the_release_that_it_starts_will_fail() {
+    let api = Api::with_machines(1).await;
+    let objects = json!([
+        {"kind": "bootenv", "name": "ram", "kernel": "vmlinuz", "kernel_args": "{{ params.absent }}"},
+        {"kind": "task", "name": "wipe", "script": "wipe", "destroys": true, "erases_disks": true},
+        {"kind": "workflow", "name": "release", "steps": [{"boot": "ram"}, {"task": "wipe"}]},
+    ]);
+    api.apply(&objects).await.expect(200);
+    api.report_disks(1, &["OS"]).await;
+    let offer = json!({"pool": "ci", "machines": ["m1"]});
+    for prefix in ["/dry-run", ""] {
+        let path = format!("/api/v1{prefix}/pooled/offer?reinstall=true");
+        let answer = api.post(&path, &offer).await.expect(200).json();
+        let problems = answer["release_problems"].to_string();
+        assert!(problems.contains("bootenv `ram`"), "{prefix}: {answer}");
+    }
+}

@@ -16,14 +16,14 @@ use muster_types::{Code, Problem};
 use uuid::Uuid;
 
 use super::{changed, is_meant, named, page};
-use crate::SharedApp;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::jobs::trial::{Doubts, try_bootenvs};
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Params;
 use crate::rest::write::dry_run::DryRun;
-use crate::rest::write::{AuthenticatedCaller, Caller, write};
+use crate::rest::write::{AuthenticatedCaller, Caller, permit, write};
+use crate::{App, SharedApp};
 
 /// For how many machines of an offer the release is planned. Writes wait meanwhile.
 const PLANNED_MAX: usize = 1000;
@@ -89,24 +89,48 @@ async fn offer(
     let warnings = app
         .cluster
         .read(|state| set_aside_warnings(state, &pool, &machines));
+    permit::command(&app, caller.permissions(), &command)?;
+    let (used, empty): (Vec<Uuid>, Vec<Uuid>) = app.cluster.read(|state| {
+        machines.iter().copied().partition(|uuid| {
+            let machine = state.machine_with_uuid(*uuid);
+            machine.is_some_and(|machine| state.offer_needs_release(&pool, machine))
+        })
+    });
+    // After the write, these are in their release and no longer idle.
+    let problems = release_problems(&app, &caller, &pool, &used).await;
     write(&app, caller.clone(), None, command).await?;
     caller.use_warnings.add(warnings);
     let mut answer = changed(&app, &caller, &machines);
     answer
         .plan
         .extend(caller.dry_run.iter().flat_map(DryRun::disk_plan));
+    answer.release_problems = problems;
+    answer
+        .release_problems
+        .extend(release_problems(&app, &caller, &pool, &empty).await);
+    answer.release_problems.dedup();
+    Ok(Json(answer))
+}
+
+/// Why the release of these machines would fail, as far as they are idle.
+async fn release_problems(
+    app: &App,
+    caller: &Caller,
+    pool: &str,
+    machines: &[Uuid],
+) -> Vec<String> {
+    let mut problems = Vec::new();
     for power in [true, false] {
         let plan = app
             .cluster
-            .read(|state| plan_release(state, &caller, &pool, &machines, power));
+            .read(|state| plan_release(state, caller, pool, machines, power));
         if let Some(mut plan) = plan {
-            // The offer is written, so a node that is too busy to render must not fail it.
-            let _ = try_bootenvs(&app, &caller, &mut plan, &mut Doubts::new()).await;
-            answer.release_problems.extend(plan.refusal());
+            // A node that is too busy to render must not fail the offer.
+            let _ = try_bootenvs(app, caller, &mut plan, &mut Doubts::new()).await;
+            problems.extend(plan.refusal());
         }
     }
-    answer.release_problems.dedup();
-    Ok(Json(answer))
+    problems
 }
 
 /// A warning for each machine that an offer in this pool no longer leaves set aside.
