@@ -61,8 +61,7 @@ fn with_params(
     state: &muster_storage::State,
     machine: &Machine,
 ) -> InventoryHost {
-    let of_site = resolve(Some(machine), |name| state.profile(name), state.declared());
-    let [of_tenant, site_params] = [state.params(Some(machine)), of_site].map(|all| {
+    let shown = |all| {
         let readable = only_readable(permissions, machine, all).into_iter();
         let public = readable.filter(|(name, _)| !state.is_secret(name));
         // A tool would take a placeholder for the value, so such a param is left out.
@@ -72,12 +71,14 @@ fn with_params(
                 || !has_credential(name, value);
             is_shown.then(|| (name.to_owned(), value.clone()))
         }))
-    });
+    };
+    let of_site = resolve(Some(machine), |name| state.profile(name), state.declared());
+    let site_params = shown(of_site);
     let is_tenant = state
         .claim_of(machine.uuid)
         .is_some_and(|claim| claim.user.0 == permissions.user());
     let params = match is_tenant {
-        true => of_tenant,
+        true => shown(state.params(Some(machine))),
         false => site_params.clone(),
     };
     InventoryHost {

@@ -152,7 +152,6 @@ async fn write_steps(app: &App, caller: &Caller, steps: &[ImportWrites]) -> Resu
     Ok(())
 }
 
-/// The machines of the sheet that are as it wants them, perhaps since a first try whose answer was lost.
 /// What a sheet would write.
 struct ImportPlan {
     sheet: Sheet,
