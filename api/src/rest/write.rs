@@ -186,7 +186,7 @@ pub struct CheckedWrite<'a> {
     proposal: Proposal,
 }
 
-/// The first half of [`write`], for an answer that has the plan of the write.
+/// The first half of [`write()`], for an answer that has the plan of the write.
 pub fn checked<'a>(
     app: &App,
     caller: &'a Caller,
