@@ -24,6 +24,5 @@ pub use coercion::{Empty, fit_object, required, shapes, typed};
 pub use compat::{keep_nothing, retain_known};
 pub use draft::{Draft, PASSWORD, PASSWORD_HASH, SOURCE_ID_LABEL, parse, read_as, secret_field};
 pub use findings::{Finding, Repeated, listed, outdated_advice, refusal, repeated};
-pub use kept::RestoredSecrets as Restored;
 pub use kept::{RestoredSecrets, check_new_secret, lacking, missing_secret, no_value};
 pub use shape::Form;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use muster_input::secrets::names::is_password_setting;
-use muster_input::{Restored, check_new_secret};
+use muster_input::{RestoredSecrets, check_new_secret};
 use muster_raft::{Cluster, Keyring, Purpose};
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{
@@ -39,7 +39,7 @@ pub struct Sealing {
     known: BTreeMap<(ObjectKind, String), Arc<StoredRecord<Object>>>,
     /// Objects that have values of params that become secure.
     holders: Vec<Arc<StoredRecord<Object>>>,
-    restored: Restored,
+    restored: RestoredSecrets,
 }
 
 /// Takes from the state what is needed to encrypt `objects`. Secrets are compared with the stored ones if the writer may
@@ -48,7 +48,7 @@ pub fn sealing(
     state: &State,
     objects: &[Object],
     permissions: &Permissions,
-    restored: Restored,
+    restored: RestoredSecrets,
     compared: &BTreeSet<(ObjectKind, String)>,
 ) -> Result<Sealing, Problem> {
     let mut secure = BTreeSet::new();
@@ -166,7 +166,13 @@ impl Sealing {
         for record in self.holders {
             let mut object = record.object.clone();
             let known = Some(&record.object);
-            seal_object(&self.secure, keyring, &mut object, known, Restored::Nothing)?;
+            seal_object(
+                &self.secure,
+                keyring,
+                &mut object,
+                known,
+                RestoredSecrets::Nothing,
+            )?;
             before.push(Command::Expect {
                 kind: object.kind(),
                 key: object.key(),
@@ -187,7 +193,13 @@ pub fn seal_user_data(
     object: &mut Object,
     known: Option<&Object>,
 ) -> Result<(), Problem> {
-    seal_object(&only_user_data(), keyring, object, known, Restored::Nothing)
+    seal_object(
+        &only_user_data(),
+        keyring,
+        object,
+        known,
+        RestoredSecrets::Nothing,
+    )
 }
 
 fn only_user_data() -> BTreeSet<String> {
@@ -199,7 +211,7 @@ fn seal_object(
     keyring: &Keyring,
     object: &mut Object,
     known: Option<&Object>,
-    restored: Restored,
+    restored: RestoredSecrets,
 ) -> Result<(), Problem> {
     if secure.contains(BIOS_PARAM) {
         open_bios_passwords(keyring, object)?;
@@ -261,7 +273,7 @@ fn seal_field(
     (name, field): (&str, &str),
     value: &Value,
     known: Option<&Object>,
-    restored: Restored,
+    restored: RestoredSecrets,
 ) -> Result<Sealed, Problem> {
     let place = owner.place(name);
     let sealed = known.and_then(|known| sealed_in(known, name));
@@ -316,7 +328,7 @@ fn seal_bios_passwords(
     keyring: &Keyring,
     object: &mut Object,
     known: Option<&Object>,
-    restored: Restored,
+    restored: RestoredSecrets,
 ) -> Result<(), Problem> {
     let (kind, key) = (object.kind(), object.key());
     let (owner, field) = (Owner { kind, key: &key }, format!("params.{BIOS_PARAM}"));

@@ -14,7 +14,9 @@ pub fn lapse(lapse: &GrantLapse) -> String {
         GrantLapse::NewPurpose(purpose) => {
             &format!("the machine is now {purpose}, which it was not at the request")
         }
-        GrantLapse::NoPassphraseSinceTransfer => "its claim has had no disk passphrase since its transfer",
+        GrantLapse::NoPassphraseSinceTransfer => {
+            "its claim has had no disk passphrase since its transfer"
+        }
         GrantLapse::Unplanned => "the plan of the request did not have this step",
         GrantLapse::Expired => &format!(
             "the machine has not booted within {} days of the request",

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use muster_bmc_service::drivers;
-use muster_input::{Draft, Restored};
+use muster_input::{Draft, RestoredSecrets};
 use muster_journal::webhooks;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare::{self, Digests};
@@ -168,7 +168,7 @@ pub fn settle_comparing(
         app,
         permissions,
         objects,
-        Restored::Nothing,
+        RestoredSecrets::Nothing,
         compared,
         force,
     )
@@ -178,7 +178,7 @@ fn check_and_seal(
     app: &App,
     permissions: &Permissions,
     objects: &mut [Object],
-    restored: Restored,
+    restored: RestoredSecrets,
     compared: &BTreeSet<(ObjectKind, String)>,
     Force { force }: Force,
 ) -> Result<Vec<Command>, Problem> {

@@ -429,7 +429,11 @@ impl State {
             let unerased = unerased.filter(|_| phase == PoolPhase::Failed);
             let followed = Pooled {
                 phase,
-                why: if unerased.is_some() { String::new() } else { why },
+                why: if unerased.is_some() {
+                    String::new()
+                } else {
+                    why
+                },
                 unerased,
                 since: context.at,
                 ..pooled

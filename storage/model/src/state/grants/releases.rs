@@ -154,9 +154,16 @@ impl State {
     }
 
     /// What the job of a release has left, if it has stopped at a step whose grant had lapsed.
-    pub(in crate::state) fn unerased_by_lapse(&self, pooled: &Pooled, run: &Run) -> Option<Box<UnerasedDisks>> {
+    pub(in crate::state) fn unerased_by_lapse(
+        &self,
+        pooled: &Pooled,
+        run: &Run,
+    ) -> Option<Box<UnerasedDisks>> {
         let cause = UnerasedCause::Lapsed(run.lapse()?.clone());
-        let (pool, machine) = (self.get(&pooled.pool)?, self.machine_with_uuid(run.machine)?);
+        let (pool, machine) = (
+            self.get(&pooled.pool)?,
+            self.machine_with_uuid(run.machine)?,
+        );
         let mut unerased = UnerasedDisks::new(pool, machine, cause);
         unerased.job = Some(run.job);
         Some(unerased)
