@@ -47,6 +47,8 @@ fn main() -> ExitCode {
             ["install"] => install::run(When::Now),
             ["install", "--later"] => install::run(When::Later),
             ["start"] => install::run(When::InBackground),
+            // By this a script tells whether its agent can fetch.
+            ["fetch", "--help"] => writeln!(io::stdout(), "{USAGE}").map_err(AgentError::from),
             ["fetch", path] => fetch(path),
             ["serve"] => service::run(),
             ["step"] => script::runner::run(),

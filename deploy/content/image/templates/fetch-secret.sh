@@ -5,14 +5,13 @@
 {%- if program %}
 fetch_secret() {
     [ -x /tmp/muster-agent ] || fetch_agent
+    /tmp/muster-agent fetch --help >/dev/null 2>&1 ||
+        fail "the cluster's agent is too old to fetch secrets. Nothing was erased. Run: {{ upload }}"
     for pause in 0 2 8 20 30; do
         sleep "$pause"
         said=$(MUSTER_NODES={{ [it.https_url for it in nodes] | join(sep=",") | shell }} MUSTER_CA_SHA256={{ ca_sha256 }} \
             MUSTER_MACHINE={{ machine.uuid }} MUSTER_TOKEN={{ machine.token | shell }} /tmp/muster-agent fetch "$1" 2>&1 >"$2") &&
             echo "MUSTER-SECRET $1" && return
-        case $said in usage:*)
-            fail "the cluster's agent is too old to fetch secrets. Nothing was erased. Run: {{ upload }}" ;;
-        esac
     done
     muster_report "" "no node sent $1 by HTTPS; check that the machine reaches that port from its own address: $said"
     again "no node sent $1 by HTTPS: $said"

@@ -57,12 +57,12 @@ check_own_sources() {
 check_secrets() {
     machine_for "$1" bios
     install -D "$1/seed/user-data" "$root/tmp/files/seed/user-data"
-    printf '#!/bin/sh\necho usage: >&2; exit 2\n' | install /dev/stdin "$root/tmp/muster-agent"
+    printf '#!/bin/sh\nexit 2\n' | install /dev/stdin "$root/tmp/muster-agent"
     check_stops old-agent choose-disk
     grep -q 'muster agent upload' said
 
     install "$1/seed/user-data" "$root/tmp/files/seed/user-data"
-    printf '#!/bin/sh\ncat "/files/$2"\n' | install /dev/stdin "$root/tmp/muster-agent"
+    printf '#!/bin/sh\n[ "$2" = --help ] || cat "/files/$2"\n' | install /dev/stdin "$root/tmp/muster-agent"
     inside choose-disk >&2
     cmp "$1/user-data" "$root/tmp/files/seed/user-data" >&2
     rm -r "$root"/tmp/{files,muster-agent}
