@@ -1,9 +1,9 @@
 //! Two tenants, an operator and the nodes send every command that touches a machine, in an order that a seed draws. No
 //! disk is erased or handed on unless its user has asked for that, or somebody was told whose it is (invariant 19).
 //!
-//! `commands` lists those commands, `oracle` knows the real machines, `drives` their single disks, and
-//! `requests` tells it who has agreed to what. The
-//! other modules have the steps. `consent` has shorter histories of one machine, which ask the same of each disk and secret.
+//! `commands` lists those commands, `oracle` knows the real machines, `drives` their single disks, and `requests` tells it
+//! who has agreed to what. The other modules have the steps. `consent` is a second generator, which asks the same of each
+//! disk and secret, and `generator` has what both share.
 
 mod claims;
 mod commands;
@@ -11,9 +11,11 @@ mod consent;
 mod diskless;
 mod disks;
 mod drives;
+mod generator;
 mod nodes;
 mod objects;
 mod oracle;
+mod regressions;
 mod requests;
 
 use std::collections::BTreeSet;
@@ -28,7 +30,8 @@ use super::claims::{claim, release};
 use super::site_with_schema;
 use crate::machines::{World, has, mac};
 use crate::rules::chance::Chance;
-use commands::Classified;
+use commands::{DrawnBy, undrawn};
+use generator::{Generator, Log, play_without_violation, seeds};
 use oracle::{Bar, Data, RealMachine, Tenancy, User};
 
 const MACHINES: usize = 3;
@@ -67,10 +70,7 @@ struct History {
     backup: Option<(State, Vec<RealMachine>)>,
     /// The requests that programs may send again.
     earlier: Vec<(User, Command)>,
-    /// What has happened, for the message of a failure.
-    log: Vec<String>,
-    /// The names of the commands that were accepted.
-    accepted: BTreeSet<&'static str>,
+    log: Log,
     erased: usize,
     /// Whether the pool hands on disks that its releases do not erase.
     hands_on: bool,
@@ -107,7 +107,7 @@ fn bare_site(schema: u16) -> World {
         json!({"name": "wipe", "script": "true", "destroys": true}),
     );
     world.workflow("release", json!([{"task": "purge"}]));
-    let rules = json!([{"verbs": ["claim", "run"], "kinds": ["pools"]}, {"verbs": ["use"], "kinds": ["tasks", "bootenvs"]}]);
+    let rules = json!([{"verbs": ["claim", "run"], "kinds": ["pools"]}, {"verbs": ["use"], "kinds": ["tasks", "workflows", "bootenvs"]}]);
     world.put("role", json!({"name": "tenant", "rules": rules}));
     for name in TENANTS {
         world.put("user", json!({"name": name, "roles": ["tenant"]}));
@@ -144,8 +144,7 @@ impl History {
             servers: vec![RealMachine::default(); MACHINES],
             backup: None,
             earlier: Vec::new(),
-            log: Vec::new(),
-            accepted: BTreeSet::new(),
+            log: Log::default(),
             erased: 0,
         };
         (0..MACHINES).for_each(|number| history.create(number));
@@ -155,10 +154,6 @@ impl History {
     /// The object of a real machine. Only its MAC stays the same.
     fn object_of(&self, number: usize) -> Option<&Machine> {
         self.world.state.machine_with_mac(mac(number as u16 + 1))
-    }
-
-    fn object(&self, machine: Uuid) -> Machine {
-        self.world.state.machine_with_uuid(machine).unwrap().clone()
     }
 
     fn number_of(&self, uuid: Uuid) -> Option<usize> {
@@ -173,12 +168,24 @@ impl History {
         &mut self.servers[number]
     }
 
-    fn has_grants(&self) -> bool {
-        self.world.state.supports(Feature::DiskGrants)
+    /// Ends what would otherwise keep a history from getting anywhere.
+    fn reopen(&mut self, machine: Uuid) {
+        if self.world.state.is_paused() {
+            self.commit(PowerCommand::Resume);
+        }
+        if self.world.state.lock(machine).is_some() {
+            self.commit(Command::UnlockMachine { machine });
+        }
+    }
+}
+
+impl Generator for History {
+    fn world(&self) -> &World {
+        &self.world
     }
 
-    fn one_in(&mut self, times: u64) -> bool {
-        self.chance.below(times) == 0
+    fn parts(&mut self) -> (&mut World, &mut Chance, &mut Log) {
+        (&mut self.world, &mut self.chance, &mut self.log)
     }
 
     fn step(&mut self) -> Result<(), String> {
@@ -229,39 +236,22 @@ impl History {
         }
         (0..MACHINES).try_for_each(|number| self.check_drives(number))
     }
-
-    /// Ends what would otherwise keep a history from getting anywhere.
-    fn reopen(&mut self, machine: Uuid) {
-        if self.world.state.is_paused() {
-            self.commit(PowerCommand::Resume);
-        }
-        if self.world.state.lock(machine).is_some() {
-            self.commit(Command::UnlockMachine { machine });
-        }
-    }
-
-    /// The error is the first violation.
-    fn play(&mut self) -> Result<(), String> {
-        (0..STEPS).try_for_each(|_| self.step())?;
-        self.world.reload();
-        Ok(())
-    }
 }
 
 /// Plays histories that must have no violation. Returns the commands that they have had.
-fn hold(seeds: Range<u64>) -> BTreeSet<&'static str> {
+fn hold(usual: Range<u64>) -> BTreeSet<&'static str> {
     let (mut accepted, mut erased) = (BTreeSet::new(), 0);
-    for seed in seeds.clone() {
-        let mut history = History::new(schema::CURRENT, seed, None);
-        if let Err(violation) = history.play() {
-            panic!("{}\nseed {seed}: {violation}", history.log.join("\n"));
-        }
-        accepted.extend(history.accepted);
+    for seed in seeds(usual.clone()) {
+        let history = play_without_violation(seed, STEPS, |log| History {
+            log,
+            ..History::new(schema::CURRENT, seed, None)
+        });
+        accepted.extend(history.log.accepted);
         erased += history.erased;
     }
     // Many requests are refused, because they draw too little consent.
     assert!(
-        erased > 3 * seeds.count(),
+        erased > 3 * usual.count(),
         "the histories erase only {erased} disks"
     );
     accepted
@@ -270,9 +260,8 @@ fn hold(seeds: Range<u64>) -> BTreeSet<&'static str> {
 #[track_caller]
 fn finds(mutant: Mutant, words: &str) {
     let mut violations = (0..SEARCHED_SEEDS).filter_map(|seed| {
-        History::new(UNGRANTED_SCHEMA, seed, Some(mutant))
-            .play()
-            .err()
+        let mut history = History::new(UNGRANTED_SCHEMA, seed, Some(mutant));
+        (0..STEPS).find_map(|_| history.step().err())
     });
     assert!(
         violations.any(|violation| violation.contains(words)),
@@ -287,9 +276,7 @@ fn no_disk_is_erased_or_handed_on_unless_its_user_asked_or_somebody_was_told() {
 
 #[test]
 fn the_histories_have_every_command_that_touches_a_machine() {
-    let accepted = hold(50..100);
-    let mut missing = Command::touching();
-    missing.retain(|name| !accepted.contains(name));
+    let missing = undrawn(DrawnBy::Uses, &hold(50..100));
     assert!(missing.is_empty(), "add steps that send {missing:?}");
 }
 

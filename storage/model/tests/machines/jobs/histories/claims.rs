@@ -1,17 +1,15 @@
 //! The steps by which machines change hands.
 
-use muster_model::command::{ClaimCommand, JobCommand, Steering};
-use muster_model::{Command, Effect, NodeId, PoolPhase};
+use muster_model::command::{ClaimCommand, Steering};
+use muster_model::{Command, Effect, PoolPhase};
 use uuid::Uuid;
 
+use super::generator::{Generator, TTL_SECS, expiry_of, steering};
 use super::oracle::{CLUSTER, Data, Intent, Tenancy, User};
 use super::{History, OPERATOR, TENANTS};
 use crate::machines::jobs::claims::{claim_with, offer, release, release_by_name, withdraw};
 use crate::machines::jobs::lifecycle::diskless::DISKLESS;
 use crate::machines::jobs::lifecycle::rebuild_of;
-
-/// The shortest lifetime of a claim. The warning comes after half of it.
-const TTL_SECS: u64 = 600;
 
 impl History {
     /// The holder of a machine, as the cluster has it.
@@ -45,11 +43,7 @@ impl History {
             return Ok(());
         };
         if let Some(job) = self.world.state.open_run(machine).map(|run| run.job) {
-            self.commit(JobCommand::Steer {
-                job,
-                how: Steering::Cancel,
-                machines: Vec::new(),
-            });
+            self.commit(steering(job, Steering::Cancel));
         }
         if self.one_in(3) {
             self.delete(machine);
@@ -242,19 +236,7 @@ impl History {
 
     /// A tenant gives its claim a lifetime, and does not react to the warning.
     fn let_expire(&mut self, tenant: User) {
-        let (holder, pool) = (tenant.to_owned(), "lab".to_owned());
-        let expire = ClaimCommand::Expire {
-            holder: holder.clone(),
-            pool: pool.clone(),
-            node: NodeId(1),
-            led_secs: TTL_SECS,
-        };
-        let extend = ClaimCommand::Extend {
-            holder,
-            pool,
-            ttl_secs: Some(TTL_SECS),
-            id: None,
-        };
+        let (extend, expire) = expiry_of(tenant);
         self.request(tenant, extend, Intent::Harmless, &[]);
         let mut expired = self.machines_of(tenant);
         for _ in 0..2 {

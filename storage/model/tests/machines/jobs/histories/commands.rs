@@ -1,31 +1,52 @@
-//! Which commands touch a machine. There is no wildcard, so the author of a new command has to decide. If it touches a
-//! machine, a test fails until a step of the histories sends it.
+//! Which generator must draw each command. There is no wildcard, so the author of a new command has to decide. A test
+//! then fails until a step of that generator sends it, and it is accepted.
+
+use std::collections::BTreeSet;
 
 use muster_model::Command;
 use muster_model::command::{
-    ClaimCommand, DiscoveryCommand, JobCommand, LifecycleCommand, PowerCommand,
+    ClaimCommand, DiscoveryCommand, JobCommand, KeyCommand, LifecycleCommand, PowerCommand,
 };
 
-pub trait Classified {
-    /// The names of all variants that touch a machine.
-    fn touching() -> Vec<&'static str>;
-
-    /// Its name, if it touches a machine.
-    fn name_if_touching(&self) -> Option<&'static str>;
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum DrawnBy {
+    /// It touches a disk, a secret or an owner, and what a machine is used for.
+    Both,
+    /// It touches a disk, a secret or an owner, so the histories of `consent` have it.
+    Consent,
+    /// It touches a machine in another way, so the long histories of its uses have it.
+    Uses,
+    Neither,
 }
 
+/// The commands that a generator must draw, and that are not among these.
+pub fn undrawn(generator: DrawnBy, accepted: &BTreeSet<&str>) -> Vec<&'static str> {
+    Command::variants()
+        .into_iter()
+        .filter(|(name, by)| [generator, DrawnBy::Both].contains(by) && !accepted.contains(*name))
+        .map(|(name, _)| name)
+        .collect()
+}
+
+pub trait Classified {
+    fn variants() -> Vec<(&'static str, DrawnBy)>;
+
+    fn variant_name(&self) -> &'static str;
+}
+
+/// In brackets are the variants that hold further commands.
 macro_rules! classify {
-    ($kind:ident touches: $($touches:ident)*; $(contains: $($outer:ident($inner:ty))*;)? $(spares: $($spares:ident)*;)*) => {
+    ($kind:ident [$($outer:ident($inner:ty))*] $($by:ident: $($variant:ident)*;)*) => {
         impl Classified for $kind {
-            fn touching() -> Vec<&'static str> {
-                [vec![$(stringify!($kind::$touches)),*], $($(<$inner>::touching()),*)?].concat()
+            fn variants() -> Vec<(&'static str, DrawnBy)> {
+                let own = vec![$($((stringify!($kind::$variant), DrawnBy::$by),)*)*];
+                [own, $(<$inner>::variants()),*].concat()
             }
 
-            fn name_if_touching(&self) -> Option<&'static str> {
+            fn variant_name(&self) -> &'static str {
                 match self {
-                    $(Self::$touches { .. } => Some(stringify!($kind::$touches)),)*
-                    $($(Self::$outer(inner) => inner.name_if_touching(),)*)?
-                    $($(Self::$spares { .. } => None,)*)*
+                    $($(Self::$variant { .. } => stringify!($kind::$variant),)*)*
+                    $(Self::$outer(inner) => inner.variant_name(),)*
                 }
             }
         }
@@ -33,34 +54,58 @@ macro_rules! classify {
 }
 
 classify! {
-    Command
-    touches:
-        Refound Put Apply Prune LeaveSet ForgetSet Delete Many RenameMachine LabelMachine LockMachine UnlockMachine
-        OrderInstall OpenAttempt CancelInstall Report Saw SawArch BootStalled Expire;
-    contains: Claim(ClaimCommand) Job(JobCommand) Power(PowerCommand) Discovery(DiscoveryCommand) Lifecycle(LifecycleCommand);
+    Command [
+        Claim(ClaimCommand) Job(JobCommand) Power(PowerCommand) Discovery(DiscoveryCommand) Lifecycle(LifecycleCommand)
+        Keys(KeyCommand)
+    ]
+    Both:
+        Refound Put Apply Prune Delete Many RenameMachine LockMachine UnlockMachine
+        OrderInstall OpenAttempt CancelInstall Report Saw Expire;
+    Consent: RaiseSchema AddKey DropKeys;
+    Uses: LeaveSet ForgetSet LabelMachine SawArch BootStalled;
     // Conditions and records.
-    spares: Expect ExpectLock Alert Note SealJournal TrimJournal Delivered;
+    Neither: Expect ExpectLock Alert Note SealJournal TrimJournal Delivered;
     // Leases.
-    spares: Bind Release Decline Quarantine Reclaim EndLease ImportLeases SawExternalLease UnblockAddresses;
+    Neither: Bind Release Decline Quarantine Reclaim EndLease ImportLeases SawExternalLease UnblockAddresses;
     // The cluster and its clock.
-    spares: Found AddMember UpdateMember ConfirmNodeOff RemoveMember RaiseSchema CorrectTime SetTimeBack;
-    // Credentials and keys.
-    spares:
-        AddJoinToken RevokeJoinTokens AddToken RevokeToken RevokeTokens TokensUsed SignOn EndSessions SetProviderKeys
-        AddKey DropKeys Keys;
+    Neither: Found AddMember UpdateMember ConfirmNodeOff RemoveMember CorrectTime SetTimeBack;
+    // The credentials of people and nodes.
+    Neither: AddJoinToken RevokeJoinTokens AddToken RevokeToken RevokeTokens TokensUsed SignOn EndSessions SetProviderKeys;
 }
 
-classify! { ClaimCommand touches: Offer Withdraw Claim Release Finish Reseal Extend Expire Transfer Seal Rebuild; }
-classify! { JobCommand touches: Order Steer Delete Start Appeared Report Tidy Invite Enroll Bind Dismiss; spares: Reseal; }
+classify! { ClaimCommand [] Both: Offer Withdraw Claim Release Finish Reseal Extend Expire Transfer Seal Rebuild; }
+
 classify! {
-    PowerCommand
-    touches: Order Cancel Take Report Saw SawHealth Forget Resume Change Note TakeForCleanup EndCleanup ConfirmFlashEnded;
-    // A machine without a MAC has no OS.
-    spares: ReserveLogins ResealPassword SawMacs;
+    JobCommand []
+    Both: Order Steer Delete Start Appeared Report Tidy Invite Enroll;
+    Consent: Reseal;
+    Uses: Bind Dismiss;
 }
-classify! { DiscoveryCommand touches: Found Inventory Judge Ignore Forget Expire ForgetMarks; }
+
 classify! {
-    LifecycleCommand
-    touches: Maintenance Retirement KeepPruned RestoreDisk PurgeSecrets ResealSecrets ReportHostKeys ReportDisklessBoot KeepHostKey;
-    spares: ResealPassphrase;
+    PowerCommand []
+    Both: Cancel Take Report Saw Forget Resume Change Note;
+    Consent: ResealPassword SawMacs;
+    Uses: Order SawHealth TakeForCleanup EndCleanup ConfirmFlashEnded;
+    // It only counts logins.
+    Neither: ReserveLogins;
+}
+
+classify! {
+    DiscoveryCommand []
+    Both: Found Inventory Judge Forget ForgetMarks;
+    Uses: Ignore Expire;
+}
+
+classify! {
+    LifecycleCommand []
+    Both: RestoreDisk PurgeSecrets ResealSecrets ReportDisklessBoot KeepHostKey;
+    Consent: ResealPassphrase;
+    Uses: Maintenance Retirement KeepPruned ReportHostKeys;
+}
+
+classify! {
+    KeyCommand []
+    Consent: ReplaceKeyring;
+    Neither: BeginCaRotation FinishCaRotation CancelCaRotation NoteBackup;
 }

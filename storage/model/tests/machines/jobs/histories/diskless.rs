@@ -1,11 +1,12 @@
 //! The steps of machines whose OS runs from memory.
 
 use muster_model::command::{Admission, LifecycleCommand};
-use muster_model::state::{BootClient, BootTarget, MachineStatus};
+use muster_model::state::MachineStatus;
 use muster_model::{DISKLESS_HOST_KEY, Environment, Octets, Sealed};
 use serde_json::json;
 use uuid::Uuid;
 
+use super::generator::Generator;
 use super::oracle::{Intent, User};
 use super::{History, Mutant, OPERATOR};
 use crate::machines::jobs::enroll;
@@ -20,11 +21,7 @@ impl History {
                 .changed(&object.name, json!({"bootenv": DISKLESS}));
             self.request(sender, command, Intent::Harmless, &[machine]);
         }
-        let client = BootClient {
-            mac: object.macs[0],
-        };
-        let target = self.world.state.boot_plan(&client).target;
-        if !matches!(target, BootTarget::Bootenv(bootenv) if bootenv.diskless) {
+        if !self.boots_diskless(machine) {
             return Ok(());
         }
         self.fetch_host_key(machine)?;

@@ -1,26 +1,16 @@
 //! The steps that write disks: installs and jobs.
 
 use muster_model::command::{JobCommand, Steering};
-use muster_model::state::{AgentAction, BootClient, BootTarget, MachineUse};
-use muster_model::{
-    Actor, AgentProcess, CONFIRM_INSTALL, Command, InstallPhase, InstallStatus, InstallVerdict,
-    Machine, NodeId, Seen, TimelineStep,
-};
+use muster_model::state::MachineUse;
+use muster_model::{Actor, Command, InstallPhase, InstallStatus, Machine};
 use serde_json::json;
 use uuid::Uuid;
 
 use super::drives::serial;
+use super::generator::{Generator, install_order, steering};
 use super::oracle::{CLUSTER, Data, Intent, User};
 use super::{History, INSTALLERS, Mutant, OPERATOR};
 use crate::machines::jobs::{FIRST, REBOOTED, failure};
-
-pub fn install_order(machine: Uuid, bootenv: &str) -> Command {
-    Command::OrderInstall {
-        machine,
-        bootenv: bootenv.to_owned(),
-        attempts: None,
-    }
-}
 
 impl History {
     pub fn install(&mut self, sender: User, machine: Uuid) -> Result<(), String> {
@@ -109,20 +99,7 @@ impl History {
 
     /// The machine boots from the network. If it gets an installer, it may be cut off before or after the kernel.
     pub fn boot(&mut self, machine: Uuid) -> Result<(), String> {
-        let mac = self.object(machine).macs[0];
-        let BootTarget::Install { install, .. } =
-            self.world.state.boot_plan(&BootClient { mac }).target
-        else {
-            return Ok(());
-        };
-        let (read, started, node) = (install.present(), install.started, NodeId(1));
-        assert!(self.commit(Command::OpenAttempt {
-            machine,
-            read,
-            started,
-            node
-        }));
-        let install = self.world.state.active_install(machine).cloned();
+        let install = self.open_attempt(machine);
         let Some(install) = install.filter(|_| !self.one_in(8)) else {
             return Ok(());
         };
@@ -141,16 +118,7 @@ impl History {
             2 => InstallStatus::Unconfirmed,
             _ => InstallStatus::Done,
         };
-        let verdict = Some(InstallVerdict {
-            attempt: install.present(),
-            status,
-        });
-        self.commit(Command::Report {
-            machine,
-            body: String::new(),
-            verdict,
-            node: None,
-        });
+        self.report_install(&install, status);
         if self.chance.below(2) == 0 {
             self.commit(muster_model::command::LifecycleCommand::ReportHostKeys {
                 machine,
@@ -167,23 +135,9 @@ impl History {
         Ok(())
     }
 
-    /// An installer asks whether it may write.
-    fn confirm_install(&mut self, machine: Uuid) -> bool {
-        let (at, path) = (self.world.now, CONFIRM_INSTALL.to_owned());
-        let seen = vec![Seen {
-            machine,
-            at,
-            step: TimelineStep::File { path },
-        }];
-        self.world.state.active_install(machine).is_some()
-            && self.commit(Command::Saw {
-                node: NodeId(1),
-                seen,
-            })
-    }
-
     fn erase(&mut self, machine: Uuid, by: &str) -> Result<(), String> {
-        self.log.push(format!("{by} erases {machine}"));
+        let name = self.object(machine).name;
+        self.log.write(|| format!("{by} erases {name}"));
         self.erased += 1;
         let server = self.server(machine);
         let tenant = server.tenancy.map_or("no tenant", |_| "a tenant");
@@ -224,26 +178,7 @@ impl History {
         } else {
             Intent::Harmless
         };
-        self.request(
-            sender,
-            JobCommand::Steer {
-                job,
-                how,
-                machines: Vec::new(),
-            },
-            intent,
-            &[machine],
-        );
-    }
-
-    /// An agent calls. Returns whether it gets a script.
-    pub fn call(&mut self, machine: Uuid, by: AgentProcess) -> bool {
-        loop {
-            match self.world.state.errand(machine, &by) {
-                AgentAction::Propose(command) => assert!(self.commit(*command)),
-                answer => return matches!(answer, AgentAction::Script(_)),
-            }
-        }
+        self.request(sender, steering(job, how), intent, &[machine]);
     }
 
     /// The agent runs the script that it gets. Some fail or are cut off. Only a release erases whole disks.

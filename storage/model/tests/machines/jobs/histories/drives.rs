@@ -9,6 +9,7 @@ use muster_model::{Command, DiscoveryReport, Disk, PoolPhase};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::generator::Generator;
 use super::oracle::{Intent, User};
 use super::{History, MACHINES, Mutant, OPERATOR};
 use crate::machines::{disk, mac, server_with};

@@ -1,37 +1,19 @@
 //! The steps about agents, BMCs and discovery. Nobody agrees to an erase by any of them.
 
-use muster_model::command::{Admission, Claimant, DiscoveryCommand, JobCommand, PowerCommand};
+use muster_model::command::{Claimant, DiscoveryCommand, JobCommand, PowerCommand};
 use muster_model::{
     AgentHost, Arch, Command, HealthLevel, HealthReading, MarkSelection, NodeId, PowerAction,
-    PowerPhase, PowerStep, Reading, Sha256,
+    PowerPhase, PowerStep, Reading,
 };
 use uuid::Uuid;
 
 use super::History;
 use super::drives::report_of;
+use super::generator::{AGENT_SECRET, Generator};
 use crate::machines::bmc_changes::{flash_ended, update};
-use crate::machines::jobs::enroll;
 use crate::machines::{health, power};
 
-const SECRET: Sha256 = Sha256([1; 32]);
-
 impl History {
-    /// Every OS has an agent.
-    pub fn give_agent(&mut self, machine: Uuid) {
-        if self
-            .world
-            .state
-            .agents_of(machine)
-            .is_none_or(|agents| agents.os.is_none())
-        {
-            self.commit(JobCommand::Invite {
-                machine,
-                token: SECRET,
-            });
-            self.commit(enroll(machine, Admission::Invitation(SECRET), 1));
-        }
-    }
-
     pub fn use_bmc(&mut self, machine: Uuid) {
         let Some(address) = self.object(machine).bmc.map(|bmc| bmc.address) else {
             return;
@@ -92,12 +74,7 @@ impl History {
         if !self.commit(update(machine)) {
             return;
         }
-        let by = self.world.node(1, machine);
-        let has_turn = self.commit(power::take(by, PowerStep::Flash));
-        let by = Claimant {
-            turn: has_turn.then(|| self.world.state.revision()),
-            ..by
-        };
+        let by = self.take_turn(machine, PowerStep::Flash);
         let ends = self.chance.of(&[
             [flash_ended(by), power::report(by, PowerPhase::Done)],
             [
@@ -141,7 +118,7 @@ impl History {
             DiscoveryCommand::Expire.into(),
             JobCommand::Bind {
                 machine,
-                secret: SECRET,
+                secret: AGENT_SECRET,
                 host,
             }
             .into(),

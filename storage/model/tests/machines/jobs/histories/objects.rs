@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use muster_model::command::{DiscoveryCommand, LifecycleCommand, MachineRename, PutMode};
+use muster_model::command::{DiscoveryCommand, LifecycleCommand, PutMode};
 use muster_model::state::StateRow;
 use muster_model::{Command, Install, Object, ObjectKind, PoolPhase, Pooled, SetName, State};
 use serde_json::json;
 use uuid::Uuid;
 
 use super::drives::{report_of, serial};
+use super::generator::Generator;
 use super::oracle::{Bar, Intent};
 use super::{History, Mutant, OPERATOR};
 use crate::machines::jobs::claims::delete;
@@ -109,23 +110,8 @@ impl History {
     }
 
     fn rename(&mut self, machine: Uuid) {
-        let record = self
-            .world
-            .state
-            .object(KIND, &self.object(machine).name)
-            .unwrap();
-        let rename = MachineRename {
-            machine,
-            read: record.revision,
-            name: format!("renamed-{}", self.world.index),
-            sealed: record
-                .object
-                .sealed()
-                .map(|(name, secret)| (name.to_string(), secret.clone()))
-                .collect(),
-        };
         // It leaves its set.
-        if self.commit(Command::RenameMachine(Box::new(rename))) {
+        if self.rename_to(machine, format!("renamed-{}", self.world.index)) {
             self.server(machine).bars.remove(&Bar::Pruned);
         }
     }
@@ -205,13 +191,11 @@ impl History {
 
     pub fn back_up_or_restore(&mut self) {
         let Some((backup, servers)) = self.backup.take() else {
-            self.log.push("backup".to_owned());
+            self.log.write(|| "backup".to_owned());
             self.backup = Some((self.world.state.clone(), self.servers.clone()));
             return;
         };
-        self.world.state = backup.clone();
-        self.world.reload();
-        assert!(self.commit(self.world.refounding()));
+        self.restore_from(backup.clone());
         for (server, then) in self.servers.iter_mut().zip(servers) {
             server.restore(then);
         }

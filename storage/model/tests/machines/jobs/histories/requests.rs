@@ -6,14 +6,12 @@
 use muster_model::command::ClaimCommand;
 use muster_model::state::{MachineUse, Risk};
 use muster_model::{Actor, Command, DiskConsent, Effect, Revision};
-use serde_json::json;
 use uuid::Uuid;
 
-use super::commands::Classified;
 use super::drives::{KINDS, serial};
+use super::generator::Generator;
 use super::oracle::{Intent, Knowledge, User};
 use super::{History, OPERATOR};
-use crate::machines::jobs::grants::propose;
 
 /// How many of the last requests may come again.
 const REPEATED_MAX: usize = 8;
@@ -29,27 +27,6 @@ struct Standing {
 }
 
 impl History {
-    fn propose(
-        &mut self,
-        sender: User,
-        command: Command,
-        overridden: &[Uuid],
-        consent: &DiskConsent,
-    ) -> Option<Effect> {
-        let effect = propose(
-            &mut self.world,
-            sender,
-            command.clone(),
-            overridden,
-            consent,
-        )
-        .ok()?;
-        self.accepted.extend(command.name_if_touching());
-        self.log
-            .push(format!("{sender}: {} {}", json!(command), json!(consent)));
-        Some(effect)
-    }
-
     /// Most senders accept to lose the OS of these machines, and some give up their disks.
     fn some_consent(&mut self, machines: &[Uuid]) -> DiskConsent {
         let mut consent = DiskConsent::default();
@@ -67,12 +44,6 @@ impl History {
             }
         }
         consent
-    }
-
-    /// Sends a command by which nobody agrees to anything. Returns whether it is accepted.
-    pub fn commit(&mut self, command: impl Into<Command>) -> bool {
-        self.propose(OPERATOR, command.into(), &[], &DiskConsent::default())
-            .is_some()
     }
 
     /// Sends a request about these machines, if its sender may. Returns its effect and the uses that the sender has read.
@@ -95,14 +66,10 @@ impl History {
                 .filter_map(|machine| self.standing(sender, *machine, &risks, overrides)),
         );
         let consent = self.some_consent(about);
-        let effect = self.propose(
-            sender,
-            command,
-            if overrides { about } else { &[] },
-            &consent,
-        )?;
+        let overridden = if overrides { about } else { &[] };
+        let effect = self.send(sender, command, overridden, &consent).ok()?;
         for standing in &standings {
-            self.log.push(format!("  {standing:?}"));
+            self.log.write(|| format!("    {standing:?}"));
             let server = &mut self.servers[standing.number];
             let knowledge = Knowledge {
                 owner: standing.owner,

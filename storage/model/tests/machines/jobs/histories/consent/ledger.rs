@@ -1,32 +1,36 @@
-//! Knows what is really on each disk, who has the machine, and whose each secret is. It never asks the cluster.
+//! Knows what is really on each disk, who has each machine, and whose each secret is. It never asks the cluster.
+//!
+//! A cluster can protect only what it was told of. So the ledger also has a record of each machine object, with what has
+//! happened through that object. A restore takes these records back, and leaves the real disks as they are.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use muster_model::DiskConsent;
-use muster_model::state::Kept;
-use serde_json::{Value, json};
+use muster_model::{DiskConsent, Timestamp};
+use serde_json::Value;
+use uuid::Uuid;
 
-use super::NAME;
+use super::{NODE, OWN_INSTALLER};
 use crate::machines::jobs::histories::OPERATOR;
-use crate::machines::jobs::histories::oracle::User;
+use crate::machines::jobs::histories::oracle::{Tenancy, User};
 
-pub const OS_DISK: &str = "DISK1";
-pub const DATA_DISK: &str = "DATA1";
+pub type Serial = &'static str;
 
-/// The disks that an inventory lists.
-pub const LISTED: [&str; 2] = [OS_DISK, DATA_DISK];
+/// A server has its smaller disk in the first bay.
+pub const OS_BAY: usize = 0;
+pub const DATA_BAY: usize = 1;
+pub const BOTH_BAYS: &[usize] = &[OS_BAY, DATA_BAY];
 
-/// A disk behind a controller for which only an installed OS has a driver.
-const HIDDEN_DISK: &str = "HIDDEN1";
+/// A server has the NICs 0 and 1. This one replaces them, so only the serial shows that it is the same server.
+pub const NEW_NIC: usize = 2;
 
-/// What must never happen.
+/// What must never happen. The first seven are what the rules without grants are known for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
     /// A disk is erased that the request has not shown.
     UnshownDisk,
     /// A tenant gets data, keys or secrets that the machine had before its offer.
     OfferedData,
-    /// A tenant gets a secret of the site that the pool does not share.
+    /// A machine in a pool gets a secret of the site that the pool does not share.
     SiteSecret,
     /// Data is readable on a machine that is called erased, or that a release has handed on.
     NotErased,
@@ -36,28 +40,76 @@ pub enum Fault {
     MachineInUse,
     /// Known data is erased without `reinstall`.
     NoReinstall,
-    /// A user gets a key or a secret of the claim's former user.
+    /// A user gets a key or a secret of the machine's former user.
     FormerUserSecret,
+    /// A disk is erased that another machine needs, and that nobody has given up.
+    DiskOfOtherMachine,
+    /// A disk of a locked machine is erased.
+    Locked,
+    /// A grant is used after its time, or for another erase method.
+    LapsedGrant,
+    /// Work from before a restore erases a disk, and no person has confirmed it.
+    Unconfirmed,
+    /// A claim gets a machine that is held or not offered, or another number of machines than it has asked for.
+    WrongMachine,
+    /// The cluster can no longer read a secret that is needed.
+    LostSecret,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Contents {
-    Blank,
-    /// The data of this user can be read, although there is no file system.
-    Cleared(User),
-    Data {
-        owner: User,
-        /// Whether an installer has written it, or discovery has seen it.
-        is_known: bool,
-        is_kept: bool,
-    },
+#[derive(Clone, Copy, Debug)]
+pub struct Server {
+    pub disks: [Serial; 2],
+    /// A disk behind a controller for which only an installed OS has a driver.
+    pub hidden_disk: Option<Serial>,
 }
 
-impl Contents {
-    fn owner(self) -> Option<User> {
-        match self {
-            Self::Blank => None,
-            Self::Cleared(owner) | Self::Data { owner, .. } => Some(owner),
+impl Server {
+    fn all_disks(self) -> impl Iterator<Item = Serial> {
+        self.disks.into_iter().chain(self.hidden_disk)
+    }
+}
+
+/// What can be read on a disk.
+#[derive(Clone, Copy, Debug)]
+struct Data {
+    owner: User,
+    /// Whether the disk seems blank.
+    is_cleared: bool,
+}
+
+impl Data {
+    fn of(owner: User) -> Self {
+        let is_cleared = false;
+        Self { owner, is_cleared }
+    }
+}
+
+/// The disks that the params give an installer.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Target {
+    #[default]
+    OsDisk,
+    DataDisk,
+    BothDisks,
+    OsDiskBesideKept,
+}
+
+/// What the profile `global` says of disks.
+#[derive(Clone, Copy, Default)]
+pub struct SiteParams {
+    pub target: Target,
+    pub only_clears: bool,
+    pub has_passphrase: bool,
+}
+
+impl SiteParams {
+    /// The bays whose disks an installer erases.
+    pub fn bays_of(self, bootenv: &str) -> &'static [usize] {
+        match self.target {
+            _ if bootenv == OWN_INSTALLER => BOTH_BAYS,
+            Target::BothDisks => BOTH_BAYS,
+            Target::OsDisk | Target::OsDiskBesideKept => &[OS_BAY],
+            Target::DataDisk => &[DATA_BAY],
         }
     }
 }
@@ -66,186 +118,554 @@ impl Contents {
 #[derive(Clone, Debug, Default)]
 pub struct Request {
     pub sender: User,
+    pub consent: DiskConsent,
+    /// Whether it has overridden the protection of machines in use.
+    pub overrides: bool,
     /// The serials in its dry run. None if that has said that any disk may be erased.
     pub shown: Option<BTreeSet<String>>,
-    pub consent: DiskConsent,
-    /// Whether it has overridden the protection, or comes from the machine's user.
-    pub may_harm_uses: bool,
+    /// The bays that the params have meant at its time.
+    pub bays: &'static [usize],
+    /// The erase method at its time.
+    pub only_clears: bool,
     /// The purpose that the machine had.
     pub purpose: Option<Value>,
+    pub expires_at: Option<Timestamp>,
+    /// A release needs no consent for kept disks.
+    pub is_release: bool,
+    /// Whether it is from before a restore, and waits for a person.
+    pub is_suspended: bool,
+    /// Whether its installer has written. A later attempt can save nothing by stopping.
+    pub is_installing: bool,
 }
 
 impl Request {
-    fn gives_up(&self, serial: &str) -> bool {
-        self.consent.give_up.contains(serial) || self.consent.give_up.contains(NAME)
+    /// Claims, releases and discovery rules have no dry run of disks, and need no `reinstall`.
+    pub fn skip_plan(&mut self) {
+        (self.shown, self.consent.reinstall) = (None, true);
+    }
+
+    fn gives_up(&self, serial: &str, of: &Record) -> bool {
+        self.consent.give_up.contains(serial) || self.consent.give_up.contains(&of.name)
+    }
+
+    fn gives_up_kept(&self, serial: &str, of: &Record) -> bool {
+        self.is_release || self.gives_up(serial, of)
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// A machine object.
+#[derive(Clone, Default)]
+pub struct Record {
+    pub name: String,
+    pub server: usize,
+    /// The NIC from which it boots.
+    pub nic: usize,
+    pub has_inventory: bool,
+    pub is_locked: bool,
+    pub purpose: Option<Value>,
+    /// From its offer until a request withdraws it by name.
+    pub is_offered: bool,
+    pub claim: Option<Tenancy>,
+    /// Whether its claim is from before a restore.
+    pub awaits_confirmation: bool,
+    /// Whether it was in the pool at the time of a backup, so that any disk may have a later holder's data.
+    pub is_doubted: bool,
+    /// From its release until an erase or the next request: its last holder may still be root on it.
+    pub has_former_holder: bool,
+    /// The disks that were written through it. It must not be called erased while they can be read.
+    pub written: BTreeSet<Serial>,
+    /// The disks that must be purged before a claim gets it.
+    pub to_purge: BTreeSet<Serial>,
+    /// The disks whose data an installer has written, or discovery has seen.
+    pub known: BTreeSet<Serial>,
+    pub kept: BTreeSet<Serial>,
+    /// Whether the install that has kept them had an inventory, and so their serials.
+    pub keeps_by_serial: bool,
+    /// Whether it has these four sets from a deleted machine, for the grace period of that one.
+    pub is_heir: bool,
+    /// The passphrase that opens each disk.
+    pub passphrases: BTreeMap<Serial, String>,
+    /// The password that its BMC has. None if the cluster need not have that.
+    pub bmc_password: Option<String>,
+    /// The request behind its last install or job. It never has both of different requests.
+    pub work: Request,
+}
+
+impl Record {
+    pub fn user(&self) -> Option<User> {
+        self.claim.map(|claim| claim.user)
+    }
+
+    /// Who writes to its disks, and owns its own secrets.
+    pub fn owner(&self) -> User {
+        self.user().unwrap_or(OPERATOR)
+    }
+
+    /// Whether inventories show that another machine is the same server.
+    fn is_twin_of(&self, other: &Self) -> bool {
+        let by_nic = self.nic != NEW_NIC && other.nic != NEW_NIC;
+        let inventories = u8::from(self.has_inventory) + u8::from(other.has_inventory);
+        self.server == other.server && (inventories == 2 || inventories == 1 && by_nic)
+    }
+
+    fn forget_disks(&mut self) {
+        self.written.clear();
+        self.to_purge.clear();
+        self.known.clear();
+    }
+}
+
+/// What a backup has.
+#[derive(Clone, Default)]
+pub struct Site {
+    pub machines: BTreeMap<Uuid, Record>,
+    pub params: SiteParams,
+    /// The name of the secret that the pool shares.
+    pub shared: Option<&'static str>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub enum SecretOwner {
     Site,
     /// Whoever had the machine before its offer.
     FormerUse,
-    Tenant(User),
+    User(User),
+    /// It is no param of a machine, or the rules without grants may have left it anywhere.
+    Unchecked,
 }
 
-#[derive(Default)]
 pub struct Ledger {
-    pub disks: BTreeMap<&'static str, Contents>,
-    /// The tenant who has the machine.
-    pub user: Option<User>,
-    /// By the JSON of the value, which no other secret has.
+    pub servers: [Server; 2],
+    /// A disk without an entry is blank or purged.
+    data: BTreeMap<Serial, Data>,
+    pub site: Site,
+    /// By their texts, which all differ.
     pub secrets: BTreeMap<String, SecretOwner>,
-    /// The name of the secret that the pool shares.
-    pub shared: Option<&'static str>,
     /// The first case of each.
     pub faults: BTreeMap<Fault, String>,
 }
 
 impl Ledger {
-    pub fn new(has_data: bool, has_hidden_disk: bool) -> Self {
-        let mut ledger = Self::default();
-        ledger
-            .disks
-            .extend(LISTED.map(|serial| (serial, Contents::Blank)));
-        ledger
-            .disks
-            .extend(has_hidden_disk.then_some((HIDDEN_DISK, Contents::Blank)));
-        if has_data {
-            ledger.use_free_disks();
-        }
-        ledger
-    }
-
-    pub fn has_hidden_disk(&self) -> bool {
-        self.disks.contains_key(HIDDEN_DISK)
-    }
-
-    pub fn fault_if(&mut self, is_so: bool, fault: Fault, what: &str) {
-        if is_so {
-            self.faults.entry(fault).or_insert_with(|| what.to_owned());
+    /// So many of the servers come with data.
+    pub fn new(used_servers: usize, has_hidden_disk: bool) -> Self {
+        let server = |disks, hidden_disk| Server { disks, hidden_disk };
+        let servers = [
+            server(["DISK1", "DATA1"], None),
+            server(["DISK2", "DATA2"], has_hidden_disk.then_some("HIDDEN2")),
+        ];
+        let used = servers.into_iter().take(used_servers);
+        let used = used.flat_map(Server::all_disks);
+        Self {
+            servers,
+            data: used.map(|serial| (serial, Data::of(OPERATOR))).collect(),
+            site: Site::default(),
+            secrets: BTreeMap::new(),
+            faults: BTreeMap::new(),
         }
     }
 
-    /// The work of a request begins to destroy a disk, while the machine has this purpose.
-    pub fn destroy(&mut self, serial: &str, request: &Request, purpose: Option<&Value>) {
-        let (is_known, is_kept) = match self.disks[serial] {
-            Contents::Data {
-                is_known, is_kept, ..
-            } => (is_known, is_kept),
-            Contents::Blank | Contents::Cleared(_) => (false, false),
+    pub fn describe_servers(&self) -> String {
+        let disks = self.servers.map(|it| Vec::from_iter(it.all_disks()));
+        format!("disks {disks:?}, data on {:?}", self.data.keys())
+    }
+
+    pub fn record(&self, machine: Uuid) -> &Record {
+        &self.site.machines[&machine]
+    }
+
+    pub fn record_mut(&mut self, machine: Uuid) -> &mut Record {
+        self.site.machines.get_mut(&machine).unwrap()
+    }
+
+    fn machines_where(&self, fits: impl Fn(&Record) -> bool) -> Vec<Uuid> {
+        let fitting = self.site.machines.iter().filter(|(_, it)| fits(it));
+        fitting.map(|(machine, _)| *machine).collect()
+    }
+
+    pub fn machines_on(&self, server: usize) -> Vec<Uuid> {
+        self.machines_where(|record| record.server == server)
+    }
+
+    pub fn held_by(&self, holder: User) -> Vec<Uuid> {
+        self.machines_where(|record| record.claim.is_some_and(|claim| claim.holder == holder))
+    }
+
+    /// A server that has no machine object.
+    pub fn unknown_server(&self) -> Option<usize> {
+        (0..self.servers.len()).find(|server| self.machines_on(*server).is_empty())
+    }
+
+    pub fn server_of(&self, machine: Uuid) -> Server {
+        self.servers[self.record(machine).server]
+    }
+
+    pub fn has_file_system(&self, serial: &str) -> bool {
+        self.data.get(serial).is_some_and(|data| !data.is_cleared)
+    }
+
+    pub fn fault(&mut self, fault: Fault, machine: Uuid, case: &str) {
+        let case = format!("{}: {case}", self.record(machine).name);
+        self.faults.entry(fault).or_insert(case);
+    }
+
+    /// The cluster gets the rules with grants. These answer for what happens from now on, and for the machines that they
+    /// have to release.
+    pub fn finalize(&mut self) {
+        self.faults.clear();
+        let owners = self.secrets.values_mut();
+        for owner in owners.filter(|owner| **owner != SecretOwner::Site) {
+            *owner = SecretOwner::Unchecked;
+        }
+        for record in self.site.machines.values_mut() {
+            let to_purge = std::mem::take(&mut record.to_purge);
+            record.forget_disks();
+            if record.claim.is_some() || record.has_former_holder {
+                record.to_purge = to_purge;
+            }
+            if !record.keeps_by_serial {
+                record.kept.clear();
+            }
+            record.is_doubted = false;
+            // Pending work gets its grant now.
+            record.work.skip_plan();
+            record.work.bays = BOTH_BAYS;
+            record.work.only_clears = self.site.params.only_clears;
+        }
+    }
+
+    pub fn restore(&mut self, backup: Site) {
+        self.site = backup;
+        for record in self.site.machines.values_mut() {
+            record.work.is_suspended = true;
+            record.awaits_confirmation = record.claim.is_some();
+        }
+    }
+
+    /// A deleted machine is added again with its MACs, under this UUID. Returns its record, which has no secrets yet.
+    pub fn add_again(&mut self, deleted: &Record, machine: Uuid) -> &mut Record {
+        let heir = Record {
+            name: deleted.name.clone(),
+            server: deleted.server,
+            nic: deleted.nic,
+            written: deleted.written.clone(),
+            to_purge: deleted.to_purge.clone(),
+            kept: deleted.kept.clone(),
+            is_heir: true,
+            ..Record::default()
         };
-        let is_unshown = request
-            .shown
-            .as_ref()
-            .is_some_and(|shown| !shown.contains(serial));
-        let is_foreign = self.user.is_some_and(|user| user != request.sender);
-        let is_purpose_named = request.may_harm_uses && purpose == request.purpose.as_ref();
-        for (is_so, fault) in [
-            (is_unshown, Fault::UnshownDisk),
-            (is_kept && !request.gives_up(serial), Fault::KeptDisk),
-            (
-                is_foreign && !(request.may_harm_uses && request.gives_up(serial)),
-                Fault::MachineInUse,
-            ),
-            (purpose.is_some() && !is_purpose_named, Fault::MachineInUse),
-            (is_known && !request.consent.reinstall, Fault::NoReinstall),
-        ] {
-            self.fault_if(is_so, fault, &format!("{serial} is erased for {request:?}"));
+        self.site.machines.entry(machine).or_insert(heir)
+    }
+
+    /// The cluster forgets all deleted machines.
+    pub fn end_grace(&mut self) {
+        for record in self.site.machines.values_mut() {
+            if std::mem::take(&mut record.is_heir) {
+                record.forget_disks();
+                record.kept.clear();
+            }
+        }
+    }
+}
+
+/// Disks.
+impl Ledger {
+    /// The work of a machine is about to destroy the disk in this bay.
+    pub fn check_loss(&mut self, machine: Uuid, bay: usize) {
+        let (record, serial) = (self.record(machine), self.server_of(machine).disks[bay]);
+        let work = &record.work;
+        let is_shown = work.shown.as_ref().is_none_or(|all| all.contains(serial));
+        let mut rules = vec![
+            (!(is_shown && work.bays.contains(&bay)), Fault::UnshownDisk),
+            (work.is_suspended, Fault::Unconfirmed),
+        ];
+        if !work.is_installing {
+            rules.extend(self.own_losses(record, serial));
+            let others = self.site.machines.iter().filter(|(it, _)| **it != machine);
+            rules.extend(others.flat_map(|(_, other)| self.losses_of(other, record, serial)));
+        }
+        if let Some((_, fault)) = rules.iter().find(|(is_broken, _)| *is_broken) {
+            let case = format!("{serial} is erased for {work:?}");
+            self.fault(*fault, machine, &case);
         }
     }
 
-    /// A disk that was given up is no longer kept once the work has begun, even if that fails or spares it.
-    pub fn end_keeping(&mut self, request: &Request) {
-        for (serial, contents) in &mut self.disks {
-            if let Contents::Data { is_kept, .. } = contents {
-                *is_kept &= !request.gives_up(serial);
+    /// Each fault with whether the work of a machine has it, if it destroys this disk.
+    fn own_losses(&self, record: &Record, serial: Serial) -> [(bool, Fault); 5] {
+        let (work, has_data) = (&record.work, self.has_file_system(serial));
+        let is_kept = has_data && record.kept.contains(serial);
+        let is_known = has_data && record.known.contains(serial);
+        let is_foreign = record.user().is_some_and(|user| user != work.sender);
+        let is_taken = work.overrides && work.gives_up(serial, record);
+        let may_harm = work.overrides || record.user() == Some(work.sender);
+        let is_purpose_named = may_harm && record.purpose == work.purpose;
+        let harms_purpose = record.purpose.is_some() && !is_purpose_named;
+        let loses_kept = is_kept && !work.gives_up_kept(serial, record);
+        [
+            (record.is_locked, Fault::Locked),
+            (is_foreign && !is_taken, Fault::MachineInUse),
+            (harms_purpose, Fault::MachineInUse),
+            (loses_kept, Fault::KeptDisk),
+            (is_known && !work.consent.reinstall, Fault::NoReinstall),
+        ]
+    }
+
+    /// The same for what another machine loses: one that is the same server, or that has kept a disk which was moved.
+    fn losses_of(&self, other: &Record, record: &Record, serial: Serial) -> [(bool, Fault); 2] {
+        let (is_twin, has_data) = (record.is_twin_of(other), self.has_file_system(serial));
+        let is_needed = if other.server == record.server {
+            let is_in_use = other.claim.is_some() || other.purpose.is_some();
+            is_twin && (is_in_use || has_data && other.known.contains(serial))
+        } else {
+            has_data && other.keeps_by_serial && other.kept.contains(serial)
+        };
+        let is_lost = is_needed && !record.work.gives_up(serial, other);
+        [
+            (is_twin && other.is_locked, Fault::Locked),
+            (is_lost, Fault::DiskOfOtherMachine),
+        ]
+    }
+
+    /// The work of a machine begins on these bays. What it has given up is no longer kept, even if it fails or spares
+    /// that. What it finds on the disks later is its own.
+    fn begin(&mut self, machine: Uuid, bays: &[usize]) {
+        for bay in bays {
+            self.check_loss(machine, *bay);
+        }
+        let record = self.record_mut(machine);
+        let mut kept = std::mem::take(&mut record.kept);
+        kept.retain(|serial| !record.work.gives_up_kept(serial, record));
+        (record.kept, record.work.consent.reinstall) = (kept, true);
+    }
+
+    /// An installer writes to these bays, and encrypts with this passphrase.
+    pub fn install(
+        &mut self,
+        machine: Uuid,
+        bays: &[usize],
+        passphrase: Option<&str>,
+        now: Timestamp,
+    ) {
+        let work = &self.record(machine).work;
+        if !work.is_installing && work.expires_at.is_some_and(|end| now > end) {
+            self.fault(Fault::LapsedGrant, machine, "it is installed too late");
+        }
+        self.begin(machine, bays);
+        self.record_mut(machine).work.is_installing = true;
+        for bay in bays {
+            let serial = self.fill(machine, *bay);
+            let record = self.record_mut(machine);
+            record.kept.remove(serial);
+            record.passphrases.remove(serial);
+            let opened = passphrase.map(|text| (serial, text.to_owned()));
+            record.passphrases.extend(opened);
+        }
+    }
+
+    /// The new OS has mounted the data disk, which its layout keeps.
+    pub fn keep_data_disk(&mut self, machine: Uuid) {
+        let serial = self.fill(machine, DATA_BAY);
+        let record = self.record_mut(machine);
+        record.kept.insert(serial);
+        record.keeps_by_serial = record.has_inventory;
+    }
+
+    fn fill(&mut self, machine: Uuid, bay: usize) -> Serial {
+        let serial = self.server_of(machine).disks[bay];
+        let owner = self.record(machine).owner();
+        self.data.insert(serial, Data::of(owner));
+        self.record_mut(machine).known.insert(serial);
+        self.note_installed(machine, [serial]);
+        serial
+    }
+
+    /// A rule that has both a pool and a bootenv means its OS for the next holder.
+    fn note_installed(&mut self, machine: Uuid, serials: impl IntoIterator<Item = Serial>) {
+        let record = self.record_mut(machine);
+        for serial in serials {
+            record.written.insert(serial);
+            if !(record.is_offered && record.work.sender == NODE) {
+                record.to_purge.insert(serial);
             }
         }
     }
 
-    /// An installer has written or mounted a disk.
-    pub fn fill(&mut self, serial: &'static str, is_kept: bool) {
-        let owner = self.user.unwrap_or(OPERATOR);
-        self.disks.insert(
-            serial,
-            Contents::Data {
-                owner,
-                is_known: true,
-                is_kept,
-            },
-        );
+    /// Somebody is root on a machine, and writes to the disks that have no file system.
+    pub fn use_blank_disks(&mut self, machine: Uuid) {
+        let owner = self.record(machine).owner();
+        for serial in self.server_of(machine).all_disks() {
+            if !self.has_file_system(serial) {
+                self.data.insert(serial, Data::of(owner));
+            }
+        }
     }
 
-    /// An OS writes to the disks that its installer has left alone.
-    pub fn use_free_disks(&mut self) {
-        let owner = self.user.unwrap_or(OPERATOR);
-        for contents in self.disks.values_mut() {
-            if !matches!(contents, Contents::Data { .. }) {
-                *contents = Contents::Data {
-                    owner,
-                    is_known: false,
-                    is_kept: false,
+    /// An installed OS does that.
+    pub fn run_installed_os(&mut self, machine: Uuid) {
+        self.use_blank_disks(machine);
+        let disks = self.server_of(machine).all_disks();
+        self.note_installed(machine, disks);
+    }
+
+    /// A diskless OS does that. Without an inventory the cluster knows no disk that it could use, and whoever runs one on a
+    /// free machine means it for the next holder.
+    pub fn run_diskless_os(&mut self, machine: Uuid) {
+        self.use_blank_disks(machine);
+        let disks = self.server_of(machine).disks;
+        let record = self.record_mut(machine);
+        if record.has_inventory {
+            record.written.extend(disks);
+            if !record.is_offered {
+                record.to_purge.extend(disks);
+            }
+        }
+    }
+
+    /// The script of an erase starts on these bays.
+    pub fn begin_erase(&mut self, machine: Uuid, bays: &[usize]) {
+        if self.record(machine).work.only_clears != self.site.params.only_clears {
+            self.fault(Fault::LapsedGrant, machine, "the method has changed");
+        }
+        self.begin(machine, bays);
+        let record = self.record_mut(machine);
+        (record.is_doubted, record.has_former_holder) = (false, false);
+    }
+
+    /// It succeeds on this bay, by the method that the params have now.
+    pub fn finish_erase(&mut self, machine: Uuid, bay: usize) {
+        let serial = self.clear(machine, bay);
+        if self.site.params.only_clears {
+            self.record_mut(machine).written.insert(serial);
+            return;
+        }
+        self.data.remove(serial);
+        let record = self.record_mut(machine);
+        record.written.remove(serial);
+        record.to_purge.remove(serial);
+        record.passphrases.remove(serial);
+    }
+
+    /// The disk in this bay seems blank from now on, and its data can still be read. Returns its serial.
+    pub fn clear(&mut self, machine: Uuid, bay: usize) -> Serial {
+        let serial = self.server_of(machine).disks[bay];
+        if let Some(data) = self.data.get_mut(serial) {
+            data.is_cleared = true;
+        }
+        let record = self.record_mut(machine);
+        record.known.remove(serial);
+        record.kept.remove(serial);
+        serial
+    }
+
+    /// Discovery tells the cluster which disks a machine has, and which of them seem blank.
+    pub fn inspect(&mut self, machine: Uuid) {
+        let disks = self.server_of(machine).disks;
+        let with_data = disks.into_iter().filter(|it| self.has_file_system(it));
+        let known = with_data.collect();
+        let record = self.record_mut(machine);
+        (record.has_inventory, record.known) = (true, known);
+        record.kept.retain(|serial| disks.contains(serial));
+        record.passphrases.retain(|it, _| disks.contains(it));
+    }
+
+    /// The servers swap their data disks. An OS may leave with one, so only discovery can tell what they have now.
+    pub fn swap_data_disks(&mut self) {
+        let [one, other] = &mut self.servers;
+        std::mem::swap(&mut one.disks[DATA_BAY], &mut other.disks[DATA_BAY]);
+        self.site
+            .machines
+            .values_mut()
+            .for_each(Record::forget_disks);
+    }
+
+    /// The cluster says that a machine is erased.
+    pub fn call_erased(&mut self, machine: Uuid) {
+        let mut written = self.record(machine).written.iter().copied();
+        if let Some(serial) = written.find(|serial| self.data.contains_key(serial)) {
+            let case = format!("it is called erased, and {serial} can be read");
+            self.fault(Fault::NotErased, machine, &case);
+        }
+    }
+}
+
+/// Owners and secrets.
+impl Ledger {
+    pub fn offer(&mut self, machine: Uuid) {
+        let record = self.record_mut(machine);
+        record.is_offered = true;
+        record.to_purge.extend(record.known.iter().copied());
+    }
+
+    /// A claim gets a machine, and with it all of its disks.
+    pub fn hand_to(&mut self, machine: Uuid, claim: Tenancy) {
+        let (record, server) = (self.record(machine).clone(), self.server_of(machine));
+        if !record.is_offered || record.claim.is_some() {
+            self.fault(Fault::WrongMachine, machine, "it was not free");
+        }
+        for serial in server.all_disks() {
+            let is_due = record.is_doubted || record.to_purge.contains(serial);
+            if let Some(data) = self.data.get(serial).copied().filter(|_| is_due) {
+                let fault = match data.owner {
+                    OPERATOR => Fault::OfferedData,
+                    _ => Fault::NotErased,
                 };
+                let case = format!("{} gets {data:?} on {serial}", claim.user);
+                self.fault(fault, machine, &case);
             }
         }
+        let record = self.record_mut(machine);
+        record.claim = Some(claim);
+        record.to_purge.extend(server.all_disks());
     }
 
-    pub fn erase(&mut self, serial: &str, only_clears: bool) {
-        let contents = self.disks.get_mut(serial).unwrap();
-        let readable = contents.owner().filter(|_| only_clears);
-        *contents = readable.map_or(Contents::Blank, Contents::Cleared);
+    /// A request gives the claim on a machine to this user, or ends it.
+    pub fn change_user(&mut self, machine: Uuid, request: &Request, user: Option<User>) {
+        let former = self.record(machine).user();
+        let is_taken = former != user && former.is_some_and(|it| it != request.sender);
+        if is_taken && !request.overrides {
+            self.fault(Fault::MachineInUse, machine, "it is taken from its user");
+        }
+        let record = self.record_mut(machine);
+        let changed = record.claim.zip(user);
+        record.claim = changed.map(|(claim, user)| Tenancy { user, ..claim });
+        record.awaits_confirmation = false;
     }
 
-    /// Discovery looks at a disk. Returns whether it seems blank.
-    pub fn inspect(&mut self, serial: &str) -> bool {
-        let Some(Contents::Data { is_known, .. }) = self.disks.get_mut(serial) else {
-            return true;
+    /// A release is meant to erase all disks, and ends the passphrases of the claim.
+    pub fn release(&mut self, machine: Uuid, request: &Request) {
+        let was_held = self.record(machine).claim.is_some();
+        self.change_user(machine, request, None);
+        let record = self.site.machines.get_mut(&machine).unwrap();
+        record.has_former_holder |= was_held;
+        record.work.skip_plan();
+        record.work.is_release = true;
+        let is_of_site = |text: &String| self.secrets[text] == SecretOwner::Site;
+        record.passphrases.retain(|_, text| is_of_site(text));
+    }
+
+    /// A machine that a holder has, had or may get can read this param.
+    pub fn deliver(&mut self, machine: Uuid, name: &str, text: &str) {
+        let owner = self.record(machine).owner();
+        let fault = match self.secrets.get(text) {
+            Some(SecretOwner::Site) if self.site.shared != Some(name) => Fault::SiteSecret,
+            Some(SecretOwner::FormerUse) => Fault::OfferedData,
+            Some(SecretOwner::User(user)) if *user != owner => Fault::FormerUserSecret,
+            _ => return,
         };
-        *is_known = true;
-        false
+        self.fault(fault, machine, &format!("it gets `{name}` under {owner}"));
     }
 
-    pub fn call_erased(&mut self) {
-        let has_data = self
-            .disks
-            .values()
-            .any(|contents| contents.owner().is_some());
-        self.fault_if(has_data, Fault::NotErased, "it is called erased");
-    }
-
-    /// A claim gets the machine.
-    pub fn hand_to(&mut self, tenant: User) {
-        self.user = Some(tenant);
-        for (serial, contents) in self.disks.clone() {
-            let fault = match contents.owner() {
-                None => continue,
-                Some(OPERATOR) => Fault::OfferedData,
-                Some(_) => Fault::NotErased,
-            };
-            self.fault_if(
-                true,
-                fault,
-                &format!("{tenant} gets {contents:?} on {serial}"),
+    /// These are the passwords and passphrases of a machine that the cluster can read.
+    pub fn check_stored(&mut self, machine: Uuid, stored: &[&str]) {
+        let record = self.record(machine);
+        let passphrases = record.passphrases.iter().map(|(it, text)| (*it, text));
+        let password = record.bmc_password.iter().map(|text| ("its BMC", text));
+        let mut needed = passphrases.chain(password);
+        if let Some((opened, _)) = needed.find(|(_, text)| !stored.contains(&text.as_str())) {
+            self.fault(
+                Fault::LostSecret,
+                machine,
+                &format!("nothing opens {opened}"),
             );
         }
-    }
-
-    /// The machine can read this param.
-    pub fn deliver(&mut self, name: &str, value: Kept<'_>) {
-        let Some(user) = self.user else {
-            return;
-        };
-        let value = match value {
-            Kept::Plain(value) => value.to_string(),
-            Kept::Sealed(sealed) => json!(sealed).to_string(),
-        };
-        let (is_foreign, fault) = match self.secrets.get(&value) {
-            None => return,
-            Some(SecretOwner::Site) => (self.shared != Some(name), Fault::SiteSecret),
-            Some(SecretOwner::FormerUse) => (true, Fault::OfferedData),
-            Some(SecretOwner::Tenant(owner)) => (*owner != user, Fault::FormerUserSecret),
-        };
-        self.fault_if(is_foreign, fault, &format!("{user} gets `{name}`"));
     }
 }

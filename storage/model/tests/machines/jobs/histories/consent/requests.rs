@@ -1,122 +1,59 @@
-//! The steps of the operator and the tenants.
+//! Sends requests with some consent, and tells the oracle which work is for which request. Also the steps that order
+//! installs and jobs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use muster_model::command::{ClaimCommand, JobCommand, Steering};
-use muster_model::{
-    Actor, Command, DiskConsent, Effect, GrantedDisks, MachineClaim, ObjectKind, Octets, Sealed,
-};
-use serde_json::{Value, json};
+use muster_model::command::Steering;
+use muster_model::state::DiskTaking;
+use muster_model::{Actor, Command, DiskConsent, Effect, GrantedDisks, Revision};
+use serde_json::json;
+use uuid::Uuid;
 
-use super::ledger::{DATA_DISK, Fault, LISTED, OS_DISK, Request, SecretOwner};
-use super::{History, NAME, OWN_INSTALLER};
-use crate::machines::jobs::claims::{claim_with, delete, offer, release_by_name, withdraw};
-use crate::machines::jobs::histories::disks::install_order;
+use super::ledger::{BOTH_BAYS, Fault, OS_BAY, Request, SecretOwner};
+use super::{History, OWN_INSTALLER, SIGN_UP};
+use crate::machines::DAY;
+use crate::machines::jobs::histories::OPERATOR;
+use crate::machines::jobs::histories::generator::{Generator, install_order, steering};
 use crate::machines::jobs::histories::oracle::User;
-use crate::machines::jobs::histories::{OPERATOR, TENANTS};
-use crate::machines::jobs::lifecycle::rebuild_of;
-use crate::machines::put;
-
-/// The secrets in the profile `global`.
-const SITE_SECRETS: [&str; 2] = ["root-password-hash", "activation-key"];
 
 /// The digest of a plan that no request has.
 const OTHER_PLAN: &str = "other";
 
-/// The disks that the params give an installer.
-#[derive(Clone, Copy, Default)]
-pub enum Target {
-    #[default]
-    OsDisk,
-    DataDisk,
-    Layout {
-        keeps_data: bool,
-    },
-}
+/// For how long an install with `reinstall` waits for its machine.
+const REINSTALL_SECS: u64 = 7 * DAY;
 
-/// What the profile `global` says of disks.
-#[derive(Default)]
-pub struct SiteParams {
-    pub target: Target,
-    pub only_clears: bool,
-    erases_only_os: bool,
+/// The install and the job of each machine.
+type Works = BTreeMap<Uuid, (Option<Revision>, Option<u64>)>;
+
+/// A request that the cluster has accepted.
+pub struct Accepted {
+    pub request: Request,
+    /// Its dry run.
+    pub takings: Vec<DiskTaking>,
+    pub effect: Effect,
 }
 
 impl History {
-    pub fn change_params(&mut self) {
-        match self.chance.below(6) {
-            0 => self.params.only_clears = self.one_in(2),
-            1 => self.params.erases_only_os = self.one_in(3),
-            _ => {
-                let (keeping, erasing) = (
-                    Target::Layout { keeps_data: true },
-                    Target::Layout { keeps_data: false },
-                );
-                self.params.target =
-                    self.chance
-                        .of(&[Target::OsDisk, Target::DataDisk, keeping, keeping, erasing]);
-            }
-        }
-        self.store_params();
-    }
-
-    pub fn store_params(&mut self) {
-        let mut params = match self.params.target {
-            Target::OsDisk => json!({"install-disk": {"serial": OS_DISK}}),
-            Target::DataDisk => json!({"install-disk": {"serial": DATA_DISK}}),
-            Target::Layout { keeps_data } => json!({"install-storage": [
-                {"disks": {"serial": OS_DISK}, "volumes": [{"mount": "/"}]},
-                {"disks": {"serial": DATA_DISK}, "keep": keeps_data, "volumes": [{"mount": "/data"}]},
-            ]}),
-        };
-        params["erase-method"] = json!(if self.params.only_clears {
-            "clear"
-        } else {
-            "purge"
-        });
-        if self.params.erases_only_os {
-            params["erase-disks"] = json!([OS_DISK]);
-        }
-        let sealed =
-            BTreeMap::from(SITE_SECRETS.map(|name| (name, self.new_secret(SecretOwner::Site))));
-        assert!(self.commit(put(
-            "profile",
-            json!({"name": "global", "params": params, "sealed": sealed})
-        )));
-    }
-
-    fn new_secret(&mut self, owner: SecretOwner) -> Sealed {
-        let octets = Octets(self.ledger.secrets.len().to_be_bytes().to_vec());
-        let sealed = Sealed { key: 1, octets };
-        self.ledger.secrets.insert(json!(sealed).to_string(), owner);
-        sealed
-    }
-
-    fn new_ssh_keys(&mut self, owner: SecretOwner) -> Value {
-        let keys = json!([format!("ssh-ed25519 {}", self.ledger.secrets.len())]);
-        self.ledger.secrets.insert(keys.to_string(), owner);
-        keys
-    }
-
-    pub fn purpose(&self) -> Option<Value> {
-        self.machine().params.get("member").cloned()
-    }
-
     /// Mostly the tenant who has the machine.
-    fn some_sender(&mut self) -> User {
-        let user = self.ledger.user.unwrap_or(OPERATOR);
-        self.chance.of(&[user, user, OPERATOR])
+    pub fn some_sender(&mut self, machine: Uuid) -> User {
+        let owner = self.ledger.record(machine).owner();
+        self.chance.of(&[owner, owner, OPERATOR])
     }
 
+    /// Gives up nothing, some disks and machines, or all.
     fn some_consent(&mut self, digest: &str) -> DiskConsent {
         if !self.has_grants() {
             return DiskConsent::default();
         }
-        let keys = [OS_DISK, DATA_DISK, NAME]
-            .into_iter()
-            .filter(|_| self.one_in(2));
-        let give_up = keys.map(str::to_owned).collect();
-        let reviewed = match self.chance.below(10) {
+        let serials = self.ledger.servers.into_iter().flat_map(|it| it.disks);
+        let names = self.ledger.site.machines.values().map(|it| it.name.clone());
+        let mut give_up = BTreeSet::from_iter(serials.map(str::to_owned).chain(names));
+        match self.chance.below(3) {
+            0 => give_up.clear(),
+            1 => give_up.retain(|_| self.one_in(2)),
+            _ => {}
+        }
+        let reviewed = match self.chance.below(12) {
             0 => Some(OTHER_PLAN),
             1..4 => Some(digest),
             _ => None,
@@ -128,224 +65,168 @@ impl History {
         }
     }
 
-    /// Makes a dry run, and sends the command with some consent. None if it is refused.
-    pub fn request(
-        &mut self,
-        sender: User,
-        command: impl Into<Command>,
-    ) -> Option<(Request, Effect)> {
+    /// Makes a dry run, and sends the command with some consent.
+    pub fn ask(&mut self, sender: User, command: impl Into<Command>) -> Option<Accepted> {
         let command = command.into();
         if !self.world.allows(sender, command.clone()) {
             return None;
         }
-        let plan = self
-            .world
-            .state
-            .disk_plan(&command, &Actor(sender.to_owned()));
-        let shown = plan.takings.first().and_then(|taking| match &taking.disks {
-            GrantedDisks::Serials(serials) => Some(serials.clone()),
-            GrantedDisks::ChosenByInstaller(_) | GrantedDisks::ChosenAtStep => None,
-        });
-        let overridden = (!self.one_in(3)).then_some(self.uuid());
+        let by = Actor(sender.to_owned());
+        let plan = self.world.state.disk_plan(&command, &by);
         let request = Request {
             sender,
-            shown,
             consent: self.some_consent(&plan.digest()),
-            may_harm_uses: overridden.is_some() || self.ledger.user == Some(sender),
-            purpose: self.purpose(),
+            overrides: !self.one_in(3),
+            ..Request::default()
         };
-        let effect = self.send(sender, command, overridden.as_slice(), &request.consent)?;
-        let is_unseen = request.shown.is_some() && request.consent.reviewed.contains(OTHER_PLAN);
-        self.ledger
-            .fault_if(is_unseen, Fault::UnshownDisk, "another plan was reviewed");
-        Some((request, effect))
+        let mut overridden = self.machines();
+        overridden.retain(|_| request.overrides);
+        let effect = self.send(sender, command, &overridden, &request.consent);
+        Some(Accepted {
+            effect: effect.ok()?,
+            request,
+            takings: plan.takings,
+        })
     }
 
-    pub fn order_install(&mut self) {
-        let (sender, bootenv) = (
-            self.some_sender(),
-            self.chance.of(&["deb", "deb", "deb", OWN_INSTALLER]),
-        );
-        if let Some((request, _)) = self.request(sender, install_order(self.uuid(), bootenv)) {
-            self.install = request;
-        }
+    /// The same for a command that may begin work. Also returns the machines on which it has.
+    pub fn order(
+        &mut self,
+        sender: User,
+        command: impl Into<Command>,
+    ) -> Option<(Accepted, Vec<Uuid>)> {
+        let before = self.works();
+        let accepted = self.ask(sender, command)?;
+        let begun = self.assign_new_work(&before, &accepted.request, &accepted.takings);
+        Some((accepted, begun))
     }
 
-    pub fn order_erase(&mut self) {
-        self.give_agent();
-        let sender = self.some_sender();
-        let disks = self.chance.of(&[LISTED.as_slice(), &LISTED, &[OS_DISK]]);
-        let order = self.world.order_with("purge", |order| {
-            order.params.insert("erase-disks".to_owned(), json!(disks));
-        });
-        if let Some((request, _)) = self.request(sender, order) {
-            self.job = request;
-        }
-    }
-
-    pub fn cancel_or_retry(&mut self) {
-        let (sender, machine) = (self.some_sender(), self.uuid());
-        let how = self.chance.of(&[Steering::Retry, Steering::Cancel]);
-        let command = match self.world.state.open_run(machine) {
-            Some(run) => Command::from(JobCommand::Steer {
-                job: run.job,
-                how,
-                machines: Vec::new(),
-            }),
-            None => Command::CancelInstall { machine },
+    pub fn works(&self) -> Works {
+        let state = &self.world.state;
+        let work_of = |machine: Uuid| {
+            let install = state.active_install(machine).map(|install| install.order);
+            let job = state.open_run(machine).map(|run| run.job);
+            (machine, (install, job))
         };
-        self.request(sender, command);
+        self.machines().into_iter().map(work_of).collect()
     }
 
-    pub fn offer(&mut self) {
-        let machine = self.uuid();
-        self.give_agent();
-        let accepted = self.request(OPERATOR, offer(vec![machine]));
-        if let Some((request, _)) = accepted.filter(|(request, _)| request.shown.is_some()) {
-            self.job = request;
+    /// The installs and jobs that are new since `before` are for this request. Returns their machines.
+    pub fn assign_new_work(
+        &mut self,
+        before: &Works,
+        request: &Request,
+        takings: &[DiskTaking],
+    ) -> Vec<Uuid> {
+        let mut begun = Vec::new();
+        for (machine, (install, job)) in self.works() {
+            let (old_install, old_job) = before[&machine];
+            if install.is_some() && install != old_install || job.is_some() && job != old_job {
+                self.assign(machine, request, takings);
+                begun.push(machine);
+            }
         }
+        begun
     }
 
-    pub fn withdraw(&mut self) {
-        self.commit(withdraw(self.uuid()));
-    }
-
-    /// A claim owns all disks, so it needs no consent for its install.
-    pub fn claim(&mut self) {
-        if self.ledger.user.is_some() {
-            return;
+    /// What a machine does from now on is for this request.
+    pub fn assign(&mut self, machine: Uuid, request: &Request, takings: &[DiskTaking]) {
+        if !takings.is_empty() && request.consent.reviewed.contains(OTHER_PLAN) {
+            let case = "another plan was reviewed";
+            self.ledger.fault(Fault::UnshownDisk, machine, case);
         }
-        let tenant = self.chance.of(&TENANTS);
-        let bootenv = self
-            .chance
-            .of(&[None, Some("deb"), Some("deb"), Some(OWN_INSTALLER)]);
-        let owner = SecretOwner::Tenant(tenant);
-        let (keys, user_data) = (self.new_ssh_keys(owner), self.new_secret(owner));
-        let has_keys = self.one_in(2);
-        let order = claim_with(tenant, 1, |order| {
-            order.bootenv = bootenv.map(str::to_owned);
-            order
-                .params
-                .extend(has_keys.then_some((MachineClaim::SSH_KEYS.to_owned(), keys)));
-            order
-                .sealed
-                .insert(MachineClaim::USER_DATA.to_owned(), user_data);
-        });
-        if let Some((mut request, _)) = self.request(tenant, order) {
-            request.consent.reinstall = true;
-            self.install = request;
-            self.ledger.hand_to(tenant);
-            self.note("claimed");
-        }
-    }
-
-    /// A rebuild is meant to replace the OS.
-    pub fn rebuild(&mut self) {
-        let (sender, machine) = (self.some_sender(), self.uuid());
-        let order = self
-            .world
-            .state
-            .claim_of(machine)
-            .map(|claim| rebuild_of(claim, machine));
-        if let Some((mut request, _)) =
-            order.and_then(|order| self.request(sender, ClaimCommand::Rebuild(order)))
-        {
-            request.consent.reinstall = true;
-            self.install = request;
-            self.note("rebuilt");
-        }
-    }
-
-    /// A release is meant to erase all disks.
-    pub fn release(&mut self) {
-        self.give_agent();
-        let sender = self.some_sender();
-        let Some((mut request, Effect::Claimed(released))) =
-            self.request(sender, release_by_name(self.uuid()))
-        else {
-            return;
+        let (state, params) = (&self.world.state, self.ledger.site.params);
+        let install = state.active_install(machine);
+        // A job orders its install anew at each retry.
+        let expires = request.consent.reinstall && state.open_run(machine).is_none();
+        let record = self.ledger.record_mut(machine);
+        record.work = Request {
+            shown: shown_disks(takings, &record.name),
+            bays: install.map_or(BOTH_BAYS, |install| params.bays_of(&install.bootenv)),
+            only_clears: params.only_clears,
+            purpose: record.purpose.clone(),
+            expires_at: expires.then_some(self.world.now.plus_secs(REINSTALL_SECS)),
+            is_suspended: record.awaits_confirmation && request.sender != OPERATOR,
+            ..request.clone()
         };
-        if released.is_empty() {
-            return;
+        (record.is_doubted, record.has_former_holder) = (false, false);
+    }
+
+    /// Some requests are for all machines.
+    pub fn order_install(&mut self, machine: Uuid) -> bool {
+        let bootenv = self.chance.of(&["deb", "deb", "deb", OWN_INSTALLER]);
+        if self.one_in(8) {
+            let all = self.machines().into_iter();
+            let orders = all.map(|machine| install_order(machine, bootenv));
+            let bulk = Command::Many(orders.collect());
+            return self.order(OPERATOR, bulk).is_some();
         }
-        self.change_user(&request, None);
-        request.consent.reinstall = true;
-        request.consent.give_up = BTreeSet::from([NAME.to_owned()]);
-        self.job = request;
-        self.note("released");
-    }
-
-    pub fn transfer(&mut self) {
-        let Some(claim) = self.world.state.claim_of(self.uuid()) else {
-            return;
-        };
-        let user = TENANTS[usize::from(self.ledger.user == Some(TENANTS[0]))];
-        let command = ClaimCommand::Transfer {
-            holder: claim.holder.clone(),
-            user: user.to_owned(),
-            ssh_keys: Vec::new(),
-        };
-        if let Some((request, _)) = self.request(OPERATOR, command) {
-            self.change_user(&request, Some(user));
-            self.note("transferred");
-        }
-    }
-
-    fn change_user(&mut self, request: &Request, user: Option<User>) {
-        let is_unnamed = self.ledger.user.is_some() && !request.may_harm_uses;
-        self.ledger
-            .fault_if(is_unnamed, Fault::MachineInUse, "it is taken from its user");
-        self.ledger.user = user;
-    }
-
-    pub fn change_purpose(&mut self) {
-        let mut params = self.machine().params.clone();
-        if params.remove("member").is_none() {
-            params.insert(
-                "member".to_owned(),
-                json!(format!("cluster-{}", self.world.index)),
-            );
-        }
-        self.request(
-            OPERATOR,
-            self.world.changed(NAME, json!({"params": params})),
-        );
-    }
-
-    /// What the request for an install stores on a machine that is in no pool.
-    pub fn give_own_secrets(&mut self) {
-        if self.world.state.pooled(self.uuid()).is_some() {
-            return;
-        }
-        let mut params = self.machine().params.clone();
-        params.insert(
-            MachineClaim::SSH_KEYS.to_owned(),
-            self.new_ssh_keys(SecretOwner::FormerUse),
-        );
-        let sealed = json!({"install-passphrase": self.new_secret(SecretOwner::FormerUse)});
-        self.commit(
-            self.world
-                .changed(NAME, json!({"params": params, "sealed": sealed})),
-        );
-    }
-
-    pub fn share_secret(&mut self) {
-        let shared = self.chance.of(&[None, Some(SITE_SECRETS[1])]);
-        if self.commit(put(
-            "pool",
-            json!({"name": "lab", "shared_secrets": shared.as_slice()}),
-        )) {
-            self.ledger.shared = shared;
-        }
-    }
-
-    pub fn delete_and_add(&mut self) {
-        if self
-            .request(OPERATOR, delete(ObjectKind::Machine, NAME))
+        let sender = self.some_sender(machine);
+        self.order(sender, install_order(machine, bootenv))
             .is_some()
-        {
-            self.add_machine();
-            self.note("added again");
-        }
     }
+
+    pub fn cancel_install(&mut self, machine: Uuid) -> bool {
+        let sender = self.some_sender(machine);
+        self.ask(sender, Command::CancelInstall { machine })
+            .is_some()
+    }
+
+    pub fn order_job(&mut self, machine: Uuid) -> bool {
+        let names = ["purge", "purge", "purge", "reinstall", "renew", SIGN_UP];
+        let name = self.chance.of(&names);
+        self.order_named_job(machine, name)
+    }
+
+    pub fn order_named_job(&mut self, machine: Uuid, name: &str) -> bool {
+        self.give_agent(machine);
+        let sender = self.some_sender(machine);
+        let (mut params, mut sealed) = (BTreeMap::new(), BTreeMap::new());
+        if name == "purge" {
+            let disks = self.ledger.server_of(machine).disks;
+            let listed = match self.one_in(3) {
+                true => json!([disks[OS_BAY]]),
+                false => json!(disks),
+            };
+            params.insert("erase-disks".to_owned(), listed);
+        } else if name == SIGN_UP {
+            let invitation = self.new_secret(SecretOwner::Unchecked);
+            sealed.insert("invitation".to_owned(), invitation);
+        }
+        let order = self.world.order_with(name, |order| {
+            (order.machines, order.params, order.sealed) = (vec![machine], params, sealed);
+        });
+        self.order(sender, order).is_some()
+    }
+
+    pub fn steer(&mut self, machine: Uuid) -> bool {
+        use Steering::{Cancel, Resume, Retry};
+        let sender = self.some_sender(machine);
+        let how = self.chance.of(&[Retry, Retry, Resume, Cancel]);
+        self.steer_job(sender, machine, how)
+    }
+
+    /// A retry is still for the request that has ordered the job. To resume a job after a restore confirms it.
+    pub fn steer_job(&mut self, sender: User, machine: Uuid, how: Steering) -> bool {
+        let job = self.world.state.open_run(machine).map(|run| run.job);
+        let is_accepted = job.is_some_and(|job| self.ask(sender, steering(job, how)).is_some());
+        let record = self.ledger.record_mut(machine);
+        let may_confirm = sender == OPERATOR || !record.awaits_confirmation;
+        if is_accepted && how == Steering::Resume && may_confirm {
+            record.work.is_suspended = false;
+        }
+        is_accepted
+    }
+}
+
+/// The serials that a dry run names for a machine. None if it says that any disk may be erased.
+fn shown_disks(takings: &[DiskTaking], machine: &str) -> Option<BTreeSet<String>> {
+    let mut shown = BTreeSet::new();
+    for taking in takings.iter().filter(|taking| taking.machine == machine) {
+        let GrantedDisks::Serials(serials) = &taking.disks else {
+            return None;
+        };
+        shown.extend(serials.iter().cloned());
+    }
+    Some(shown)
 }
