@@ -307,7 +307,7 @@ impl History {
     }
 
     fn has_pending_work(&self, _: Uuid) -> bool {
-        !self.world.state.pending_after_restore().is_empty()
+        !self.pending_work().is_empty()
     }
 
     fn can_finalize(&self, _: Uuid) -> bool {
@@ -332,6 +332,10 @@ impl Generator for History {
         self.log.write(|| format!("{} at {name}", step.name));
         let has_effect = (step.take)(self, machine);
         self.note_if(has_effect, step.name);
+        for machine in self.machines() {
+            let goes_on = self.world.state.active_install(machine).is_some();
+            self.ledger.take_from_twins(machine, goes_on);
+        }
         for machine in self.machines() {
             self.show_machine(machine);
         }

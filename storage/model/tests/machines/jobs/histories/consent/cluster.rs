@@ -34,9 +34,16 @@ impl History {
         self.commit(PowerCommand::Resume)
     }
 
-    /// An entry of the list of work that waits for a person, with its first machine. A rule has none, and gets `other`.
+    /// The work that waits for a person after a restore. The passwords of users are no subject here.
+    pub fn pending_work(&self) -> Vec<PendingAction> {
+        let mut actions = self.world.state.pending_after_restore();
+        actions.retain(|action| !matches!(action, PendingAction::User(_)));
+        actions
+    }
+
+    /// An entry of that list, with its first machine. A rule has none, and gets `other`.
     fn some_pending_work(&mut self, other: Uuid) -> (PendingAction, Uuid) {
-        let action = self.chance.of(&self.world.state.pending_after_restore());
+        let action = self.chance.of(&self.pending_work());
         let name = match &action {
             PendingAction::Install { machine, .. } | PendingAction::Release { machine, .. } => {
                 Some(machine)
@@ -44,7 +51,7 @@ impl History {
             PendingAction::Claim { machines, .. }
             | PendingAction::Offer { machines, .. }
             | PendingAction::Job { machines, .. } => machines.first(),
-            PendingAction::Rule(_) => None,
+            PendingAction::Rule(_) | PendingAction::User(_) => None,
         };
         let machine = name.map_or(other, |name| self.world.uuid(name));
         (action, machine)
@@ -69,6 +76,7 @@ impl History {
             }
             PendingAction::Offer { .. } => self.offer(machine),
             PendingAction::Rule(_) => self.resume(machine),
+            PendingAction::User(_) => false,
         }
     }
 
@@ -83,6 +91,7 @@ impl History {
             }
             PendingAction::Claim { .. } => self.send_release(OPERATOR, release_by_name(machine)),
             PendingAction::Rule(name) => self.commit(put("rule", json!({"name": name}))),
+            PendingAction::User(_) => false,
         }
     }
 

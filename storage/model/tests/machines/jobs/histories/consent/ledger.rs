@@ -183,6 +183,8 @@ pub struct Record {
     pub keeps_by_serial: bool,
     /// Whether it has these four sets from a deleted machine, for the grace period of that one.
     pub is_heir: bool,
+    /// Whether work has begun on it for which disks were given up, and may not have ended.
+    pub takes_given_up: bool,
     /// The passphrase that opens each disk.
     pub passphrases: BTreeMap<Serial, String>,
     /// The password that its BMC has. None if the cluster need not have that.
@@ -435,6 +437,21 @@ impl Ledger {
         let mut kept = std::mem::take(&mut record.kept);
         kept.retain(|serial| !record.work.gives_up_kept(serial, record));
         (record.kept, record.work.consent.reinstall) = (kept, true);
+        record.takes_given_up |= record.work.is_release || !record.work.consent.give_up.is_empty();
+    }
+
+    /// Disks that were given up for a machine leave the records of the other objects of its server. For an install that
+    /// happens at its end, so this goes on while the install does.
+    pub fn take_from_twins(&mut self, machine: Uuid, goes_on: bool) {
+        let record = self.record_mut(machine);
+        let (server, takes) = (record.server, record.takes_given_up);
+        record.takes_given_up &= goes_on;
+        for twin in self.machines_on(server) {
+            if takes && twin != machine {
+                self.record_mut(twin).forget_disks();
+                self.record_mut(twin).kept.clear();
+            }
+        }
     }
 
     /// An installer writes to these bays, and encrypts with this passphrase.
