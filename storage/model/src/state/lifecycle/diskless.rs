@@ -8,7 +8,7 @@ use crate::state::boot::bootenv::BootenvSource;
 use crate::state::table::{Context, State};
 use crate::{
     Content, DISKLESS_HOST_KEY, DisklessBoot, DisklessReport, Feature, InstalledMedium, LOCAL,
-    Lifecycle, Machine, Medium, NodeId, Object, Sealed, TimelineStep, Timestamp,
+    Machine, Medium, NodeId, Object, Sealed, TimelineStep, Timestamp,
 };
 
 impl State {
@@ -132,12 +132,22 @@ impl State {
     /// Counts the disks of a diskless machine as its user's. A claim cannot wait for the report of a boot, which the
     /// holder could hold back.
     pub(in crate::state) fn open_disks_to_holder(&mut self, uuid: Uuid) {
-        let machine = self.machine_with_uuid(uuid);
-        if (self.claim_of(uuid).is_some() || self.supports(Feature::DiskGrants))
-            && machine.is_some_and(|known| self.is_diskless(self.bootenv_of(known)))
-        {
-            self.change_disks(uuid, Lifecycle::open_to_os);
-        }
+        let has_grants = self.supports(Feature::DiskGrants);
+        let machine = self.machine_with_uuid(uuid).filter(|known| {
+            (has_grants || self.claim_of(uuid).is_some())
+                && self.is_diskless(self.bootenv_of(known))
+        });
+        let Some((machine, hardware)) = machine.zip(self.hardware(uuid)) else {
+            return;
+        };
+        // A record of its own would hide that of the deleted machine with its MAC, and so the disks that were kept.
+        let known = match has_grants {
+            true => self.known_disks(machine),
+            false => self.lifecycle(uuid),
+        };
+        let mut lifecycle = known.into_owned();
+        lifecycle.open_to_os(Some(hardware));
+        self.put_disks(lifecycle);
     }
 
     /// A machine has got the script of this bootenv at the time `at`, so it has restarted.
