@@ -21,12 +21,6 @@ impl State {
         for bootenv in Vec::from_iter(self.all::<Bootenv>().cloned()) {
             self.mark_disks_of_installer(&bootenv);
         }
-        let used = self
-            .all_pooled()
-            .filter(|pooled| self.is_free_with_site_os(pooled));
-        for pooled in Vec::from_iter(used.cloned()) {
-            self.wait_for_release(context, pooled);
-        }
         let active = self.installs.values().filter(|install| install.is_active());
         for install in Vec::from_iter(active.map(|install| Install::clone(install))) {
             self.put_install(self.install_with_grant(install));
@@ -43,14 +37,21 @@ impl State {
                 }
             }
         }
+        // After the grants, because those of a machine whose release is due give up its kept disks.
+        let used = self
+            .all_pooled()
+            .filter(|pooled| self.is_free_with_site_os(pooled));
+        for pooled in Vec::from_iter(used.cloned()) {
+            self.wait_for_release(context, pooled);
+        }
     }
 
-    /// Whether a free machine still has the OS that a user has installed, as an offer of schema 9 has left it.
+    /// Whether a free machine has an OS that a user has installed, or is about to get one, as schema 9 has left it.
     pub fn is_free_with_site_os(&self, pooled: &Pooled) -> bool {
         let install = self.install(pooled.machine);
         pooled.phase == PoolPhase::Free
             && !pooled.is_withdrawn
-            && self.has_os(pooled.machine)
+            && (self.has_os(pooled.machine) || install.is_some_and(Install::is_active))
             && install.is_some_and(|install| self.is_user(&install.ordered_by))
             && self.erases_at_release(&pooled.pool)
     }
