@@ -187,7 +187,7 @@ pub enum Rejection {
     },
     /// The command would do something else to disks than its dry run has shown.
     #[error(
-        "the disks or their data have changed since the plan was shown, so nothing was done; try again"
+        "the machines or their disks have changed since the plan was shown, so nothing was done; try again"
     )]
     PlanChanged,
 }

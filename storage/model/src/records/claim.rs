@@ -8,7 +8,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::state::Owner;
-use crate::{Actor, Mac, Revision, Sealed, Timestamp, UnerasedDisks};
+use crate::{Actor, Mac, Revision, Sealed, Sha256, Timestamp, UnerasedDisks};
 
 const DAY_SECS: u64 = 24 * 3600;
 
@@ -76,6 +76,9 @@ pub struct Pooled {
 pub struct Handover {
     /// Whether it powers the machine on.
     pub power: bool,
+    /// If the claim was held to a plan: the digest of the disks that this has shown for the install.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disks: Option<Sha256>,
 }
 
 /// A machine that was deleted before its release had succeeded. If it comes back, its row in the pool does too.

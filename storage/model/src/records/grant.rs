@@ -101,7 +101,7 @@ pub struct DiskConsent {
     /// See [`DiskGrant::given_up`].
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub give_up: BTreeSet<String>,
-    /// The digests of the plans that the sender has seen. If there are any, no other plan is carried out.
+    /// The digests of the plans that the sender has seen. If there are any, no other plan is carried out, not even an empty one.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reviewed: BTreeSet<String>,
 }

@@ -34,8 +34,8 @@ use crate::event::{ChangeAction, Subject};
 use crate::journal::Act;
 use crate::rules::not_found;
 use crate::{
-    Actor, Feature, Machine, MachineClaim, MachinePool, ObjectKind, PoolExit, PoolPhase, Pooled,
-    Revision,
+    Actor, DiskConsent, Feature, Machine, MachineClaim, MachinePool, ObjectKind, PoolExit,
+    PoolPhase, Pooled, Revision,
 };
 
 impl State {
@@ -110,6 +110,15 @@ impl State {
         context: Context<'_>,
         command: &ClaimCommand,
     ) -> Result<Effect, Rejection> {
+        // The plan of a claim or a release has no losses, so nobody has checked or audited what its sender gives up.
+        let review = DiskConsent {
+            reviewed: context.consent.reviewed.clone(),
+            ..DiskConsent::default()
+        };
+        let reviewed = Context {
+            consent: &review,
+            ..context
+        };
         match command {
             ClaimCommand::Offer { pool, machines } => {
                 self.named_pool(pool)?;
@@ -123,14 +132,14 @@ impl State {
                 }
             }
             ClaimCommand::Claim(order) => {
-                return self.claim_machines(context, order).map(Effect::Claimed);
+                return self.claim_machines(reviewed, order).map(Effect::Claimed);
             }
             ClaimCommand::Release {
                 machines,
                 holder,
                 claim,
             } => {
-                let released = self.release_machines(context, machines, holder.as_deref(), *claim);
+                let released = self.release_machines(reviewed, machines, holder.as_deref(), *claim);
                 return released.map(Effect::Claimed);
             }
             ClaimCommand::Rebuild(order) => self.rebuild_claim(context, order)?,

@@ -2,9 +2,10 @@
 //!
 //! Here a command is compared with the consent of its sender. `losses` says what is lost with some disks, `lapse` when a
 //! stored grant no longer holds, `choice` which disks an install takes, and `serials` gives those to its installer.
-//! `offers` and `releases` keep the data of one user from the next.
+//! `offers` and `releases` keep the data of one user from the next, and `claims` has the plans of claims and releases.
 
 mod choice;
+mod claims;
 mod lapse;
 mod losses;
 mod offers;
@@ -23,17 +24,17 @@ use uuid::Uuid;
 use super::DISCOVERY;
 use super::objects::mac_swaps::written_machine;
 use super::table::{Context, State};
-use crate::command::{ClaimCommand, JobCommand, JobOrder, PowerCommand, Rejection};
+use crate::command::{ClaimCommand, ClaimOrder, JobCommand, JobOrder, PowerCommand, Rejection};
 use crate::journal::Act;
 use crate::{
     Actor, BmcChange, Bootenv, Command, DiskConsent, DiskGrant, GrantedDisks, INSTALL_DISK, Job,
-    Machine, PoolPhase, RaidChange, Run, Sha256, StepWork,
+    Machine, PoolPhase, RaidChange, Revision, Run, Sha256, StepWork,
 };
 
 /// How many characters the digest of a plan has. A request for 256 machines has as many digests in its URL.
 const DIGEST_CHARS: usize = 12;
 
-/// The disks that one install, erase or offer takes, and what is lost with them.
+/// The disks that one install, erase, offer, claim or release takes, and what is lost with them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct DiskTaking {
     /// The name of the machine.
@@ -44,6 +45,9 @@ pub struct DiskTaking {
     pub takes_os: bool,
     /// What is lost.
     pub losses: Vec<DiskLoss>,
+    /// In a claim or a release: the digest of all else that a review of it rests on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub terms: Option<Sha256>,
 }
 
 /// All that a command does to disks.
@@ -54,8 +58,14 @@ pub struct DiskPlan {
 }
 
 impl DiskPlan {
+    /// The digest of a plan without machines. No answer has a line for it, so senders know it.
+    pub const EMPTY_DIGEST: &str = "none";
+
     /// What a sender names to get this plan or none.
     pub fn digest(&self) -> String {
+        if self.takings.is_empty() {
+            return Self::EMPTY_DIGEST.to_owned();
+        }
         let digest = Sha256::of(json!(self.takings).to_string().as_bytes());
         digest.to_string().chars().take(DIGEST_CHARS).collect()
     }
@@ -72,10 +82,7 @@ impl DiskPlan {
 
     /// Refuses a plan that its sender has not agreed to.
     pub fn check(&self, consent: &DiskConsent) -> Result<(), Rejection> {
-        let is_unseen = !self.takings.is_empty()
-            && !consent.reviewed.is_empty()
-            && !consent.reviewed.contains(&self.digest());
-        if is_unseen {
+        if !consent.reviewed.is_empty() && !consent.reviewed.contains(&self.digest()) {
             return Err(Rejection::PlanChanged);
         }
         match self.refused(consent).next() {
@@ -90,8 +97,7 @@ impl DiskPlan {
 impl State {
     /// What a command of this actor would do to disks. All parts of it are compared with the present state.
     ///
-    /// Claims, releases and discovery rules are not in it: each of these says by itself what it erases, and
-    /// passes over or refuses a machine that would lose more.
+    /// Discovery rules are not in it: each says by itself what it erases, and passes over a machine that would lose more.
     pub fn disk_plan(&self, command: &Command, by: &Actor) -> DiskPlan {
         let parts = parts_of(command);
         let requests = parts.iter().filter_map(DiskRequest::of);
@@ -121,6 +127,10 @@ impl State {
                 .filter_map(|uuid| self.install_taking(self.machine_with_uuid(*uuid)?, bootenv, by))
                 .map(DiskTaking::of_reinstall)
                 .collect(),
+            DiskRequest::Claim(order) => self.claim_takings(order, by),
+            DiskRequest::Release(machines, holder, claim) => {
+                self.release_takings(machines, holder, claim, by)
+            }
             DiskRequest::Raid(uuid, change) => {
                 Vec::from_iter(self.machine_with_uuid(uuid).map(|machine| {
                     let disks = self.disks_open_to(machine, change);
@@ -182,6 +192,7 @@ impl State {
             takes_os: true,
             losses: self.losses(machine, &disks, choice, by),
             disks,
+            terms: None,
         }
     }
 
@@ -350,6 +361,9 @@ enum DiskRequest<'a> {
     Offer(&'a str, &'a [Uuid]),
     /// Of these machines, with this bootenv.
     Rebuild(&'a [Uuid], &'a str),
+    Claim(&'a ClaimOrder),
+    /// Of these machines, of this holder, and of the claim with this id.
+    Release(&'a [Uuid], Option<&'a str>, Option<Revision>),
     /// A change that may delete volumes of this machine.
     Raid(Uuid, &'a RaidChange),
 }
@@ -369,6 +383,12 @@ impl<'a> DiskRequest<'a> {
                 ClaimCommand::Rebuild(order) => {
                     Some(Self::Rebuild(&order.machines, &order.bootenv))
                 }
+                ClaimCommand::Claim(order) => Some(Self::Claim(order)),
+                ClaimCommand::Release {
+                    machines,
+                    holder,
+                    claim,
+                } => Some(Self::Release(machines, holder.as_deref(), *claim)),
                 _ => None,
             },
             Command::Power(command) => match &**command {
@@ -385,6 +405,11 @@ impl<'a> DiskRequest<'a> {
 }
 
 impl DiskTaking {
+    /// Whether it only names a machine of a claim or a release. Any other without serials cannot tell its disks.
+    pub fn erases_nothing(&self) -> bool {
+        self.terms.is_some() && self.disks == GrantedDisks::Serials(BTreeSet::new())
+    }
+
     /// The same for a request that says by itself that it erases, such as a rebuild.
     fn of_reinstall(mut self) -> Self {
         self.losses.retain(|loss| !loss.is_data());

@@ -98,10 +98,10 @@ impl State {
         context: Context<'_>,
         mut pooled: Pooled,
         job: &JobOrder,
-        power: bool,
+        handover: Handover,
     ) -> Result<(), Rejection> {
         let (machine, id) = (pooled.machine, self.next_job());
-        pooled.handover = Some(Handover { power });
+        pooled.handover = Some(handover);
         pooled.job = Some(id);
         // The job is the site's, and the holder does not see its logs.
         pooled.first_job = id + 1;
@@ -137,6 +137,11 @@ impl State {
     pub(super) fn finished_preparation(&self, pooled: &Pooled) -> Option<Run> {
         let run = self.run_of(pooled.handover.and(pooled.job)?, pooled.machine)?;
         (run.phase == RunPhase::Done).then(|| Run::clone(run))
+    }
+
+    /// Whether there is such a run.
+    pub(in crate::state) fn awaits_handover(&self, pooled: &Pooled) -> bool {
+        self.finished_preparation(pooled).is_some()
     }
 
     /// Tries such machines again, when their claim is repeated.
@@ -175,11 +180,19 @@ impl State {
             actor: &claim.user,
             ..context
         };
-        if let Err(why) =
-            self.start_claimed(of_holder, machine, claim.bootenv.as_deref(), handover.power)
-        {
+        // The params of the claim choose the disks of its grant, and they count only after the handover.
+        if self.supports(Feature::DiskGrants) {
+            self.put_pooled(Pooled {
+                handover: None,
+                ..pooled.clone()
+            });
+        }
+        if let Err(why) = self.start_prepared(of_holder, machine, &claim, handover) {
             // It may have no install, if that is what was refused.
             let _ = self.cancel_install(context, machine);
+            if self.supports(Feature::DiskGrants) {
+                self.put_pooled(pooled.clone());
+            }
             return Err(why);
         }
         let handed_over = Pooled {
@@ -192,5 +205,21 @@ impl State {
         };
         self.write_pooled(context, handed_over);
         Ok(())
+    }
+
+    fn start_prepared(
+        &mut self,
+        context: Context<'_>,
+        machine: Uuid,
+        claim: &MachineClaim,
+        handover: Handover,
+    ) -> Result<(), Rejection> {
+        self.check_shown_install_disks(machine, handover.disks)
+            .map_err(|_| {
+                let why =
+                    "its install would erase other disks than the plan of its claim has shown";
+                Rejection::Conflict(why.to_owned())
+            })?;
+        self.start_claimed(context, machine, claim.bootenv.as_deref(), handover.power)
     }
 }

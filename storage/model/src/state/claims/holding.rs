@@ -10,8 +10,8 @@ use crate::state::budgets::{Budget, row_cost, too_costly};
 use crate::state::row::RowKey;
 use crate::state::table::{Context, State};
 use crate::{
-    Actor, ClaimExpiry, Disk, Hardware, MachineClaim, PoolPhase, Pooled, PowerAction, Revision,
-    Sealed,
+    Actor, ClaimExpiry, Disk, Handover, Hardware, MachineClaim, PoolPhase, Pooled, PowerAction,
+    Revision, Sealed,
 };
 
 impl State {
@@ -62,17 +62,21 @@ impl State {
                 ..super::free(context, &claim.pool, machine)
             };
             let (bootenv, known) = (claim.bootenv.as_deref(), self.named_machine(machine)?);
+            let is_reviewed = !context.consent.reviewed.is_empty();
+            let disks = is_reviewed.then(|| self.shown_install_disks(order, &claim.user, known));
+            let (disks, power) = (disks.flatten(), order.power);
             if let Some(job) = self.claim_job(order, &claim.user, known) {
                 bootenv.map_or(Ok(()), |bootenv| {
                     self.check_provides_os(bootenv, &known.name)
                 })?;
-                self.begin_handover(context, held, &job, order.power)?;
+                self.begin_handover(context, held, &job, Handover { power, disks })?;
             } else {
                 self.write_pooled(context, held);
+                self.check_shown_install_disks(machine, disks)?;
                 if bootenv.is_none() {
                     self.keep_bootenv_of_pool(context, machine);
                 }
-                self.start_claimed(context, machine, bootenv, order.power)?;
+                self.start_claimed(context, machine, bootenv, power)?;
             }
         }
         let machines = self.machines_of_claim(&order.holder, &order.pool);

@@ -59,36 +59,45 @@ impl State {
         holder: Option<&str>,
         claim: Option<Revision>,
     ) -> Result<Vec<Uuid>, Rejection> {
+        let meant = self.machines_to_release(machines, holder, claim, context.actor)?;
+        let released = Vec::from_iter(meant.iter().map(|it| it.machine));
+        for pooled in meant {
+            if pooled.phase != PoolPhase::Releasing {
+                self.begin_release(context, pooled)?;
+            }
+        }
+        Ok(released)
+    }
+
+    /// The machines whose release would begin or go on, or why it is refused.
+    pub(in crate::state) fn machines_to_release(
+        &self,
+        machines: &[Uuid],
+        holder: Option<&str>,
+        claim: Option<Revision>,
+        by: &Actor,
+    ) -> Result<Vec<Pooled>, Rejection> {
         if holder.is_none() {
             machines.iter().try_for_each(|it| self.check_pooled(*it))?;
         }
-        let meant = self.releasable(
-            context.actor,
-            self.meant_by_release(machines, holder, claim),
-        )?;
+        let meant = self.releasable(by, self.meant_by_release(machines, holder, claim))?;
         if holder.is_some() || claim.is_some() {
             meant
                 .iter()
                 .try_for_each(|pooled| self.check_confirmed(pooled))?;
         }
-        let released = Vec::from_iter(meant.iter().map(|it| it.machine));
-        let due = meant
-            .into_iter()
-            .filter(|it| it.phase != PoolPhase::Releasing);
-        let due = Vec::from_iter(due);
-        if due.len() > MachineClaim::COUNT_MAX as usize {
+        let due = meant.iter().filter(|it| it.phase != PoolPhase::Releasing);
+        let due = due.count();
+        if due > MachineClaim::COUNT_MAX as usize {
             return Err(Rejection::Conflict(format!(
                 "a release can have at most {} machines; name fewer",
                 MachineClaim::COUNT_MAX
             )));
         }
-        if self.is_paused() && !due.is_empty() {
+        if self.is_paused() && due > 0 {
             return Err(Rejection::Conflict(PAUSED.to_owned()));
         }
-        for pooled in due {
-            self.begin_release(context, pooled)?;
-        }
-        Ok(released)
+        Ok(meant)
     }
 
     fn check_pooled(&self, machine: Uuid) -> Result<(), Rejection> {
@@ -271,13 +280,8 @@ impl State {
         Ok(())
     }
 
-    /// Takes a machine from its claim, with its purposes and the params that jobs have kept. None of them may steer the release.
-    fn take_from_claim(&mut self, context: Context<'_>, pooled: &Pooled) -> Result<(), Rejection> {
-        // Then it comes from the site.
-        if pooled.holder.is_none() && self.supports(Feature::DiskGrants) {
-            self.remove_own_inputs(context, pooled.machine);
-        }
-        let known = self.named_machine(pooled.machine)?;
+    /// A machine without its purposes and the params that jobs have kept. None of them may steer the release.
+    pub(in crate::state) fn without_claim(&self, known: &Machine, pooled: &Pooled) -> Machine {
         let mut machine = known.clone();
         machine.params.retain(|name, _| !pooled.kept.contains(name));
         machine.sealed.retain(|name, _| {
@@ -287,6 +291,17 @@ impl State {
                 .any(|kept| kept == crate::bios_passwords::param_of(name))
         });
         self.strip_purposes(&mut machine);
+        machine
+    }
+
+    /// Takes a machine from its claim, with all that it has from that.
+    fn take_from_claim(&mut self, context: Context<'_>, pooled: &Pooled) -> Result<(), Rejection> {
+        // Then it comes from the site.
+        if pooled.holder.is_none() && self.supports(Feature::DiskGrants) {
+            self.remove_own_inputs(context, pooled.machine);
+        }
+        let known = self.named_machine(pooled.machine)?;
+        let machine = self.without_claim(known, pooled);
         if machine != *known {
             self.write_object(context, Object::Machine(machine));
         }
@@ -308,14 +323,13 @@ impl State {
     /// The job runs in the name of the pool, because the holder has no permissions on the machine any more.
     fn order_release(&mut self, context: Context<'_>, pooled: &Pooled) -> Result<u64, Rejection> {
         let pool = self.get::<MachinePool>(&pooled.pool);
-        let workflow = pool.map_or(MachinePool::DEFAULT_WORKFLOW, MachinePool::workflow);
         let machine = self.named_machine(pooled.machine)?;
         if let Some(pool) = pool.filter(|_| self.supports(Feature::DiskGrants))
             && let Some(unerased) = self.unerased_by_release(pool, machine)
         {
             return Err(Rejection::Unerasable(unerased));
         }
-        let order = self.release_order(workflow, machine);
+        let order = self.release_order(self.release_workflow(&pooled.pool), machine);
         let actor = MachinePool::actor(&pooled.pool);
         let ordering = Context {
             actor: &actor,
@@ -328,7 +342,13 @@ impl State {
         Ok(job)
     }
 
-    fn release_order(&self, workflow: &str, machine: &Machine) -> JobOrder {
+    /// A withdrawn machine can outlast its pool.
+    pub(in crate::state) fn release_workflow(&self, pool: &str) -> &str {
+        self.get::<MachinePool>(pool)
+            .map_or(MachinePool::DEFAULT_WORKFLOW, MachinePool::workflow)
+    }
+
+    pub(in crate::state) fn release_order(&self, workflow: &str, machine: &Machine) -> JobOrder {
         JobOrder {
             name: workflow.to_owned(),
             machines: vec![machine.uuid],

@@ -53,18 +53,7 @@ impl State {
         user: &Actor,
         machine: &Machine,
     ) -> Option<Rejection> {
-        // More machines for a claim get what it has asked for at first.
-        let (bootenv, params) = match self.claim(&order.holder, &order.pool) {
-            Some(claim) => (&claim.bootenv, &claim.params),
-            None => (&order.bootenv, &order.params),
-        };
-        let param = |name: &str| {
-            params
-                .get(name)
-                .or_else(|| self.plain_param_without_claim(Some(machine), name))
-        };
-        let bootenv = bootenv.as_ref().and_then(|name| self.bootenv(name));
-        let installer = bootenv.filter(|known| known.installs);
+        let (installer, param) = self.inputs_of_claim(order, machine);
         let pool = self.get::<MachinePool>(&order.pool)?;
         if let Some(unerased) = self.unerased_after(pool, machine, installer, param) {
             return Some(Rejection::NoErasableMachines(unerased));

@@ -19,6 +19,7 @@ mod permissions;
 mod profile_locks;
 mod random;
 mod recovery;
+mod reviews;
 mod rolling;
 mod scheduler;
 mod schema_10;
