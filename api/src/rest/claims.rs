@@ -108,14 +108,9 @@ async fn release(
         .use_warnings
         .add(spared.iter().map(warning).collect());
     let mut answer = changed(&app, &caller, &released);
-    if caller.dry_run.is_some() {
-        answer.plan = app.cluster.read(|state| {
-            released
-                .iter()
-                .map(|machine| view::overwritten(state, *machine))
-                .chain(spared)
-                .collect()
-        });
+    if let Some(dry_run) = &caller.dry_run {
+        answer.plan = dry_run.disk_plan();
+        answer.plan.extend(spared);
     }
     Ok(Json(answer))
 }
@@ -191,7 +186,7 @@ fn release_command(app: &App, caller: &Caller, release: Release) -> Result<Comma
     }))
 }
 
-/// Whether some of these machines are only for an operator to release, and the caller is one. The console names their holder
+/// Whether some of these machines are only for an operator to release, and the caller is one. A request may name their holder
 /// too, which must not spare them.
 fn is_operator_release(
     permissions: &Permissions,

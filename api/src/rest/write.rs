@@ -195,7 +195,7 @@ pub fn checked<'a>(
 ) -> Result<CheckedWrite<'a>, Problem> {
     let (access, now) = (&caller.access, app.cluster.now());
     let (request, remember) = caller.identity(app);
-    let (permissions, command, mut assessment, disks, has_grants) = app.cluster.read(|state| {
+    let (permissions, command, mut assessment, disks, has_consent) = app.cluster.read(|state| {
         let permissions = access.permissions_now(state, now)?;
         let command = match permit::check(&permissions, state, &command) {
             // The first try has deleted the object. The cluster answers with that outcome, whatever is proposed.
@@ -211,9 +211,10 @@ pub fn checked<'a>(
         }
         let assessment = Assessment::of(caller, &permissions, state, &command);
         let has_grants = state.supports(Feature::DiskGrants);
-        // Until the cluster is finalized, its rules would let these through.
-        if !has_grants && !state.remembers(request) {
-            let refusal = assessment.refusal.clone();
+        let has_consent = has_grants && command.may_take_disks();
+        // The cluster would let these through: it is not finalized, or does not get the consent.
+        if !has_consent && !state.remembers(request) {
+            let refusal = assessment.refusal.clone().filter(|_| !has_grants);
             let refusal = refusal
                 .or_else(|| disk_consent::refusal(&permissions, state, &disks, &caller.consent));
             refusal.map_or(Ok(()), Err)?;
@@ -223,7 +224,7 @@ pub fn checked<'a>(
                 .check_bootenvs_in(if_match, &command)
                 .map_err(|rejection| rejected::problem(&permissions, state, rejection))?;
         }
-        Ok::<_, Problem>((permissions, command, assessment, disks, has_grants))
+        Ok::<_, Problem>((permissions, command, assessment, disks, has_consent))
     })?;
     let proposal = Proposal {
         request,
@@ -232,7 +233,7 @@ pub fn checked<'a>(
         if_match,
         overridden: std::mem::take(&mut assessment.overridden),
         tenant_network: caller.restores_tenant_network,
-        consent: match has_grants && command.may_take_disks() {
+        consent: match has_consent {
             true => disk_consent::for_plan(&caller.consent, &disks),
             false => DiskConsent::default(),
         },

@@ -43,7 +43,7 @@ fn names(claim: RouterAnswer) -> String {
     )
 }
 
-async fn phases(api: &Api) -> String {
+pub async fn phases(api: &Api) -> String {
     column(&api.get("/api/v1/pooled").await.expect(200).json(), "phase")
 }
 

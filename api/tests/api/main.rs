@@ -69,6 +69,7 @@ mod rebuild;
 mod rename;
 mod renamed_in_file;
 mod replace;
+mod reviews;
 mod roles_read;
 mod roles_write;
 mod rotation;

@@ -19,7 +19,8 @@ use crate::writes::{CHECK_WARNING, IN_USE};
 endpoints! {
     /// Claim free machines of a pool: all that are asked for, or none. The same claim again gives the same machines.
     pub const CLAIM_MACHINES: Endpoint<Claim, NewClaim> =
-        post("/claims", Permission(Verb::Claim, Scope::POOLS)).dry(Dry::OwnAnswer).with_trial().refuses(&[404]);
+        post("/claims", Permission(Verb::Claim, Scope::POOLS)).dry(Dry::OwnAnswer).with_trial().refuses(&[404])
+            .headers(&["Muster-Exclusive-Creation"], &[]);
     /// Say that a claim with `creation` is stored by its program, so that no other creation takes it over.
     pub const FINISH_CLAIM: Endpoint<Done, FinishedClaim> =
         post("/claims/finish", Permission(Verb::Claim, Scope::POOLS)).dry(Dry::Report);
@@ -38,7 +39,7 @@ endpoints! {
     /// Give machines back, which runs the workflow of their pool. Needs `claim` on the pool, or `write` for those of others.
     pub const RELEASE_MACHINES: Endpoint<PooledMachinePage, Release> =
         post("/claims/release", Anywhere(Verb::Read)).dry(Dry::OwnAnswer).refuses(&[404, 423]);
-    /// Put machines into a pool, where they can be claimed at once. A pool that does not exist is created.
+    /// Put machines into a pool. One that may have data is released first. A pool that does not exist is created.
     pub const OFFER_MACHINES: Endpoint<PooledMachinePage, Offer> =
         post("/pooled/offer", Permission(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).with_trial().refuses(&[404, 423]);
     /// Take machines that nobody holds out of their pools.
@@ -274,7 +275,7 @@ answers! {
         pub machines: Vec<ClaimedMachine>,
         /// In the answer to the request: what the checks of the bootenv warn about.
         pub warnings?: Vec<String> = [CHECK_WARNING],
-        /// In the answer to a rebuild: what it does to each machine.
+        /// In the answer to a rebuild, and in the dry run of a claim: what it does to each machine.
         pub plan?: Vec<PlannedMachine>,
     }
 

@@ -14,6 +14,10 @@ pub const LOGIN_HEADER: &str = "muster-login";
 /// With `true` in this header, a client accepts that only one node or one room has its uploads at first.
 pub const SINGLE_COPY_HEADER: &str = "muster-accept-single-copy";
 
+/// With `true` in this header, the `creation` of a claim neither takes over another one nor can be taken over. It is no
+/// field, because the provider must also work with nodes that would refuse that.
+pub const EXCLUSIVE_CREATION_HEADER: &str = "muster-exclusive-creation";
+
 /// In this header the command line says which files the objects of an apply come from: [`Files`].
 pub const FILES_HEADER: &str = "muster-files";
 

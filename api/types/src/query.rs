@@ -162,8 +162,8 @@ queries! {
         /// The kept disks and those of other owners that it may erase: their serials with commas between them. For a
         /// machine without an inventory, its name.
         pub give_up: Option<String> = "S6CKNE0T512345",
-        /// The `digest` of each plan that you have seen in a dry run, with commas between them. If the request would do
-        /// anything else to disks, it is refused.
+        /// The `digest` of each plan that you have seen in a dry run, with commas between them, or `none` for an empty
+        /// plan. If the request has any other plan, it is refused.
         pub reviewed: Option<String> = "3f9a1c0b7d2e",
     }
 

@@ -138,9 +138,11 @@ impl Route {
         let has_labels = self.resource.is_none_or(|it| it == Resource::MACHINES);
         let own = self.endpoint.parameters.iter();
         let force = Force::PARAMETERS.iter().filter(|_| self.method != "get");
+        // Without a dry run there is no plan, and nothing would compare a digest.
+        let has_plan = matches!(self.dry, Dry::Report | Dry::OwnAnswer);
         let protection = Protection::PARAMETERS
             .iter()
-            .filter(|_| self.method != "get");
+            .filter(move |it| self.method != "get" && (has_plan || it.name() != "reviewed"));
         own.filter(move |it| has_labels || it.name() != "label")
             .chain(force)
             .chain(protection)

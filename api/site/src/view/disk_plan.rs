@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 const UNKNOWN: &str = "Muster does not know what is on its disk";
 
-/// One line for each machine that loses disks.
+/// One line for each machine of a plan.
 pub fn planned(state: &State, plan: &DiskPlan) -> Vec<PlannedMachine> {
     let mut by_machine = BTreeMap::<&str, Vec<&DiskTaking>>::new();
     for taking in &plan.takings {
@@ -35,6 +35,7 @@ fn effect_of(state: &State, name: &str, takings: &[&DiskTaking]) -> (PlannedEffe
     let machine = state.get::<Machine>(name).filter(|_| takes_os);
     let (effect, on_disk) = match machine {
         Some(machine) => on_os_disk(state, machine.uuid),
+        None if erases_nothing(takings) => (PlannedEffect::New, "no disk is erased".to_owned()),
         None => (PlannedEffect::New, UNKNOWN.to_owned()),
     };
     let loses_os = effect == PlannedEffect::LosesOs;
@@ -60,7 +61,11 @@ fn serials_of(takings: &[&DiskTaking]) -> Option<Vec<String>> {
             GrantedDisks::ChosenByInstaller(_) | GrantedDisks::ChosenAtStep => return None,
         }
     }
-    (!all.is_empty()).then(|| Vec::from_iter(all))
+    (!all.is_empty() || erases_nothing(takings)).then(|| Vec::from_iter(all))
+}
+
+fn erases_nothing(takings: &[&DiskTaking]) -> bool {
+    takings.iter().all(|taking| taking.erases_nothing())
 }
 
 /// Completes the sentence "The machine would lose …".
@@ -101,7 +106,7 @@ fn lost_with_os(state: &State, taking: &DiskTaking) -> String {
     }
 }
 
-/// A machine whose OS disk a release or a rebuild overwrites.
+/// A machine whose OS disk a rebuild overwrites.
 pub fn overwritten(state: &State, machine: Uuid) -> PlannedMachine {
     let (effect, detail) = on_os_disk(state, machine);
     line_without_disks(state, machine, effect, detail)

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use axum::Json;
 use axum::extract::State;
+use axum::http::HeaderMap;
 use muster_site::prepare::Digests;
 use muster_site::query::{Condition, Item, Order, Scan};
 use muster_site::visible;
@@ -13,6 +14,8 @@ use muster_storage::command::{ClaimCommand, ClaimOrder};
 use muster_storage::model::{ClaimCreation, Object, ObjectKind, Pooled};
 use muster_types::claims::{self as api, Claim, ClaimsQuery, NewClaim};
 use muster_types::fields::HARDWARE;
+use muster_types::headers::EXCLUSIVE_CREATION_HEADER;
+use muster_types::lifecycle::PlannedMachine;
 use muster_types::query::Force;
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
@@ -23,6 +26,7 @@ use crate::rest::handlers::Handlers;
 use crate::rest::os_inputs::{self, Values};
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
+use crate::rest::write::dry_run::DryRun;
 use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, write};
 use crate::{App, SharedApp};
 
@@ -37,6 +41,7 @@ async fn claim(
     State(app): State<SharedApp>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
     Forced(force): Forced,
+    headers: HeaderMap,
     body: Document<NewClaim>,
 ) -> Result<Json<Claim>, Problem> {
     let new: NewClaim = body.read()?;
@@ -63,7 +68,9 @@ async fn claim(
     if let Some(condition) = &new.r#where {
         order.among = Some(matching(&app, caller.permissions(), &new.pool, condition).await?);
     }
-    order.creation = new.creation.map(|id| creation(&app, id, &new, &values));
+    order.creation = new
+        .creation
+        .map(|id| creation(&app, id, &new, &values, &headers));
     if let Some(released) = new.replaces {
         try_replacement(&app, &caller, &order, released, &values, force).await?;
     }
@@ -76,7 +83,18 @@ async fn claim(
     let shown = held(&app, &caller, &order.holder, &order.pool)?;
     warnings.extend(super::changes::expiry_warning(&new, &shown));
     warnings.extend(shown.warnings.iter().cloned());
-    Ok(Json(Claim { warnings, ..shown }))
+    Ok(Json(Claim {
+        warnings,
+        plan: plan_of(&caller, &shown),
+        ..shown
+    }))
+}
+
+/// The plan of a dry run. It has only machines that the answer shows, because the caller may not read the free ones.
+fn plan_of(caller: &Caller, shown: &Claim) -> Vec<PlannedMachine> {
+    let names = BTreeSet::from_iter(shown.machines.iter().map(|machine| &machine.name));
+    let plan = caller.dry_run.iter().flat_map(DryRun::disk_plan);
+    plan.filter(|line| names.contains(&line.machine)).collect()
 }
 
 /// Refuses a repeated claim that brings other secrets. The state cannot compare them, because they are encrypted.
@@ -103,15 +121,26 @@ fn command(order: &ClaimOrder) -> Command {
 }
 
 /// The digest is keyed, because the values may be secrets.
-fn creation(app: &App, id: Uuid, new: &NewClaim, values: &Values) -> ClaimCreation {
+fn creation(
+    app: &App,
+    id: Uuid,
+    new: &NewClaim,
+    values: &Values,
+    headers: &HeaderMap,
+) -> ClaimCreation {
     let digests = Digests::new(&app.cluster);
-    let asked = json!([
+    let mut asked = json!([
         new.count.unwrap_or(1),
         new.r#where,
         new.spread,
         new.bootenv,
         values
     ]);
+    // A creation takes over only one with the same inputs, and no other one has this id among them.
+    let exclusive = headers.get(EXCLUSIVE_CREATION_HEADER);
+    if exclusive.is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"true")) {
+        asked = json!([asked, id]);
+    }
     let digest = digests.of(ObjectKind::MachinePool, &new.pool, digests.newest());
     ClaimCreation {
         id,

@@ -25,6 +25,7 @@ const HEADERS: &[(&str, bool, &str, &str)] = &[
     ("Last-Event-ID", OPTIONAL, "4352", "Resume a stream after the event with this id, on any node"),
     ("Muster-Passphrase", REQUIRED, "Y29ycmVjdCBob3JzZSBiYXR0ZXJ5", "The passphrase that encrypts a backup, in Base64"),
     ("Muster-Accept-Single-Copy", OPTIONAL, "true", "Store the file even if only one node or one room can take it now"),
+    ("Muster-Exclusive-Creation", OPTIONAL, "true", "With `creation`: never take over a claim, and let no other creation take over this one"),
     ("Muster-Node", OPTIONAL, "n1", "The node that answers, once it belongs to a cluster"),
     ("Muster-Leader", OPTIONAL, "n2", "The leader, if this node knows it"),
     ("Muster-Version", OPTIONAL, "0.3.0", "The version of Muster on this node"),

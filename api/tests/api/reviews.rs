@@ -1,0 +1,138 @@
+//! Claims and releases are held to their dry runs, and no write ignores `reviewed`.
+
+use muster_raft::Cluster;
+use serde_json::{Value, json};
+
+use crate::claims::{claimer, phases, site};
+use crate::common::rack::column;
+use crate::common::{Api, RouterAnswer};
+
+async fn plan(api: &Api, path: &str, body: &Value) -> Value {
+    let answer = api.post(&format!("/api/v1/dry-run/{path}"), body).await;
+    answer.expect(200).json()["plan"].take()
+}
+
+async fn send(api: &Api, path: &str, body: &Value, plan: &Value) -> RouterAnswer {
+    let digest = plan[0]["digest"].as_str().unwrap();
+    api.post(&format!("/api/v1/{path}?reviewed={digest}"), body)
+        .await
+}
+
+#[tokio::test]
+async fn a_claim_takes_the_disk_of_its_dry_run_or_none() {
+    let api = site(1).await;
+    let installer =
+        json!({"kind": "bootenv", "name": "deb", "partial": true, "takes_install_disk": true});
+    api.apply(&json!([installer])).await.expect(200);
+    api.report_disks(1, &["OS", "DATA"]).await;
+    let install_on = async |serial: &str| {
+        let params = json!({"install-disk": {"serial": serial}});
+        api.change("m1", json!({"params": params})).await;
+    };
+    let order = json!({"pool": "ci", "holder": "a", "bootenv": "deb"});
+    install_on("OS").await;
+    let shown = plan(&api, "claims", &order).await;
+    assert_eq!(shown[0]["erases"], json!(["OS"]));
+    install_on("DATA").await;
+    let stale = send(&api, "claims", &order, &shown).await;
+    assert_eq!(stale.problem(409).0, "plan_changed");
+    assert_eq!(phases(&api).await, "free");
+    install_on("OS").await;
+    send(&api, "claims", &order, &shown).await.expect(200);
+}
+
+#[tokio::test]
+async fn a_tenant_whose_machine_is_gone_learns_nothing_of_the_next_one() {
+    let api = site(2).await;
+    let ana = claimer(&api, "ana").await;
+    let order = json!({"pool": "ci", "holder": "a"});
+    let shown = api.by(&ana, "POST /dry-run/claims", order.clone()).await;
+    let shown = shown.expect(200).json()["plan"].take();
+    assert_eq!(column(&json!({"items": shown}), "machine"), "m1");
+    assert_eq!(shown[0]["erases"], json!([]));
+    let quicker = json!({"pool": "ci", "holder": "b"});
+    api.post("/api/v1/claims", &quicker).await.expect(200);
+    let digest = shown[0]["digest"].as_str().unwrap();
+    let request = format!("POST /claims?reviewed={digest}");
+    let (code, detail) = api.by(&ana, &request, order).await.problem(409);
+    assert_eq!(code, "plan_changed");
+    assert!(!detail.contains("m1") && !detail.contains("m2"), "{detail}");
+    assert_eq!(phases(&api).await, "held free");
+}
+
+#[tokio::test]
+async fn a_release_erases_the_disks_of_its_dry_run_or_none() {
+    let api = site(1).await;
+    let objects = json!([
+        {"kind": "task", "name": "wipe", "script": "wipe", "destroys": true, "erases_disks": true},
+        {"kind": "workflow", "name": "release", "steps": [{"task": "wipe"}]},
+    ]);
+    api.apply(&objects).await.expect(200);
+    api.report_disks(1, &["OS"]).await;
+    let order = json!({"pool": "ci", "holder": "a"});
+    api.post("/api/v1/claims", &order).await.expect(200);
+    let (path, release) = ("claims/release", json!({"holder": "a"}));
+    let first = plan(&api, path, &release).await;
+    assert_eq!(first[0]["erases"], json!(["OS"]));
+    api.report_disks(1, &["OS", "DATA"]).await;
+    let stale = send(&api, path, &release, &first).await;
+    assert_eq!(stale.problem(409).0, "plan_changed");
+    assert_eq!(phases(&api).await, "held");
+    let second = plan(&api, path, &release).await;
+    assert_eq!(second[0]["erases"], json!(["DATA", "OS"]));
+    send(&api, path, &release, &second).await.expect(200);
+}
+
+#[tokio::test]
+async fn a_release_is_held_to_its_machines_before_the_cluster_is_finalized() {
+    let api = Api::with_machines_on(Cluster::solo_at(9).await, 2).await;
+    let objects = json!([
+        {"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]},
+        {"kind": "pool", "name": "ci", "allow_unerased_disks": true},
+    ]);
+    api.apply(&objects).await.expect(200);
+    let offer = json!({"pool": "ci", "machines": ["m1", "m2"]});
+    api.post("/api/v1/pooled/offer", &offer).await.expect(200);
+    let hold = async |count: u32| {
+        let order = json!({"pool": "ci", "holder": "a", "count": count});
+        api.post("/api/v1/claims", &order).await.expect(200);
+    };
+    let (path, release) = ("claims/release", json!({"holder": "a"}));
+    hold(1).await;
+    let shown = plan(&api, path, &release).await;
+    hold(2).await;
+    let stale = send(&api, path, &release, &shown).await;
+    assert_eq!(stale.problem(409).0, "plan_changed");
+    assert_eq!(phases(&api).await, "held held");
+}
+
+#[tokio::test]
+async fn a_write_that_erases_nothing_takes_only_the_digest_of_the_empty_plan() {
+    let api = site(1).await;
+    let profile = json!({"name": "web"});
+    let path = "/api/v1/profiles?reviewed=3f9a1c0b7d2e";
+    let refused = api.post(path, &profile).await;
+    assert_eq!(refused.problem(409).0, "plan_changed");
+    let path = "/api/v1/artifacts/notes?reviewed=3f9a1c0b7d2e";
+    let without_plan = api.call("PUT", path, &[], "text").await;
+    assert_eq!(without_plan.problem(400).0, "malformed");
+    api.post("/api/v1/profiles?reviewed=none", &profile)
+        .await
+        .expect(201);
+}
+
+#[tokio::test]
+async fn an_exclusive_creation_takes_over_no_claim_and_loses_its_own_to_none() {
+    let api = site(1).await;
+    let create = async |creation: u128, is_exclusive: bool| {
+        let creation = uuid::Uuid::from_u128(creation);
+        let order = json!({"pool": "ci", "holder": "web", "creation": creation});
+        let header = format!("muster-exclusive-creation: {is_exclusive}");
+        api.by(&header, "POST /claims", order).await
+    };
+    let first = create(1, true).await.expect(200).json();
+    for is_exclusive in [true, false] {
+        assert_eq!(create(2, is_exclusive).await.problem(409).0, "exists");
+    }
+    assert_eq!(create(1, true).await.expect(200).json()["id"], first["id"]);
+}
