@@ -105,7 +105,6 @@ impl PendingOptions {
             let erases = decisions.iter().any(|decision| decision.erases);
             if !self.erase && (erases || !review.plan.is_empty()) {
                 ask(&review)?;
-                check_still_pending(context, &decisions).await?;
             }
             for decision in &decisions {
                 for request in &decision.requests {
@@ -141,6 +140,7 @@ async fn foresee(
             let planned = planned.unwrap_or_default();
             *request = DiskFlags::default()
                 .held_to(&planned)
+                .or_to_empty_plan()
                 .add_to(request.clone());
             review.plan.extend(planned);
             review
@@ -150,23 +150,6 @@ async fn foresee(
     }
     review.warnings.dedup();
     Ok(review)
-}
-
-/// The requests name only machines, and somebody else may have decided about these while the question was open.
-async fn check_still_pending(
-    context: &Context,
-    decisions: &[PendingDecision<'_>],
-) -> Result<(), CliError> {
-    let call = ApiCall::to(&LIST_PENDING_WORK, &[]);
-    let pending = context.client.ask(call).await?.items;
-    let mut decided = decisions.iter().map(|decision| decision.work);
-    match decided.find(|&work| !pending.contains(work)) {
-        Some(work) => Err(CliError::Conflict(format!(
-            "`{}` has changed since it was shown, so nothing was done; see `muster cluster pending list`",
-            work.id
-        ))),
-        None => Ok(()),
-    }
 }
 
 fn ask(review: &Review) -> Result<(), CliError> {

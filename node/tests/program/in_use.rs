@@ -149,7 +149,7 @@ fn a_claim_that_a_colleague_confirms_during_the_question_is_not_cancelled() {
     terminal.shows("[y/N]");
     user.done(&pending("confirm claim/db"));
     terminal.press("y\n");
-    terminal.shows("has changed since it was shown");
+    terminal.shows("since the plan was shown");
     assert_eq!(terminal.exit_code(), 4);
     user.check(
         "--data-dir new machines claims --holder db -o json",

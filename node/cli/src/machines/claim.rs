@@ -16,7 +16,7 @@ use super::os_inputs::OsInputFiles;
 use crate::duration::{Timeout, duration};
 use crate::jobs::params::Params;
 use crate::requests::{forced, items, read};
-use crate::resource::{Mode, Selector, until};
+use crate::resource::{Mode, Selector, plan, until};
 use crate::{CliError, Context};
 
 const GO_ON: &str = "the same command goes on, and keeps the machines that the holder has";
@@ -229,6 +229,7 @@ pub fn verdict(claim: &Claim) -> Result<(), CliError> {
 fn warn(answer: &Value, has_ordered_power: bool) -> Result<(), CliError> {
     let claim: Claim = read(answer)?;
     crate::requests::warn(&claim.warnings);
+    plan::tell(&claim.plan);
     let unswitched = claim
         .machines
         .iter()

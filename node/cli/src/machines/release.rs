@@ -9,12 +9,12 @@ use muster_types::claims::{
     Release,
 };
 use muster_types::selector::quoted;
-use serde_json::json;
 
 use super::pools;
 use crate::duration::Timeout;
 use crate::requests::warn;
 use crate::resource::consent::{Consent, Review};
+use crate::resource::disk_flags::DiskFlags;
 use crate::resource::{Machines, plan, until};
 use crate::{CliError, Context, confirm};
 
@@ -99,28 +99,13 @@ async fn agreed_request(
     if shown.page.items.is_empty() {
         return Ok(call(release).dry_run());
     }
+    // A node that is not upgraded yet gives no digest.
     let machines = shown.page.items.iter().map(|pooled| pooled.uuid.clone());
     let agreed = call(&Release {
         machines: machines.collect(),
         ..release.clone()
     });
-    // The plan of a release has no digest, so no node can compare it.
-    let now = context.client.ask(agreed.clone().dry_run()).await?;
-    if !consequences(&now).is_subset(&consequences(&shown)) {
-        return Err(CliError::Conflict(
-            "the machines, their holders or their uses have changed since they were shown, so nothing was done; try again".to_owned(),
-        ));
-    }
-    Ok(agreed)
-}
-
-/// Who loses which machine by this dry run, what is on it, and which uses end.
-fn consequences(foreseen: &PooledMachinePage) -> BTreeSet<String> {
-    let holders = foreseen.page.items.iter();
-    let holders = holders.map(|it| json!([it.uuid, it.holder, it.user]).to_string());
-    let contents = foreseen.plan.iter().map(|line| json!(line).to_string());
-    let uses = foreseen.warnings.iter().cloned();
-    holders.chain(contents).chain(uses).collect()
+    Ok(DiskFlags::default().held_to(&shown.plan).add_to(agreed))
 }
 
 /// The named machines, or the claimed ones that a selector chooses. It is empty only if neither was given.

@@ -4,15 +4,13 @@ use std::collections::BTreeSet;
 
 use clap::Args;
 use muster_client::{ApiCall, ClientError};
+use muster_model::state::DiskPlan;
 use muster_types::Code;
 use muster_types::lifecycle::PlannedMachine;
 use serde::de::DeserializeOwned;
 
 use super::consent::{Consent, Review};
 use crate::{CliError, Context};
-
-/// Stands for a plan that erases nothing. That has no digest, and a write without any may have any plan.
-const EMPTY_PLAN: &str = "none";
 
 /// The flags of a command that erases disks.
 #[derive(Clone, Debug, Default, Args)]
@@ -44,6 +42,14 @@ impl DiskFlags {
             reviewed: digests.collect(),
             ..self
         }
+    }
+
+    /// After a plan without a digest: the same for a write that must erase nothing. Without any, it may have any plan.
+    pub fn or_to_empty_plan(mut self) -> Self {
+        if self.reviewed.is_empty() {
+            self.reviewed.insert(DiskPlan::EMPTY_DIGEST.to_owned());
+        }
+        self
     }
 
     /// Adds only the parameters that are set, because a node refuses those that it does not know.
@@ -89,8 +95,8 @@ impl DiskFlags {
         }
         *self = self.clone().held_to(&review.plan);
         // Without these flags, a node refuses to erase known data anyway.
-        if self.reviewed.is_empty() && (self.reinstall || !self.give_up.is_empty()) {
-            self.reviewed.insert(EMPTY_PLAN.to_owned());
+        if self.reinstall || !self.give_up.is_empty() {
+            *self = self.clone().or_to_empty_plan();
         }
         Ok(())
     }

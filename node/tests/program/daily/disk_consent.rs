@@ -106,6 +106,28 @@ fn a_question_that_has_shown_no_erase_allows_none() {
 
 #[test]
 #[ignore = "needs script, for a terminal"]
+fn a_yes_releases_only_the_claim_that_the_question_has_shown() {
+    let rack = Rack::new().with_pool();
+    rack.desk.done("machines offer web1 --pool ci");
+    let claim = "machines claim --pool ci --holder db";
+    rack.desk
+        .check(&format!("{claim} --dry-run"), 0, "web1 (no disk is erased)");
+    rack.desk.done(claim);
+    for (is_changed, code, held) in [(true, 4, "web1\n"), (false, 0, "")] {
+        let mut terminal = rack.start("release --holder db");
+        terminal.shows(QUESTION);
+        if is_changed {
+            Operator::of(&rack.site.dir)
+                .apply("{kind: workflow, name: ask, steps: [{approve: Wiped}]}");
+        }
+        terminal.press("y\n");
+        assert_eq!(terminal.exit_code(), code, "{is_changed}");
+        assert_eq!(rack.names("claim.phase=held"), held, "{is_changed}");
+    }
+}
+
+#[test]
+#[ignore = "needs script, for a terminal"]
 fn a_kept_disk_is_erased_only_if_it_is_given_up() {
     let rack = with_installed_machine();
     Operator::of(&rack.site.dir).apply(WITH_LAYOUT);
