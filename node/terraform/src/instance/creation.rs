@@ -13,6 +13,7 @@ use muster_types::Code;
 use muster_types::claims::{
     CLAIM_MACHINES, Claim, ClaimsQuery, CreationPhase, LIST_CLAIMS, NewClaim,
 };
+use muster_types::headers::EXCLUSIVE_CREATION_HEADER;
 use serde_json::json;
 use uuid::Uuid;
 
@@ -81,7 +82,10 @@ pub async fn send_claim(
     order: &NewClaim,
     is_dry_run: bool,
 ) -> Result<Option<Claim>, ClientError> {
-    let call = ApiCall::to(&CLAIM_MACHINES, &[]).body(order);
+    // Otherwise the later of two creates that both see no claim would take over that of the earlier one.
+    let call = ApiCall::to(&CLAIM_MACHINES, &[])
+        .header(EXCLUSIVE_CREATION_HEADER, "true")
+        .body(order);
     if is_dry_run {
         return unless_taken(client.ask(call.dry_run()).await);
     }
@@ -107,8 +111,8 @@ fn unless_taken(answer: Result<Claim, ClientError>) -> Result<Option<Claim>, Cli
     }
 }
 
-/// Whether a dry run shows a creation that goes on with its own claim. A node would also let it take over the unfinished
-/// claim of another one, but gives that a new id. A finished claim is in a state, whoever has made it.
+/// Whether a dry run shows a creation that goes on with its own claim. A node that is not upgraded yet would also let it
+/// take over the unfinished claim of another one, but gives that a new id. A finished claim is in a state, whoever has made it.
 fn goes_on(known: &Claim, repeated: &Claim) -> bool {
     known.creation == Some(CreationPhase::Unfinished) && repeated.id == known.id
 }
