@@ -1,7 +1,7 @@
 // An action that can erase disks does what its review has shown, or nothing.
 
 import { afterEach, expect, test, vi } from 'vitest';
-import { offer, rebuild, withdraw } from '../src/change/claims';
+import { claim, offer, rebuild, release, withdraw } from '../src/change/claims';
 import { order } from '../src/change/jobs';
 import { install } from '../src/change/machines';
 import { isPlanChanged, type Effect } from '../src/change/plan.svelte';
@@ -43,10 +43,12 @@ const PLANS = {
   job: order({ run: 'erase', machines: ['m1'] }, Boolean, () => {}),
   offer: offer(['m1'], 'lab'),
   rebuild: rebuild({ pool: 'lab', holder: 'web', machines: ['m1'] }),
+  claim: claim({ pool: 'lab', holder: 'web' }),
+  release: release(['m1']),
 };
 
 test.each(Object.entries(PLANS))('the write of %s accepts only what its review has shown', async (_, { run }) => {
-  const queries = answering({ items: [], steps: [] });
+  const queries = answering({ items: [], steps: [], machines: [] });
   await run(DRY);
   for (const effect of ['loses_os', 'loses_data', 'new'] as const) {
     await run({ ...WRITE, reviewed: [planned('m1', effect)] });
@@ -59,6 +61,12 @@ test.each(Object.entries(PLANS))('the write of %s accepts only what its review h
     { reviewed: 'of-m1' },
     { reviewed: 'none' },
   ]);
+});
+
+test.each(['claim', 'release'] as const)('the review of a %s has the plan of its dry run', async (name) => {
+  const plan = [planned('m1', 'new')];
+  answering({ items: [], machines: [], plan });
+  expect((await PLANS[name].run(DRY)).effects).toEqual(plan);
 });
 
 test('an action that erases nothing sends no consent', async () => {

@@ -80,7 +80,7 @@ async function releasesOnlyForTheHolderOfTheReview(tab: Tab) {
   await (await nextScript()).ends('clean\n');
   await api('POST', '/claims', { pool: 'passed', holder: 'second' });
   await tab.press('Release');
-  await tab.sees('0 done, 1 refused.');
+  await tab.sees('The plan has changed, so nothing was done.');
   const { claim } = await api<{ claim: { phase: string; holder: string } }>('GET', '/machines/passed-1');
   assert.deepEqual([claim.phase, claim.holder], ['held', 'second']);
 }

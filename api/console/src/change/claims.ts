@@ -1,6 +1,6 @@
 // The plans that put machines into pools, claim them, and give them back.
 
-import { call, problemOf } from '../api/request';
+import { call } from '../api/request';
 import type { Schema } from '../api/types';
 import type { Pooled } from '../site/claims';
 import { command, count, groupBy, some } from '../site/words';
@@ -103,12 +103,12 @@ export const claim = (body: Schema['NewClaim']): Plan => ({
   verb: 'Claim',
   command: claimCommand(['claim'], body),
   takesForce: true,
-  async run(how) {
-    const { machines, warnings } = await post<Schema['Claim']>('/claims', body, how);
+  run: erasing(async (how) => {
+    const { machines, plan, warnings } = await post<Schema['Claim']>('/claims', body, how);
     const done = machines.map((it) => it.name);
-    const notes = [`\`${body.holder}\` would get ${some(done)}. If somebody is quicker, it gets others that fit.`];
-    return { ...nothing(), done, notes, warnings: warnings ?? [] };
-  },
+    const notes = [`\`${body.holder}\` would get ${some(done)}.`];
+    return { ...nothing(), done, effects: plan, notes, warnings: warnings ?? [] };
+  }),
   danger: body.bootenv ? `The install of ${body.bootenv} erases a disk of each new machine.` : undefined,
 });
 
@@ -136,45 +136,22 @@ export function rebuild(body: Schema['Rebuild'] & { pool: string; machines: stri
   };
 }
 
-const releaseFor = (body: Schema['Release'], how: Run) =>
-  post<Schema['PooledMachinePage']>('/claims/release', body, how);
-
-export function release(machines: string[]): Plan {
-  let reviewed: [holder: string, items: Pooled[]][] = [];
-
-  async function review(how: Run) {
-    const { items, plan, warnings = [] } = await releaseFor({ machines }, how);
-    reviewed = groupBy(items, (it) => it.holder ?? '');
-    const notes = reviewed.map(([holder, own]) => `\`${holder}\` gives back ${some(namesOf(own))}.`);
+export const release = (machines: string[]): Plan => ({
+  title: `Release ${whom(machines)}`,
+  verb: 'Release',
+  command: command('machines', 'release', ...machines),
+  run: erasing(async (how) => {
+    const {
+      items,
+      plan,
+      warnings = [],
+    } = await post<Schema['PooledMachinePage']>('/claims/release', { machines }, how);
+    const holders = groupBy(items, (it) => it.holder ?? '');
+    const notes = holders.map(([holder, own]) => `\`${holder}\` gives back ${some(namesOf(own))}.`);
     const done = new Set(namesOf(items));
     const unchanged = machines.filter((name) => !done.has(name));
     return { ...nothing(), done: [...done], effects: plan, notes, warnings, unchanged };
-  }
-
-  /** Each write names the holder of the review, so a machine that another one has got since is not erased. */
-  async function write(how: Run) {
-    const outcome = nothing();
-    for (const [holder, own] of reviewed) {
-      try {
-        const { items } = await releaseFor({ machines: namesOf(own), holder: holder || undefined }, how);
-        const done = new Set(namesOf(items));
-        const others = namesOf(own).filter((it) => !done.has(it));
-        outcome.done.push(...done);
-        outcome.refused.push(...others.map((key) => ({ key, reason: `\`${holder}\` no longer has a claim on it` })));
-      } catch (error) {
-        const { detail, code } = problemOf(error);
-        outcome.refused.push(...namesOf(own).map((key) => ({ key, reason: detail, code })));
-      }
-    }
-    return outcome;
-  }
-
-  return {
-    title: `Release ${whom(machines)}`,
-    verb: 'Release',
-    command: command('machines', 'release', ...machines),
-    run: (how) => (how.isDry ? review(how) : write(how)),
-    danger: RELEASES,
-    isOrder: true,
-  };
-}
+  }),
+  danger: RELEASES,
+  isOrder: true,
+});
