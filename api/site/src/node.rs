@@ -74,7 +74,7 @@ pub enum Question {
         /// Its digest.
         ca_sha256: String,
     },
-    /// Whether it makes scheduled backups, and the last attempt has not failed. Since 0.8.0.
+    /// Whether it makes scheduled backups, and the last attempt has not failed.
     MakesBackups,
     /// Tells the node to fail now, if the others can go on without it.
     Fail {
