@@ -3,15 +3,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::Command;
 
+fn write_reference(dir: &Path) {
+    let mut program = Command::new(crate::built::program("muster"));
+    let status = program.args(["reference", "--dir"]).arg(dir).status();
+    assert!(status.expect("the program").success());
+}
+
 /// The pages as the program writes them, by their file names.
 fn pages() -> BTreeMap<String, String> {
     let dir = tempfile::tempdir().expect("a directory");
-    let mut program = Command::new(crate::built::program("muster"));
-    let status = program
-        .args(["reference", "--dir"])
-        .arg(dir.path())
-        .status();
-    assert!(status.expect("the program").success());
+    write_reference(dir.path());
     let folders = [dir.path().to_owned(), dir.path().join("commands")];
     let entries = folders
         .iter()
@@ -36,12 +37,62 @@ fn pages() -> BTreeMap<String, String> {
 #[test]
 fn the_reference_is_not_stale() {
     let dir = Path::new("../docs/reference");
-    for (name, text) in pages() {
+    let pages = pages();
+    for entry in std::fs::read_dir(dir.join("commands")).unwrap() {
+        let name = format!("commands/{}", entry.unwrap().file_name().to_string_lossy());
+        assert!(
+            pages.contains_key(&name),
+            "docs/reference/{name} is the page of no command"
+        );
+    }
+    for (name, text) in pages {
         let kept = std::fs::read_to_string(dir.join(&name)).unwrap_or_default();
         assert!(
             kept == text,
             "docs/reference/{name} is stale: muster reference --dir docs/reference"
         );
+    }
+}
+
+#[test]
+fn the_page_of_a_command_that_is_gone_is_deleted_and_other_files_stay() {
+    let dir = tempfile::tempdir().unwrap();
+    let folder = dir.path().join("commands");
+    write_reference(dir.path());
+    std::fs::rename(folder.join("status.md"), folder.join("gone.md")).unwrap();
+    std::fs::write(folder.join("notes.md"), "# Notes\n").unwrap();
+    write_reference(dir.path());
+    assert!(!folder.join("gone.md").exists());
+    assert!(folder.join("status.md").exists() && folder.join("notes.md").exists());
+}
+
+#[test]
+fn shared_verbs_flags_and_fields_are_described_once() {
+    let pages = pages();
+    for (home, description) in [
+        ("commands/shared-flags.md", "Only those with this label"),
+        ("commands/shared-verbs.md", "Usage: muster KINDS list"),
+        ("objects.md", "Vendor class (DHCP option 60)"),
+        ("objects.md", "Reboots the machine, and waits"),
+    ] {
+        assert_eq!(pages[home].matches(description).count(), 1, "{description}");
+    }
+    let roles = &pages["commands/roles.md"];
+    assert!(roles.contains("(shared-verbs.md#muster-kinds-list)"));
+    assert!(!roles.contains("muster roles list"));
+    let machines = &pages["commands/machines.md"];
+    assert!(machines.contains("(shared-flags.md#--label)"));
+    assert!(!machines.contains("Only those with this label"));
+}
+
+/// A link leads to the first of two equal headings.
+#[test]
+fn no_heading_of_a_generated_page_is_repeated() {
+    for (name, text) in pages() {
+        let mut seen = BTreeSet::new();
+        for heading in text.lines().filter(|line| line.starts_with("##")) {
+            assert!(seen.insert(heading), "{name}: {heading}");
+        }
     }
 }
 

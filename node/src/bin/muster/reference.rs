@@ -14,9 +14,16 @@ use muster_node::telemetry;
 use muster_types::Code;
 use parking_lot::Mutex;
 
-/// Writes the reference into a directory.
+/// Writes the reference into a directory, and deletes the pages of commands that are gone.
 pub fn write(dir: &Path) -> io::Result<()> {
-    std::fs::create_dir_all(dir.join("commands"))?;
+    let folder = dir.join("commands");
+    std::fs::create_dir_all(&folder)?;
+    for entry in std::fs::read_dir(&folder)? {
+        let path = entry?.path();
+        if std::fs::read_to_string(&path).is_ok_and(|page| page.contains(NOTE)) {
+            std::fs::remove_file(&path)?;
+        }
+    }
     for (name, text) in pages() {
         std::fs::write(dir.join(name), text)?;
     }
