@@ -4,8 +4,9 @@ use regex::Regex;
 
 use crate::links::files;
 
-const USER_PAGES: [&str; 4] = [
+const USER_PAGES: [&str; 5] = [
     "README.md",
+    "SECURITY.md",
     "docs/*.md",
     "deploy/content/*/README.md",
     ":!docs/development",
