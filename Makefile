@@ -24,7 +24,7 @@ export NEXTEST_TEST_THREADS ?= $(shell cores=$$(nproc); echo $$((cores < 8 ? 2 *
 run_tests = $(nextest) run $(workspace) --run-ignored all
 suites := python3 -B $(scripts)/suites
 
-.PHONY: build build-chaos build-bench deb rpm agent agent-arm64 console demo demo-stop try-os \
+.PHONY: build build-chaos build-bench deb rpm agent agent-arm64 console docs demo demo-stop try-os \
 	check test test-slow test-delivery test-docs suite suites release release-programs release-files release-package \
 	test-content test-firmware console-pictures proof rules sim fuzz chaos bench bench-headline bench-dhcp bench-boot bench-jobs \
 	lint lint-console lint-shell lint-licences lint-advisories lint-workflows fmt clean root host demo-host rocksdb setup \
@@ -67,6 +67,11 @@ $(console)/dist/site/index.html: $(console)/node_modules/.package-lock.json docs
 		$(console)/index.html $(console)/vite.config.ts $(console)/package.json $(console)/tsconfig.json \
 		$(shell find $(console)/src -type f ! -name schema.d.ts)
 	$(timed) "build the console" $(npm) run build -- --logLevel warn
+
+# The manual as a site with search, at target/manual. It works without a server, and the packages have it too.
+docs:
+	@python3 -B deploy/build/manual.py target/manual
+	@python3 -B deploy/build/check_manual.py target/manual
 
 # The tools that load and break a staging network.
 build-chaos: build
@@ -120,7 +125,7 @@ try-os: root
 
 # The gate (docs/development/testing.md)
 
-# The demo, the tests, one upgrade, the package and the lints.
+# The demo, the tests, the manual's site, one upgrade, the package and the lints.
 check: root
 	@$(scripts)/check.sh
 
@@ -252,9 +257,9 @@ lint-shell:
 lint: rocksdb lint-console lint-shell
 	$(console)/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module es2022 \
 		api/src/rest/page/*.js
-	tools=$$($(scripts)/python-tools.sh) && $$tools/ruff check --no-cache $(scripts) chaos-tests/fixtures/netbox chaos-tests/tests node/tests deploy/content && \
+	tools=$$($(scripts)/python-tools.sh) && $$tools/ruff check --no-cache $(scripts) chaos-tests/fixtures/netbox chaos-tests/tests node/tests deploy/build deploy/content && \
 		$$tools/mypy --strict --ignore-missing-imports --cache-dir /dev/null $(scripts)/*.py $(scripts)/suites/*.py \
-		deploy/content/*/templates/*.py
+		deploy/build/*.py deploy/content/*/templates/*.py
 	cargo fmt --all --check
 	deploy/build/light-client.sh
 	@! git grep --untracked -lE '#\[(tokio::)?test' -- storage/model/src storage/model/agent-protocol/src raft/src api/src api/types/src node/cli/src \
@@ -283,7 +288,7 @@ fmt: console
 
 clean:
 	cargo clean
-	rm -rf target/bin $(console)/dist/site
+	rm -rf target/bin target/manual $(console)/dist/site
 
 # Benchmarks (docs/development/benchmarks.md). Flags go into BENCH: `make bench-boot BENCH='--parts tftp --rounds 3'`.
 
@@ -370,5 +375,6 @@ compile-tests: rocksdb console
 	@$(build_checked) --quiet
 
 package-lab: compile-tests
+	@deploy/build/tool.sh mdbook >/dev/null
 	@$(scripts)/clean-debian.sh & debian=$$!; \
 		deploy/build/timed.sh "build cargo-deb" deploy/build/tool.sh cargo-deb; built=$$?; wait $$debian && exit $$built

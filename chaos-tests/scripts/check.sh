@@ -31,10 +31,10 @@ exec 8>>"$gate/../tests.lock"
 flock --nonblock 8 || { echo "check: waiting for the gate, the suites or the release that runs on this host"; flock 8; }
 
 checked=$(code)
-steps=(demo test test-slow test-delivery lint)
+steps=(demo test test-slow docs test-delivery lint)
 if [ -z "${ALL:-}" ] && [ "$checked" = "$(cat $passed 2>/dev/null)" ]; then
     echo "check: this code has passed here, so only the docs are tested; \`make check ALL=1\` runs everything"
-    steps=(test-docs)
+    steps=(docs test-docs)
 else
     rm -f $passed
 fi

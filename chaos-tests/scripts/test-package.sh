@@ -181,13 +181,14 @@ check_help() {
     local file
     for file in bash-completion/completions/muster zsh/vendor-completions/_muster \
         fish/vendor_completions.d/muster.fish man/man1/muster{,-login,-machines-list}.1.gz \
-        doc/muster/docs/{README,operate/backup,guides/bmc/power}.md; do
+        doc/muster/docs/{README,operate/backup,guides/bmc/power}.md \
+        doc/muster/html/{index,guides/bmc/power}.html; do
         equal "$file" "$(on "$1" "stat -c %a:%U:%G /usr/share/$file")" 644:root:root
     done
     equal "the completion of nodes" "$(on "$1" '. /usr/share/bash-completion/completions/muster
         COMP_LINE="muster nodes get n" COMP_POINT=18 _muster muster n
         echo "${COMPREPLY[*]}"')" "node1 node2 node3"
-    say "completion and man pages are installed"
+    say "completion, man pages and the manual are installed"
 }
 
 # log_in_elsewhere NODE: gives root a current context that does not work.

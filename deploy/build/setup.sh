@@ -20,6 +20,7 @@ build=(
 )
 package=(
     xz-utils        # packs the .deb
+    python3         # gathers the pages of the manual for mdBook
     rpm
 )
 cross=(

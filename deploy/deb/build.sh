@@ -27,6 +27,7 @@ for shell in bash zsh fish; do
 done
 "$binary" manual --dir "$stage/release/man"
 gzip -9 --no-name "$stage/release/man"/*.1
+python3 -B deploy/build/manual.py "$stage/release/html"
 
 export CARGO_TARGET_DIR=$stage
 "$(deploy/build/tool.sh cargo-deb)" deb --package muster-node --no-build --no-strip --quiet --output "$dir" "$@"
