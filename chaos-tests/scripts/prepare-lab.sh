@@ -8,7 +8,7 @@ scratch=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
 trap 'rm -rf "$scratch"' EXIT
 
 # Compiling needs the cores, and most of the rest needs the network.
-for tool in cargo-nextest cargo-deb; do
+for tool in cargo-nextest cargo-deb mdbook; do
     $deploy/build/tool.sh $tool >/dev/null
 done &
 tools=$!

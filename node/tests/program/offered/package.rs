@@ -18,7 +18,6 @@ const FILES: &[&str] = &[
     "usr/share/muster/bootstrap.sh",
     "usr/share/muster/netboot.sh",
     "usr/share/doc/muster/docs/*",
-    "usr/share/doc/muster/html/*",
     "usr/share/bash-completion/completions/muster",
     "usr/share/zsh/vendor-completions/_muster",
     "usr/share/fish/vendor_completions.d/muster.fish",
