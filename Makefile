@@ -14,6 +14,8 @@ released := $(CURDIR)/target/bin/muster
 checked := $(cargo_target)/debug/muster
 # An error says what was done and why it failed. A backtrace adds nothing to that.
 export RUST_LIB_BACKTRACE ?= 0
+# QEMU is there if Debian's package conflicts with one of the host (deploy/build/qemu.sh).
+export PATH := $(PATH):$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/muster/qemu/bin
 
 timed := @deploy/build/timed.sh
 scripts := chaos-tests/scripts

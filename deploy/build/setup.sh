@@ -11,8 +11,9 @@
 #   cross             the agent for arm64
 #   bench             what Muster is measured beside
 #
-# It removes no package, unless MUSTER_REMOVE_PACKAGES is 1.
+# It removes no package. If Debian's QEMU conflicts with a package of the host, qemu.sh unpacks it into the cache.
 set -euo pipefail
+PATH=$PATH:${XDG_CACHE_HOME:-$HOME/.cache}/muster/qemu/bin
 
 build=(
     g++             # RocksDB is C++
@@ -165,7 +166,7 @@ esac
 # because the tests use their files at Debian's paths.
 declare -A signs=(
     [g++]=c++ [xz-utils]=xz [python3]=python3 [rsync]=rsync [rpm]=rpmbuild [util-linux]=unshare [mount]=mount
-    [qemu-system-x86]=qemu-system-x86_64 [iproute2]=ip [curl]=curl
+    [qemu-system-x86]=qemu-system-x86_64 [qemu-system-arm]=qemu-system-aarch64 [iproute2]=ip [curl]=curl
     [nftables]=nft [wget]=wget [shellcheck]=shellcheck [jq]=jq [openssl]=openssl [zsh]=zsh [fish]=fish
     [xorriso]=xorriso [gpg]=gpg [gpgv]=gpgv [openssh-client]=ssh [tcpdump]=tcpdump [ansible-core]=ansible-playbook
 )
@@ -236,17 +237,29 @@ echo "setup: about to install with apt-get: ${missing[*]}"
 # A list that cannot be refreshed (a third party's, say) is no reason to stop: the install will tell.
 "${apt[@]}" update -qq || echo "setup: apt-get update had problems; going on with the lists at hand" >&2
 
+# Prints the packages that apt-get would remove to install these.
+in_the_way() { "${install[@]}" --simulate "$@" | sed -n 's/^Remv \([^ ]*\).*/\1/p' | xargs; }
+
 # A package of another origin can be in the way, such as qemu-utils from backports beside qemu-system from stable.
-removed=$("${install[@]}" --simulate "${missing[@]}" | sed -n 's/^Remv \([^ ]*\).*/\1/p' | xargs)
-if [ -z "$removed" ]; then
-    install+=(--no-remove)
-elif [ "${MUSTER_REMOVE_PACKAGES:-}" = 1 ]; then
-    echo "setup: they conflict with these, which apt-get will remove: $removed"
-else
+rest=()
+for package in "${missing[@]}"; do
+    if [[ $package = qemu-system-* ]] && removed=$(in_the_way "$package") && [ -n "$removed" ]; then
+        echo "setup: $package conflicts with $removed, so it is unpacked into the cache instead"
+        "$(dirname "${BASH_SOURCE[0]}")/qemu.sh" "$package"
+    else
+        rest+=("$package")
+    fi
+done
+missing=("${rest[@]}")
+[ ${#missing[@]} -gt 0 ] || exit 0
+
+removed=$(in_the_way "${missing[@]}")
+if [ -n "$removed" ]; then
     echo "setup: nothing was installed, because apt-get would have to remove: $removed" >&2
-    echo "setup: to allow that, run make again with MUSTER_REMOVE_PACKAGES=1" >&2
+    echo "setup: if you can do without these, run: apt-get install --no-install-recommends ${missing[*]}" >&2
     exit 1
 fi
+install+=(--no-remove)
 
 # Nothing that is installed here is to run by itself: the tests and benchmarks start what they need,
 # on networks of their own. policy-rc.d keeps packages from starting their services now.

@@ -15,7 +15,7 @@ CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "must
 # These would narrow a test, or give it another binary or build. So would most variables with these prefixes.
 FOREIGN_VARIABLES = ("CARGO_TARGET_DIR", "EXAMPLES", "MAKEFLAGS", "MAKELEVEL", "PROGRAM", "PROPTEST_CASES", "TESTS")
 FOREIGN_PREFIXES = ("CONSOLE_", "MUSTER_")
-HOST_VARIABLES = ("MUSTER_ACCEL", "MUSTER_REMOVE_PACKAGES")
+HOST_VARIABLES = ("MUSTER_ACCEL",)
 
 
 def git(*arguments: str) -> str:
