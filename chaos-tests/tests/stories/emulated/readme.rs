@@ -140,9 +140,12 @@ mod long {
     const SSH: &str =
         "ssh -F none -i ~/.ssh/id_ed25519 -o BatchMode=yes -o UserKnownHostsFile=.ssh/known_hosts";
 
+    /// The page has none. No other story gives user data to a root archive.
+    const USER_DATA: &str = "#cloud-config\nruncmd: [echo hello >/etc/motd]\n";
+
     #[test]
     #[ignore = "needs the lab"]
-    fn an_empty_host_gets_a_machine_with_user_data_and_a_mirrored_root() -> Result<()> {
+    fn an_empty_host_gets_a_machine_with_user_data() -> Result<()> {
         let lab = Lab::new()?;
         let libvirt = LibvirtHost::start(&lab)?;
         let (host, mut machine) = (&libvirt.host, None);
@@ -154,7 +157,9 @@ mod long {
                     add_image(host, "--root", &payload::debian_root()?)?
                 }
                 _ if command.ends_with("--wait") => {
-                    let (output, booted) = install(host, command, || install_and_boot(host))?;
+                    fs::write(lab.dir().join("web.yaml"), USER_DATA)?;
+                    let command = format!("{command} --user-data-file web.yaml");
+                    let (output, booted) = install(host, &command, || install_and_boot(host))?;
                     machine = Some(booted);
                     output
                 }
@@ -168,28 +173,27 @@ mod long {
             );
         }
         ensure!(machine.is_some(), "the page installs no machine");
-        Ok(())
+        let motd = on_terminal(host, &format!("{SSH} root@192.168.122.51 cat /etc/motd"))?;
+        check_output(&motd, "hello")
     }
 
     /// In place of `virt-install`. QEMU ends when the installer restarts it.
     fn install_and_boot(host: &LabHost) -> Result<Machine> {
         host.run("ip", &["link", "set", "eth0", "master", "virbr0"])?;
-        let mut hardware = vec!["-m".to_owned(), "2048".to_owned()];
-        for (name, order) in [("vda", 2), ("vdb", 3)] {
-            let disk = host.lab().dir().join(name);
-            File::create(&disk)?.set_len(6 << 30)?;
-            let drive = format!(
-                "file={},format=raw,if=none,cache=unsafe,id={name}",
-                disk.display()
-            );
-            hardware.extend([
-                "-drive".to_owned(),
-                drive,
-                "-device".to_owned(),
-                format!("virtio-blk-pci,drive={name},bootindex={order}"),
-            ]);
-        }
-        let hardware = Vec::from_iter(hardware.iter().map(String::as_str));
+        let disk = host.lab().dir().join("vda");
+        File::create(&disk)?.set_len(6 << 30)?;
+        let drive = format!(
+            "file={},format=raw,if=none,cache=unsafe,id=vda",
+            disk.display()
+        );
+        let hardware = [
+            "-m",
+            "2048",
+            "-drive",
+            &drive,
+            "-device",
+            "virtio-blk-pci,drive=vda,bootindex=2",
+        ];
         let start = || Machine::start(host.lab(), Firmware::Bios, "52:54:00:00:00:51", &hardware);
         start()?.wait_off(BOOT)?;
         let mut machine = start()?;
