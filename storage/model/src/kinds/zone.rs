@@ -60,7 +60,7 @@ pub struct Zone {
     #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub round_robin: bool,
     /// The site's own DNS servers, to which the leader publishes A, AAAA and PTR records (RFC 2136): `ADDRESS` or
-    /// `ADDRESS:PORT`. It uses the first one that answers. To change them, you must give `tsig_secret` again.
+    /// `ADDRESS:PORT`. It keeps to one until that fails. To change them, you must give `tsig_secret` again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [["192.0.2.53"]]), transform = kept_by_put)]
     pub update_servers: Vec<String>,
