@@ -29,7 +29,12 @@ impl State {
         copy.claims.clone_from(&self.claims);
         copy.lifecycles.clone_from(&self.lifecycles);
         copy.networks.clone_from(&self.networks);
-        copy.discovery = self.discovery.rehearsed();
+        copy.discovery.clone_from(&self.discovery);
+        copy.timelines.clone_from(&self.timelines);
+        copy.external_leases.clone_from(&self.external_leases);
+        copy.subnets6_by_prefix.clone_from(&self.subnets6_by_prefix);
+        copy.blocked_addresses.clone_from(&self.blocked_addresses);
+        copy.host_names = self.host_names.without_leases();
         copy.machines_by_mac.clone_from(&self.machines_by_mac);
         copy.machines_by_uuid.clone_from(&self.machines_by_uuid);
         copy.pools.clone_from(&self.pools);

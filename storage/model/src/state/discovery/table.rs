@@ -14,7 +14,8 @@ use crate::{Discovered, FormerMark, Inventory, Mac, Machine, Mark, Tally, Timest
 pub(in crate::state) struct DiscoveryTables {
     pub discovered: BTreeMap<Mac, Arc<Discovered>>,
     pub inventories: BTreeMap<Uuid, Arc<Inventory>>,
-    pub former: BTreeMap<Mark, FormerMark>,
+    /// Dry runs share these, because there can be a million.
+    pub former: Arc<BTreeMap<Mark, FormerMark>>,
     /// How many former marks each user has removed.
     pub removed: BTreeMap<String, usize>,
     pub tallies: BTreeMap<String, Tally>,
@@ -47,27 +48,15 @@ impl DiscoveryTables {
         discovered.chain(self.tallies.values().cloned().map(StateRow::Tally))
     }
 
-    /// A copy for a rehearsal. It lacks the former marks, so each that a write removes counts as new.
-    pub fn rehearsed(&self) -> Self {
-        Self {
-            discovered: self.discovered.clone(),
-            inventories: self.inventories.clone(),
-            expected: self.expected.clone(),
-            promised: self.promised.clone(),
-            marks: self.marks.clone(),
-            labelled: self.labelled.clone(),
-            removed: self.removed.clone(),
-            ..Self::default()
-        }
-    }
-
     /// Writes or deletes a row. Returns the old one.
     pub fn index(&mut self, key: &RowKey, row: Option<StateRow>) -> Option<StateRow> {
         let old = match key {
             RowKey::Discovered(mac) => self.discovered.remove(mac).map(StateRow::Discovered),
             RowKey::Inventory(machine) => self.inventories.remove(machine).map(StateRow::Inventory),
             RowKey::Tally(rule) => self.tallies.remove(rule).map(StateRow::Tally),
-            RowKey::FormerMark(mark) => self.former.remove(mark).map(StateRow::FormerMark),
+            RowKey::FormerMark(mark) => Arc::make_mut(&mut self.former)
+                .remove(mark)
+                .map(StateRow::FormerMark),
             _ => None,
         };
         self.derive(old.as_ref(), false);
@@ -77,7 +66,7 @@ impl DiscoveryTables {
             Some(StateRow::Inventory(it)) => drop(self.inventories.insert(it.machine, it)),
             Some(StateRow::Tally(it)) => drop(self.tallies.insert(it.rule.clone(), it)),
             Some(StateRow::FormerMark(former)) => {
-                drop(self.former.insert(former.mark.clone(), former))
+                drop(Arc::make_mut(&mut self.former).insert(former.mark.clone(), former))
             }
             _ => {}
         }

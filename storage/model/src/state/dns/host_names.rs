@@ -38,6 +38,13 @@ impl HostNames {
         self.leases = leases.filter_map(lease_entry).collect();
     }
 
+    pub fn without_leases(&self) -> Self {
+        Self {
+            objects: self.objects.clone(),
+            leases: BTreeSet::new(),
+        }
+    }
+
     /// The objects that have this name, or a name that begins with this one part.
     pub fn objects(&self, name: &str) -> impl Iterator<Item = (ObjectKind, &str)> + use<'_> {
         let wanted = reversed(name);

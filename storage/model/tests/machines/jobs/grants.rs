@@ -381,6 +381,24 @@ fn a_machine_that_is_deleted_and_added_again_still_has_its_os() {
 }
 
 #[test]
+fn a_dry_run_knows_whose_mac_a_machine_has_taken() {
+    let mut world = blank_site();
+    world.put("machine", json!({"name": "old", "macs": [mac(3)]}));
+    let machine = world.uuid("old");
+    world.run(world.install_order("old"));
+    let attempt = world.begin_install(machine);
+    world.end_install(machine, attempt, InstallStatus::Done);
+    world.run(world.changed("old", json!({"macs": [mac(4)]})));
+    world.put("machine", json!({"name": "new", "macs": [mac(3)]}));
+
+    let order = world.install_order("new");
+    let proposal = entry(world.now, order.clone()).proposals.remove(0);
+    let (tried, _) = world.state.dry_run().apply(world.now, proposal).unwrap();
+    assert_eq!(tried.result.unwrap_err().code(), "data_loss");
+    assert_eq!(answer(&mut world, order, json!({})), "data_loss");
+}
+
+#[test]
 fn the_offer_of_a_used_machine_is_a_release_and_drops_its_keys() {
     let mut world = installed_site();
     let own = json!({"params": {MachineClaim::SSH_KEYS: ["ssh-ed25519 SITE"]}, "sealed": {"install-passphrase": secret(1)}});
