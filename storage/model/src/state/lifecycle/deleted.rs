@@ -12,7 +12,10 @@ use crate::journal::Act;
 use crate::rules::invalid;
 use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
-use crate::{DeletedMachine, DiskContents, Lifecycle, Machine, Object, Revision, Timestamp};
+use crate::{
+    DeletedMachine, DiskContents, FormerMark, Hardware, Lifecycle, Machine, Mark, Object, Revision,
+    Timestamp,
+};
 
 /// The grace period, unless the settings have another.
 const DEFAULT_DAYS: u16 = 30;
@@ -107,18 +110,51 @@ impl State {
         entries.filter_map(|(_, revision, uuid)| self.deleted_machine(*uuid, *revision))
     }
 
-    /// The lifecycle of a machine. Without a record of its own, it has the disks of the deleted machine that had its MACs.
+    /// The deleted machines that had a NIC or the serial of this one, unless the disks differ, as in one chassis. Only
+    /// the former marks remain of their inventories, and those know a machine by its name.
+    fn deleted_with_parts_of(&self, machine: &Machine) -> Vec<&DeletedMachine> {
+        let hardware = self.known_hardware(machine);
+        let nics = hardware.into_iter().flat_map(Hardware::macs);
+        let macs = machine.macs.iter().copied().chain(nics).map(Mark::of_mac);
+        let serial = hardware.and_then(|own| Mark::of_real_serial(&own.serial));
+        let former = macs
+            .chain(serial)
+            .filter_map(|mark| self.discovery.former.get(&mark));
+        let entries = former.flat_map(|FormerMark { machine: name, .. }| {
+            let first = (name.clone(), Revision(0), Uuid::nil());
+            let last = (name.clone(), Revision(u64::MAX), Uuid::max());
+            self.lifecycles.deleted_by_name.range(first..=last)
+        });
+        let may_have_its_disks = |deleted: &&DeletedMachine| {
+            let disks = &deleted.lifecycle.disks;
+            disks.is_empty()
+                || hardware
+                    .is_none_or(|own| own.disks.iter().any(|disk| disks.contains_key(disk.key())))
+        };
+        let named =
+            entries.filter_map(|(_, revision, uuid)| self.deleted_machine(*uuid, *revision));
+        named.filter(may_have_its_disks).collect()
+    }
+
+    /// The lifecycle of a machine. Without a record of its own, it has the disks of the deleted machine that it was.
     pub(in crate::state) fn known_disks(&self, machine: &Machine) -> Cow<'_, Lifecycle> {
         let mut known = self.lifecycle(machine.uuid);
-        let deleted = self.deleted_with_macs_of(machine);
-        let deleted = deleted.filter(|deleted| deleted.lifecycle.has_record());
-        if let Some(deleted) = deleted.max_by_key(|deleted| deleted.revision)
+        let mut deleted = Vec::from_iter(self.deleted_with_macs_of(machine));
+        if deleted.is_empty() && !known.has_record() {
+            deleted = self.deleted_with_parts_of(machine);
+        }
+        let recorded = deleted
+            .iter()
+            .filter(|deleted| deleted.lifecycle.has_record());
+        if let Some(newest) = recorded.max_by_key(|deleted| deleted.revision)
             && !known.has_record()
         {
-            known.to_mut().copy_disks_from(&deleted.lifecycle);
+            known.to_mut().copy_disks_from(&newest.lifecycle);
         }
-        let mut deleted = self.deleted_with_macs_of(machine);
-        if deleted.any(|deleted| deleted.lifecycle.has_lost_volumes) {
+        if deleted
+            .iter()
+            .any(|deleted| deleted.lifecycle.has_lost_volumes)
+        {
             known.to_mut().has_lost_volumes = true;
         }
         known

@@ -14,6 +14,7 @@ pub(in crate::state) struct LifecycleTables {
     pub(in crate::state) present: BTreeMap<Uuid, Arc<Lifecycle>>,
     pub(super) deleted: BTreeMap<(Uuid, Revision), Arc<DeletedMachine>>,
     pub(super) deleted_by_mac: BTreeSet<(Mac, Revision, Uuid)>,
+    pub(super) deleted_by_name: BTreeSet<(String, Revision, Uuid)>,
     pub(super) deleted_by_time: BTreeSet<(Timestamp, RowKey)>,
 }
 
@@ -48,6 +49,12 @@ impl LifecycleTables {
             [(deleted.at, key.clone())],
             comes,
         );
+        let named = (
+            deleted.name.clone(),
+            deleted.revision,
+            deleted.lifecycle.machine,
+        );
+        update(&mut self.deleted_by_name, [named], comes);
         let macs = deleted.macs.iter();
         update(
             &mut self.deleted_by_mac,
