@@ -487,6 +487,11 @@ impl Lifecycle {
             Some(serials) => self.lose_volumes(serials, hardware),
             None => (self.disk, self.disks) = Default::default(),
         }
+        let disks = hardware.into_iter().flat_map(|hardware| &hardware.disks);
+        let taken = disks
+            .filter(|disk| !disk.blank && serials.is_none_or(|all| all.contains(&disk.serial)));
+        self.taken_disks
+            .extend(taken.map(|disk| disk.key().to_owned()));
         if self.all_disks().all(|disk| disk.last_os().is_none()) {
             self.host_keys.clear();
         }

@@ -1,6 +1,6 @@
 //! What the cluster remembers of a machine apart from its requests, also for a while after its deletion.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -24,6 +24,9 @@ pub struct Lifecycle {
     /// If the layout of its last install keeps disks: the digest of how that install has chosen them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept_by: Option<Sha256>,
+    /// The disks that another machine has taken since its last inventory, which still shows data on them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub taken_disks: BTreeSet<String>,
     /// Whether its RAID volumes have been changed since its last inventory.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_changed_volumes: bool,

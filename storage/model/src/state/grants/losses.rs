@@ -165,7 +165,7 @@ impl State {
         by: &Actor,
     ) -> Vec<DiskLoss> {
         let taken = self.taken_disks(machine, granted);
-        let mut losses = Vec::from_iter(self.lost_data(&taken));
+        let mut losses = Vec::from_iter(self.lost_data(&taken, &BTreeSet::new()));
         losses.extend(lost_kept_disks(&taken, choice));
         let is_foreign = self.pooled(machine.uuid).is_some_and(|pooled| {
             pooled.is_held() && pooled.handover.is_none() && pooled.user.as_ref() != Some(by)
@@ -205,8 +205,9 @@ impl State {
         })
     }
 
-    /// An OS may have written to any disk, so all count while the machine has one.
-    fn lost_data(&self, taken: &TakenDisks<'_>) -> Option<DiskLoss> {
+    /// An OS may have written to any disk, so all count while the machine has one. What discovery has found on the disks in
+    /// `gone` does not count.
+    fn lost_data(&self, taken: &TakenDisks<'_>, gone: &BTreeSet<String>) -> Option<DiskLoss> {
         let (machine, lifecycle) = (taken.machine, &taken.lifecycle);
         let loss = |disk, data| Some(DiskLoss::new(machine, disk, LossKind::Data(data)));
         let os = lifecycle.all_disks().find(|disk| disk.last_os().is_some());
@@ -224,7 +225,9 @@ impl State {
             let recorded = lifecycle.disks.get(&disk.serial);
             recorded.is_some_and(|recorded| recorded.since >= seen_at)
         };
-        let mut found = taken.in_inventory();
+        let mut found = taken
+            .in_inventory()
+            .filter(|disk| !gone.contains(disk.key()));
         if let Some(disk) = found.find(|disk| !disk.blank && !is_wiped_since(disk)) {
             return loss(Some(disk.key()), KnownData::Found);
         }
@@ -321,7 +324,8 @@ impl State {
             return vec![DiskLoss::new(twin, None, LossKind::LockedMachine)];
         }
         let taken = self.taken_disks(twin, &GrantedDisks::ChosenAtStep);
-        if self.lost_data(&taken).is_none() && self.uses_of(twin).is_empty() {
+        let data = self.lost_data(&taken, &taken.lifecycle.taken_disks);
+        if data.is_none() && self.uses_of(twin).is_empty() {
             return Vec::new();
         }
         DiskLoss::of_all(twin, &taken.serials(), &LossKind::OtherMachine)

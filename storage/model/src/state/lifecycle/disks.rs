@@ -352,6 +352,7 @@ impl State {
         let may_change_volumes = order.is_some_and(|order| order.action == PowerAction::Raid);
         self.change_disks(machine, |lifecycle, hardware| {
             lifecycle.has_changed_volumes &= may_change_volumes || has_old_disks;
+            lifecycle.taken_disks.clear();
             if let Some(hardware) = hardware {
                 lifecycle.follow_inventory(hardware, is_serviced);
             }

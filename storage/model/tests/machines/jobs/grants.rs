@@ -347,6 +347,30 @@ fn a_machine_loses_its_os_to_a_twin_once_that_may_have_written() {
 }
 
 #[test]
+fn the_data_that_discovery_has_found_on_a_twin_is_given_up_once() {
+    let mut world = blank_site();
+    let (twin, mut sighting) = (world.uuid("m1"), server_with(1, |it| it.nics.push(nic(2))));
+    sighting.hardware.disks[0].blank = false;
+    let report = DiscoveryCommand::Inventory {
+        machine: twin,
+        sighting,
+    };
+    world.run(report.clone());
+    world.put("machine", json!({"name": "new", "macs": [mac(2)]}));
+    let (machine, order) = (world.uuid("new"), world.install_order("new"));
+    let ask = |world: &mut World, consent| answer(world, order.clone(), consent);
+    assert_eq!(ask(&mut world, json!({"reinstall": true})), "data_loss");
+    assert_eq!(ask(&mut world, json!({"give_up": ["DISK1"]})), "ok");
+    let attempt = world.begin_install(machine);
+    world.end_install(machine, attempt, InstallStatus::Done);
+    assert_eq!(ask(&mut world, json!({"reinstall": true})), "ok");
+
+    world.run(Command::CancelInstall { machine });
+    world.run(report);
+    assert_eq!(ask(&mut world, json!({"reinstall": true})), "data_loss");
+}
+
+#[test]
 fn a_machine_loses_only_those_disks_to_the_erase_of_a_twin_that_it_erases() {
     for (erased, expected) in [
         ("DATA", MachineStatus::Installed),
