@@ -100,19 +100,28 @@ impl State {
     /// Discovery rules are not in it: each says by itself what it erases, and passes over a machine that would lose more.
     pub fn disk_plan(&self, command: &Command, by: &Actor) -> DiskPlan {
         let parts = parts_of(command);
+        let written = parts.iter().filter_map(written_machine);
+        let written = BTreeMap::from_iter(written.map(|machine| (machine.uuid, machine)));
         let requests = parts.iter().filter_map(DiskRequest::of);
-        let takings = requests.flat_map(|request| self.takings(request, parts, by));
+        let takings = requests.flat_map(|request| self.takings(request, &written, by));
         DiskPlan {
             takings: takings.collect(),
         }
     }
 
-    fn takings(&self, request: DiskRequest<'_>, bundle: &[Command], by: &Actor) -> Vec<DiskTaking> {
+    /// `written` has the machines that the same command writes.
+    fn takings(
+        &self,
+        request: DiskRequest<'_>,
+        written: &BTreeMap<Uuid, &Machine>,
+        by: &Actor,
+    ) -> Vec<DiskTaking> {
         match request {
             DiskRequest::Install(uuid, bootenv) => {
-                let mut written = bundle.iter().filter_map(written_machine);
-                let written = written.rfind(|written| written.uuid == uuid);
-                let machine = written.or_else(|| self.machine_with_uuid(uuid));
+                let machine = written
+                    .get(&uuid)
+                    .copied()
+                    .or_else(|| self.machine_with_uuid(uuid));
                 Vec::from_iter(
                     machine.and_then(|machine| self.install_taking(machine, bootenv, by)),
                 )
@@ -217,11 +226,11 @@ impl State {
 
     fn job_takings(&self, order: &JobOrder, by: &Actor) -> Vec<DiskTaking> {
         // Most jobs destroy nothing, and their machines need not be planned for this.
-        let steps = self.plan_for(order, (by, self.time()), Vec::new()).job;
-        if !(0..steps.steps.len()).any(|step| steps.destroys(step)) {
-            return Vec::new();
-        }
-        let plan = self.plan(order, by, self.time());
+        let machines = |job: &Job| match (0..job.steps.len()).any(|step| job.destroys(step)) {
+            true => self.members_of(order),
+            false => Vec::new(),
+        };
+        let plan = self.plan_for(order, (by, self.time()), machines);
         let takings = plan.runs.iter();
         let takings = takings.flat_map(|run| self.takings_of_run(&plan.job, run).into_values());
         takings.collect()

@@ -293,7 +293,7 @@ impl State {
         let mut bootenvs = Vec::from_iter(rule.bootenv.clone());
         if let Some(order) = job_of(rule, machine.uuid) {
             let by = (&Actor(rule.name.clone()), self.time());
-            let plan = self.plan_for(&order, by, vec![(machine, Some(&sighting.hardware))]);
+            let plan = self.plan_for(&order, by, |_| vec![(machine, Some(&sighting.hardware))]);
             plan.refusal()
                 .map_or(Ok(()), |why| Err(of_rule(why.replace("\n ", ""))))?;
             bootenvs.extend(plan.job.steps.into_iter().filter_map(|it| match it.work {

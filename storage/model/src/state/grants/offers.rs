@@ -9,28 +9,27 @@ impl State {
     /// Whether an offer runs the pool's release workflow. It does for known data, and in a pool that erases also unless
     /// all built-in disks are known to be blank or erased.
     pub fn offer_needs_release(&self, pool: &str, machine: &Machine) -> bool {
-        let known = self.pooled(machine.uuid);
-        if self.is_offered_in(pool, machine.uuid)
-            || known.is_some_and(|pooled| pooled.phase != PoolPhase::Free)
-        {
-            return false;
-        }
-        let nobody = MachinePool::actor(pool);
-        let taking = self.taking(machine, self.built_in_disks(machine), None, &nobody);
-        let is_in_doubt = known.is_some_and(|pooled| self.is_restored(pooled))
-            || !self.is_known_to_be_empty(machine);
-        !taking.losses.is_empty() || is_in_doubt && self.erases_at_release(pool)
+        self.offer_taking(pool, machine, &MachinePool::actor(pool))
+            .is_some()
     }
 
-    /// What an offer erases or hands on.
+    /// What an offer erases or hands on, if it needs a release.
     pub(super) fn offer_taking(
         &self,
         pool: &str,
         machine: &Machine,
         by: &Actor,
     ) -> Option<DiskTaking> {
-        self.offer_needs_release(pool, machine)
-            .then(|| self.taking(machine, self.built_in_disks(machine), None, by))
+        let known = self.pooled(machine.uuid);
+        if self.is_offered_in(pool, machine.uuid)
+            || known.is_some_and(|pooled| pooled.phase != PoolPhase::Free)
+        {
+            return None;
+        }
+        let taking = self.taking(machine, self.built_in_disks(machine), None, by);
+        let is_in_doubt = known.is_some_and(|pooled| self.is_restored(pooled))
+            || !self.is_known_to_be_empty(machine);
+        (!taking.losses.is_empty() || is_in_doubt && self.erases_at_release(pool)).then_some(taking)
     }
 
     /// With the others that an install has written, or that a release erases.

@@ -52,13 +52,7 @@ type JobMember<'a> = (&'a Machine, Option<&'a Hardware>);
 impl State {
     /// What an order would become now.
     pub fn plan(&self, order: &JobOrder, by: &Actor, at: Timestamp) -> JobPlan {
-        let found = order.machines.iter().filter_map(|uuid| {
-            Some((
-                self.machine_with_uuid(*uuid)?,
-                self.inventory(*uuid).map(|it| &it.sighting.hardware),
-            ))
-        });
-        let mut plan = self.plan_for(order, (by, at), found.collect());
+        let mut plan = self.plan_for(order, (by, at), |_| self.members_of(order));
         let gone = order
             .machines
             .iter()
@@ -68,12 +62,17 @@ impl State {
         plan
     }
 
-    /// As [`State::plan`], for machines that need not be stored yet.
-    pub(in crate::state) fn plan_for(
+    pub(in crate::state) fn members_of(&self, order: &JobOrder) -> Vec<JobMember<'_>> {
+        let member = |uuid: &Uuid| Some((self.machine_with_uuid(*uuid)?, self.hardware(*uuid)));
+        order.machines.iter().filter_map(member).collect()
+    }
+
+    /// As [`State::plan`], for machines that need not be stored yet, and may depend on the steps.
+    pub(in crate::state) fn plan_for<'m>(
         &self,
         order: &JobOrder,
         (by, at): (&Actor, Timestamp),
-        machines: Vec<JobMember<'_>>,
+        machines: impl FnOnce(&Job) -> Vec<JobMember<'m>>,
     ) -> JobPlan {
         let workflow = self
             .get::<Workflow>(&order.name)
@@ -87,10 +86,7 @@ impl State {
             tasks: BTreeMap::new(),
             params: order.params.clone(),
             sealed: order.sealed.clone(),
-            tolerate: match is_independent {
-                true => u32::try_from(machines.len()).unwrap_or(u32::MAX),
-                false => order.tolerate,
-            },
+            tolerate: order.tolerate,
             is_independent,
             power: order.power || workflow.is_some_and(|workflow| workflow.through_bmc),
             ordered_at: at,
@@ -119,6 +115,10 @@ impl State {
             && let Some(why) = self.why_output_is_unknown(&plan.job)
         {
             plan.refuse(why);
+        }
+        let machines = machines(&plan.job);
+        if is_independent {
+            plan.job.tolerate = u32::try_from(machines.len()).unwrap_or(u32::MAX);
         }
         let cost_of_runs = machines::add(self, &mut plan, &choosers, machines);
         for why in profile_locks::conflicts(self, &plan) {
