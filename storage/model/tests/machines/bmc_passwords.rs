@@ -2,7 +2,8 @@
 
 use muster_model::command::PowerCommand;
 use muster_model::{
-    ChangeNote, KeptPassword, LoginOutcome, PowerPhase, PowerStep, Reading, RefusedLogins, Turn,
+    Bmc, ChangeNote, KeptPassword, LoginOutcome, Machine, PowerPhase, PowerStep, Reading,
+    RefusedLogins, Turn,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -292,6 +293,23 @@ fn the_count_of_passwords_outlasts_a_given_one_and_a_deletion() {
     site.real = LABEL;
     site.log_in();
     assert_eq!((site.stored(), site.last_number()), (vec![LABEL], 2));
+}
+
+#[test]
+fn the_count_of_passwords_belongs_to_the_bmc_whichever_machine_has_it() {
+    let mut site = BmcPasswordSite::new();
+    site.rotate(4);
+    let state = &site.world.state;
+    let own = state.machine("m1").unwrap().bmc.clone().unwrap();
+    let other: Bmc = serde_json::from_value(bmc("10.0.1.2")).unwrap();
+    for is_deleted in [false, true] {
+        if is_deleted {
+            site.world.delete_machine("m1");
+        }
+        let (state, stranger) = (&site.world.state, Machine::default());
+        let numbers = [&*own, &other].map(|bmc| state.last_password_number(&stranger, bmc));
+        assert_eq!(numbers, [1, 0], "{is_deleted}");
+    }
 }
 
 #[test]

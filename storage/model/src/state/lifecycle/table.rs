@@ -15,6 +15,8 @@ pub(in crate::state) struct LifecycleTables {
     pub(super) deleted: BTreeMap<(Uuid, Revision), Arc<DeletedMachine>>,
     pub(super) deleted_by_mac: BTreeSet<(Mac, Revision, Uuid)>,
     pub(super) deleted_by_name: BTreeSet<(String, Revision, Uuid)>,
+    /// By where the BMCs are for which they keep passwords.
+    pub(in crate::state) deleted_by_bmc: BTreeSet<(Option<String>, Revision, Uuid)>,
     pub(super) deleted_by_time: BTreeSet<(Timestamp, RowKey)>,
 }
 
@@ -49,18 +51,16 @@ impl LifecycleTables {
             [(deleted.at, key.clone())],
             comes,
         );
-        let named = (
-            deleted.name.clone(),
-            deleted.revision,
-            deleted.lifecycle.machine,
-        );
+        let (at, uuid) = (deleted.revision, deleted.lifecycle.machine);
+        let named = (deleted.name.clone(), at, uuid);
         update(&mut self.deleted_by_name, [named], comes);
-        let macs = deleted.macs.iter();
-        update(
-            &mut self.deleted_by_mac,
-            macs.map(|mac| (*mac, deleted.revision, deleted.lifecycle.machine)),
-            comes,
-        );
+        let macs = deleted.macs.iter().map(|mac| (*mac, at, uuid));
+        update(&mut self.deleted_by_mac, macs, comes);
+        let places = deleted
+            .bmc_passwords
+            .iter()
+            .map(|kept| (kept.bmc.key(), at, uuid));
+        update(&mut self.deleted_by_bmc, places, comes);
     }
 
     pub fn rows(&self) -> impl Iterator<Item = StateRow> {

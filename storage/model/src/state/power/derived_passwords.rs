@@ -10,8 +10,7 @@ impl State {
     pub fn last_password_number(&self, machine: &Machine, bmc: &Bmc) -> u32 {
         let own = self.power(machine.uuid);
         let own = own.map_or(0, |power| power.last_password_number);
-        self.all_bmc_passwords()
-            .filter(|kept| kept.number > own && kept.is_for(bmc))
+        self.passwords_kept_for(bmc)
             .map(|kept| kept.number)
             .fold(own, u32::max)
     }

@@ -8,8 +8,8 @@ use crate::command::Rejection;
 use crate::rules::invalid;
 use crate::state::table::{Context, State};
 use crate::{
-    Bmc, DeletedMachine, KeptPassword, LoginOutcome, Machine, Power, RefusedLogins, Sealed, Sha256,
-    Timestamp,
+    Bmc, DeletedMachine, KeptPassword, LoginOutcome, Machine, Power, RefusedLogins, Revision,
+    Sealed, Sha256, Timestamp,
 };
 
 /// The most passwords of one machine. Up to four are for its present BMC, the others for earlier addresses or certificates.
@@ -29,17 +29,25 @@ impl State {
 
     /// Whether a present or a deleted machine has a generated password for this BMC.
     pub fn has_generated_password_for(&self, bmc: &Bmc) -> bool {
-        self.all_bmc_passwords()
-            .any(|kept| kept.is_generated && kept.is_for(bmc))
+        self.passwords_kept_for(bmc).any(|kept| kept.is_generated)
     }
 
-    /// The kept passwords of all present and deleted machines.
-    pub(super) fn all_bmc_passwords(&self) -> impl Iterator<Item = &KeptPassword> {
-        let present = self.powers().flat_map(|power| &power.passwords);
-        let deleted = self
-            .deleted_machines()
-            .flat_map(|deleted| &deleted.bmc_passwords);
-        present.chain(deleted)
+    /// The passwords that present and deleted machines keep for this BMC.
+    pub(super) fn passwords_kept_for<'a>(
+        &'a self,
+        bmc: &'a Bmc,
+    ) -> impl Iterator<Item = &'a KeptPassword> {
+        let (place, first, last) = (bmc.key(), Uuid::nil(), Uuid::max());
+        let present = (place.clone(), first)..=(place.clone(), last);
+        let present = self.power.password_places.range(present);
+        let present = present.filter_map(|(_, uuid)| self.power(*uuid));
+        let deleted = (place.clone(), Revision(0), first)..=(place, Revision(u64::MAX), last);
+        let deleted = self.lifecycles.deleted_by_bmc.range(deleted);
+        let deleted = deleted.filter_map(|(_, at, uuid)| self.deleted_machine(*uuid, *at));
+        present
+            .flat_map(|power| &power.passwords)
+            .chain(deleted.flat_map(|deleted| &deleted.bmc_passwords))
+            .filter(move |kept| kept.is_for(bmc))
     }
 
     /// When Muster has last generated a password. None while more are being changed, so that one backup gets them all.

@@ -23,6 +23,8 @@ pub(in crate::state) struct PowerTable {
     pub serials: BTreeSet<(Mark, Uuid)>,
     /// The machines by where their BMCs are.
     pub places: BTreeSet<(String, Uuid)>,
+    /// The machines by where the BMCs are for which they keep passwords.
+    pub password_places: BTreeSet<(Option<String>, Uuid)>,
 }
 
 impl PowerTable {
@@ -65,6 +67,11 @@ impl PowerTable {
             power.cleanup.as_ref().map(|_| power.machine),
             comes,
         );
+        let places = power
+            .passwords
+            .iter()
+            .map(|kept| (kept.bmc.key(), power.machine));
+        update(&mut self.password_places, places, comes);
         let Some(order) = power.open_order() else {
             return;
         };
