@@ -332,7 +332,11 @@ async fn the_upgrade_names_the_pools_and_pending_installs_that_need_action() {
         upgrade.expect(200).json()["warnings"].to_string()
     };
     api.install("m1").await;
-    api.install("m3").await;
+    api.report_disks(3, &["SSD", "HDD"]).await;
+    let reinstall = "/api/v1/machines/m3/install?reinstall=true&force=true";
+    api.post(reinstall, &json!({"bootenv": "deb"}))
+        .await
+        .expect(201);
     let before = warnings().await;
 
     api.report_disks(2, &["OS", "DATA"]).await;
@@ -358,6 +362,7 @@ async fn the_upgrade_names_the_pools_and_pending_installs_that_need_action() {
         "pool `lent` will refuse claims and releases",
         "pool `ci` no longer get the site's secrets `secret`",
         "will not run workflow `tidy` for its pools and rules, because a `when` asks for output `dritty`",
+        "will cancel the pending install of m3: its request is from before the upgrade",
         "will cancel the pending install of m1: the machine is now a member of `prod`",
     ] {
         assert!(!before.contains(words), "{words}: {before}");

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::process;
 
 use crate::support::{BootTestSite, MAC, UUID};
-use muster_raft::Purpose;
+use muster_raft::{Cluster, Purpose};
 use muster_render::addressee;
 use muster_render::machine_token::{self, Grant};
-use muster_storage::command::{Bind, ClaimCommand, ClaimOrder, DhcpClient};
+use muster_storage::command::{Bind, ClaimCommand, ClaimOrder, DhcpClient, DiscoveryCommand};
 use muster_storage::model::{Machine, MachineClaim, NodeId, ObjectKind, Octets};
 use muster_storage::{Command, State, Timestamp};
 use serde_json::{Value, json};
@@ -542,6 +542,40 @@ async fn install_waits_for_an_address_of_the_machine() {
     assert!(script.contains("\nifconf -c dhcp ||\n:wait\n"), "{script}");
     let attempts = |state: &State| state.install(UUID.parse().unwrap()).unwrap().attempt;
     assert_eq!(site.cluster.read(attempts), 0, "none is used up");
+}
+
+#[tokio::test]
+async fn install_that_may_take_other_disks_waits_before_the_cluster_is_finalized() {
+    let site = BootTestSite::on(Cluster::solo_at(9).await, tempfile::tempdir().unwrap()).await;
+    site.lab().await;
+    let installer =
+        json!({"bootenv": {"name": "installer", "kernel": "lab/vmlinuz", "installs": true}});
+    site.apply(&installer.to_string()).await;
+    let machine = UUID.parse().unwrap();
+    let report = json!({"mac": MAC, "address": "127.0.0.1", "agent": "07".repeat(32),
+        "hardware": {"disks": [{"name": "sda", "serial": "DATA", "size_mb": 480_000}]}});
+    let sighting = serde_json::from_value(report).unwrap();
+    let order = Command::OrderInstall {
+        machine,
+        bootenv: "installer".into(),
+        attempts: None,
+    };
+    for command in [
+        DiscoveryCommand::Inventory { machine, sighting }.into(),
+        order,
+    ] {
+        site.propose(command).await.result.unwrap();
+    }
+    let global =
+        json!({"profile": {"name": "global", "params": {"install-disk": {"serial": "DATA"}}}});
+    site.apply(&global.to_string()).await;
+    let script = site.get(&format!("/boot.ipxe?mac={MAC}")).await.ok_text();
+    assert!(script.contains("the install must be cancelled"), "{script}");
+    assert_eq!(
+        site.cluster
+            .read(|state| state.install(machine).unwrap().attempt),
+        0
+    );
 }
 
 #[tokio::test]

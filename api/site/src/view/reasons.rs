@@ -9,6 +9,10 @@ use muster_storage::model::{DiskGrant, GrantLapse, JobStatus, LapsedStep};
 pub fn lapse(lapse: &GrantLapse) -> String {
     let why: &str = match lapse {
         GrantLapse::OtherDisks => "its disks or their params have changed since the request",
+        GrantLapse::UnknownDisks => {
+            "its request is from before the upgrade was finalized, and it may now erase other disks, because its machine, \
+             profiles, params or inventory have been written since"
+        }
         GrantLapse::OtherMethod => "the method of the erase has changed since the request",
         GrantLapse::NewLoss => "it would erase data that the request has not accepted to lose",
         GrantLapse::NewPurpose(purpose) => {

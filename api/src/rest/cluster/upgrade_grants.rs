@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use muster_site::{view, visible};
 use muster_storage::access::{Permissions, Scope};
 use muster_storage::command::JobOrder;
-use muster_storage::model::{DiscoveryRule, Feature, Machine, MachinePool};
+use muster_storage::model::{DiscoveryRule, Feature, GrantLapse, Machine, MachinePool};
 use muster_storage::{Actor, State, Timestamp, listing};
 
 /// How many machines of each pool are looked at. Writes wait meanwhile.
@@ -104,7 +104,11 @@ fn lapsing_installs(state: &State, now: Timestamp) -> Vec<String> {
     for machine in state.all::<Machine>() {
         let install = state.active_install(machine.uuid).cloned();
         let granted = install.map(|install| state.install_with_grant(install));
-        if let Some(lapse) = granted.and_then(|install| state.lapse_of_install(&install, now)) {
+        let lapse = match state.has_unknown_install_disks(machine) {
+            true => Some(GrantLapse::UnknownDisks),
+            false => granted.and_then(|install| state.lapse_of_install(&install, now)),
+        };
+        if let Some(lapse) = lapse {
             let machines = by_cause.entry(view::lapse(&lapse)).or_default();
             machines.push(&machine.name);
         }

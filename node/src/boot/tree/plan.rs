@@ -346,6 +346,12 @@ fn plan(
             "the install would not encrypt the disks: {why}"
         )));
     }
+    // Until the upgrade is finalized, the rules would open the attempt.
+    let ungranted = install.filter(|install| install.grant.is_none());
+    if let Some(lapse) = ungranted.and_then(|install| state.lapse_of_install(install, now)) {
+        let why = muster_site::view::lapse(&lapse);
+        return Ok(hold(&format!("the install must be cancelled: {why}")));
+    }
     let medium = bootenv
         .os
         .as_ref()

@@ -46,12 +46,16 @@ pub struct BootTestSite {
 impl BootTestSite {
     pub async fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
+        let cluster = Cluster::solo_in(dir.path()).await;
+        Self::on(cluster, dir).await
+    }
+
+    pub async fn on(cluster: Cluster, dir: tempfile::TempDir) -> Self {
         let loaders = dir.path().join("loaders");
         std::fs::create_dir_all(loaders.join("subdir")).unwrap();
         std::fs::write(loaders.join("undionly.kpxe"), "loader").unwrap();
         std::fs::create_dir(dir.path().join("secret")).unwrap();
         std::fs::write(dir.path().join("secret/key"), "secret").unwrap();
-        let cluster = Cluster::solo_in(dir.path()).await;
         let mut member = cluster.read(|state| state.members().next().unwrap().clone());
         (member.address, member.identifiers) = (NODE.into(), vec![NODE]);
         let url = SocketAddr::new(member.address, member.boot_port);

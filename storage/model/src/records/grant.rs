@@ -58,6 +58,8 @@ impl DiskGrant {
 pub enum GrantLapse {
     /// The params or the inventory now give other disks.
     OtherDisks,
+    /// It was requested without a grant, and nothing proves that it still takes the same disks.
+    UnknownDisks,
     /// The erase would now use another method.
     OtherMethod,
     /// It would destroy something that the request has not accepted.

@@ -169,11 +169,13 @@ impl State {
 
     /// Adds what only schema 10 can store. The cluster has just got that schema.
     pub(super) fn complete_schema_10(&mut self, context: Context<'_>) {
+        // Asked before the machines are written.
+        let unknown = self.machines_with_unknown_install_disks();
         // First, because the other steps ask what machines boot.
         self.move_temporary_bootenvs(context);
         self.keep_present_passphrases();
         self.note_present_unlocks();
-        self.introduce_grants(context);
+        self.introduce_grants(context, &unknown);
     }
 
     /// The schema by whose rules an entry was decided, if this version lacks them.

@@ -13,7 +13,8 @@ use muster_site::{view, visible};
 use muster_storage::Timestamp;
 use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
 use muster_storage::model::{
-    Arch, Bootenv, ClientKey, Mac, Machine, Medium, ObjectKind, Platform, Sha256, iso_path,
+    Arch, Bootenv, ClientKey, GrantLapse, Mac, Machine, Medium, ObjectKind, Platform, Sha256,
+    iso_path,
 };
 use muster_storage::state::{BootClient, BootSubnet, BootTarget, UsualLoader};
 use muster_types::machines::{self as api, BootFile, BootPlan, BootQuery};
@@ -220,7 +221,10 @@ fn explain_in(
         BootTarget::Install { install, .. } => state.lapse_of_install(install, now),
         BootTarget::Bootenv(_) | BootTarget::Local | BootTarget::Hold { .. } => None,
     };
-    if lapse.is_some() {
+    if let Some(unknown @ GrantLapse::UnknownDisks) = &lapse {
+        let reason = view::lapse(unknown);
+        plan.target = BootTarget::Hold { reason };
+    } else if lapse.is_some() {
         plan.target = BootTarget::Local;
         plan.rule += "; but its grant has lapsed, so the machine boots its disk";
     }

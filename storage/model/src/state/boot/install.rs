@@ -16,7 +16,7 @@ use crate::rules::{check_attempts, check_reason, invalid, not_found};
 use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, Attempt, Bootenv, Content, Ended, Feature, Install, InstallPhase,
+    Alert, AlertKind, Attempt, Bootenv, Content, Ended, Feature, GrantLapse, Install, InstallPhase,
     InstallStatus, InstallVerdict, LOCAL, Lock, Machine, MachineClaim, NodeId, ObjectKind, Served,
     TimelineStep, Timestamp,
 };
@@ -287,10 +287,9 @@ impl State {
             })?
             .clone();
         let lapse = self.lapse_of_install(&install, context.at);
+        let lapse = lapse.filter(|_| self.supports(Feature::DiskGrants));
         if let Some(lapse) = lapse.or_else(|| self.lapse_of_passphrase(uuid)) {
-            install.lapse = Some(Box::new(lapse));
-            let install =
-                self.end_install(context, install, InstallPhase::Cancelled, "", Some(node));
+            let install = self.cancel_lapsed_install(context, install, lapse, Some(node));
             return Ok(Effect::Install(Box::new(install)));
         }
         let goes_on = install.served.as_ref().is_some_and(|served| {
@@ -401,6 +400,17 @@ impl State {
         let why = format!("{} cancelled it", context.actor.0);
         let install = self.end_install(context, install, phase, &why, None);
         Ok(Effect::Install(Box::new(install)))
+    }
+
+    pub(in crate::state) fn cancel_lapsed_install(
+        &mut self,
+        context: Context<'_>,
+        mut install: Install,
+        lapse: GrantLapse,
+        node: Option<NodeId>,
+    ) -> Install {
+        install.lapse = Some(Box::new(lapse));
+        self.end_install(context, install, InstallPhase::Cancelled, "", node)
     }
 
     /// Cancels the install of a machine if somebody gives the machine another bootenv, as schema 9 does.

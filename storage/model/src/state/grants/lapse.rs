@@ -13,10 +13,12 @@ use crate::{
 impl State {
     /// Why the pending install of a machine must not go on.
     pub fn lapse_of_install(&self, install: &Install, now: Timestamp) -> Option<GrantLapse> {
-        let (grant, machine) = (
-            install.grant.as_ref()?,
-            self.machine_with_uuid(install.machine)?,
-        );
+        let machine = self.machine_with_uuid(install.machine)?;
+        let Some(grant) = &install.grant else {
+            return self
+                .has_unknown_install_disks(machine)
+                .then_some(GrantLapse::UnknownDisks);
+        };
         let taking = self.install_taking(machine, &install.bootenv, &install.ordered_by)?;
         if !self.has_granted_disks(machine, &install.bootenv, grant, &taking) {
             return Some(GrantLapse::OtherDisks);
@@ -41,7 +43,12 @@ impl State {
         let machine = self.machine_with_uuid(run.machine).filter(|_| has_grants)?;
         let taking = self.step_taking(job, run, run.step)?;
         let Some(grant) = run.grants.get(&run.step) else {
-            return Some(GrantLapse::Unplanned);
+            let is_install = matches!(job.work(run.step), Some(StepWork::Install(_)));
+            return match is_install && job.schema < Some(Feature::DiskGrants.schema()) {
+                // An earlier step may have erased the machine.
+                true => (!taking.losses.is_empty()).then_some(GrantLapse::UnknownDisks),
+                false => Some(GrantLapse::Unplanned),
+            };
         };
         if let Some(StepWork::Install(bootenv)) = job.work(run.step)
             && !self.has_granted_disks(machine, bootenv, grant, &taking)

@@ -7,12 +7,19 @@ use uuid::Uuid;
 use crate::state::DiskTaking;
 use crate::state::table::{Context, State};
 use crate::{
-    Bootenv, DiskConsent, DiskContents, DiskGrant, Environment, Install, Machine, MachinePool,
-    Object, PoolPhase, Pooled, Run, Task,
+    Bootenv, DiskConsent, DiskContents, DiskGrant, Environment, GrantLapse, Install, Machine,
+    MachinePool, Object, PoolPhase, Pooled, Run, Task,
 };
 
 impl State {
-    pub(super) fn introduce_grants(&mut self, context: Context<'_>) {
+    pub(super) fn machines_with_unknown_install_disks(&self) -> BTreeSet<Uuid> {
+        let machines = self.all::<Machine>();
+        let unknown = machines.filter(|machine| self.has_unknown_install_disks(machine));
+        unknown.map(|machine| machine.uuid).collect()
+    }
+
+    /// The installs of the machines in `unknown` get no grant.
+    pub(super) fn introduce_grants(&mut self, context: Context<'_>, unknown: &BTreeSet<Uuid>) {
         self.declare_erasing_tasks(context);
         for uuid in Vec::from_iter(self.lifecycles.present.keys().copied()) {
             self.doubt_erase(uuid);
@@ -32,6 +39,9 @@ impl State {
                 run.grants = self.grants_of_run(&job, &run, |machine, taking| {
                     self.grant_of_earlier_request(machine, taking)
                 });
+                if unknown.contains(&run.machine) {
+                    run.grants.retain(|step, _| job.task(*step).is_some());
+                }
                 if !run.grants.is_empty() {
                     self.put_run(run);
                 }
@@ -43,6 +53,11 @@ impl State {
             .filter(|pooled| self.is_free_with_site_os(pooled));
         for pooled in Vec::from_iter(used.cloned()) {
             self.wait_for_release(context, pooled);
+        }
+        // Last, because this moves jobs on.
+        let active = unknown.iter().filter_map(|uuid| self.active_install(*uuid));
+        for install in Vec::from_iter(active.cloned()) {
+            self.cancel_lapsed_install(context, install, GrantLapse::UnknownDisks, None);
         }
     }
 

@@ -6,13 +6,13 @@ use muster_model::journal::Stream::Audit;
 use muster_model::state::{BootClient, BootTarget, MachineStatus};
 use muster_model::{
     Actor, Command, DiskConsent, Effect, GrantLapse, GrantedDisks, InstallPhase, InstallStatus,
-    MachineClaim, PoolPhase, Rejection, Revision, Task, schema,
+    MachineClaim, ObjectKind, PoolPhase, Rejection, Revision, Task, schema,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::claim_changes::transfer;
-use super::claims::{claim, claim_with, offer, release, release_by_name, secret, withdraw};
+use super::claims::{claim, claim_with, delete, offer, release, release_by_name, secret, withdraw};
 use super::lifecycle::diskless::DISKLESS;
 use super::{FIRST, enroll, site_with_schema};
 use crate::machines::{DAY, World, disk, has, mac, nic, server_with};
@@ -529,6 +529,91 @@ fn the_step_from_schema_9_grants_pending_installs_their_disks_and_declares_erasi
     assert_eq!(grant.disks, GrantedDisks::Serials(["OS".to_owned()].into()));
     set_profile(&mut world, on_disk("DATA"));
     assert_eq!(lapse_at_boot(&mut world), GrantLapse::OtherDisks);
+}
+
+/// A site of schema 9 whose node is upgraded, and in which `m1` has an OS.
+fn installed_site_in_schema_9() -> World {
+    let mut world = site_in(9);
+    world.run(Command::UpdateMember(Box::new(member(1, schema::CURRENT))));
+    assert_eq!(ask_install(&mut world, json!({})), "ok");
+    finish_install(&mut world);
+    world
+}
+
+#[test]
+fn a_reinstall_of_schema_9_goes_on_only_if_nothing_that_chooses_its_disks_was_written() {
+    for written in [
+        "other",
+        "profile",
+        "deletion",
+        "machine",
+        "param",
+        "inventory",
+    ] {
+        let mut world = installed_site_in_schema_9();
+        let machine = world.uuid("m1");
+        assert_eq!(ask_install(&mut world, json!({})), "ok");
+        world.pass(1);
+        match written {
+            "profile" => set_profile(&mut world, on_disk("DATA")),
+            "deletion" => world.run(delete(ObjectKind::Profile, "global")),
+            "machine" => world.run(world.changed("m1", json!({"params": on_disk("DATA")}))),
+            "param" => world.put("param", json!({"name": "install-disk"})),
+            "inventory" => {
+                let sighting = server_with(1, |_| {});
+                world.run(DiscoveryCommand::Inventory { machine, sighting });
+            }
+            _ => world.put(
+                "profile",
+                json!({"name": "other", "params": on_disk("DATA")}),
+            ),
+        }
+        let expected = (written != "other").then_some(GrantLapse::UnknownDisks);
+        let install = world.state.install(machine).unwrap();
+        assert_eq!(
+            world.state.lapse_of_install(install, world.now),
+            expected,
+            "{written}"
+        );
+
+        world.run(Command::RaiseSchema { to: 10 });
+        world.reload();
+        let install = world.state.install(machine).unwrap();
+        assert_eq!(install.lapse.as_deref(), expected.as_ref(), "{written}");
+        if expected.is_none() {
+            finish_install(&mut world);
+        } else {
+            assert_eq!(world.bootenvs("m1"), ("local", "local"), "{written}");
+        }
+    }
+}
+
+#[test]
+fn an_install_of_schema_9_on_a_blank_machine_goes_on_whatever_was_written() {
+    let mut world = site_in(9);
+    world.run(Command::UpdateMember(Box::new(member(1, schema::CURRENT))));
+    let machine = world.uuid("m1");
+    assert_eq!(ask_install(&mut world, json!({})), "ok");
+    world.begin_install(machine);
+    world.run(world.kernel_sent(machine));
+    set_profile(&mut world, on_disk("DATA"));
+    world.run(Command::RaiseSchema { to: 10 });
+    assert!(world.installs(mac(1)));
+}
+
+#[test]
+fn an_install_step_of_schema_9_fails_if_its_disks_may_have_changed() {
+    for (serial, expected) in [("OS", None), ("DATA", Some(&GrantLapse::UnknownDisks))] {
+        let mut world = installed_site_in_schema_9();
+        world.workflow("w", json!([{"approve": "Go?"}, {"install": "deb"}]));
+        world.order("w");
+        world.pass(1);
+        set_profile(&mut world, on_disk(serial));
+        world.run(Command::RaiseSchema { to: 10 });
+        world.steer(Steering::Approve, &[]);
+        assert_eq!(world.run_of("m1").lapse(), expected);
+        assert_eq!(world.installs(mac(1)), expected.is_none());
+    }
 }
 
 #[test]
