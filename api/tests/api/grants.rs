@@ -348,6 +348,9 @@ async fn the_upgrade_names_the_pools_and_pending_installs_that_need_action() {
         {"kind": "pool", "name": "ci", "allow_unerased_disks": false},
         {"kind": "workflow", "name": "ask", "steps": [{"approve": "Clean?"}]},
         {"kind": "pool", "name": "lent", "release_workflow": "ask"},
+        {"kind": "task", "name": "shred", "script": "shred /dev/sda", "destroys": true},
+        {"kind": "pool", "name": "own", "release_workflow": "shredding"},
+        {"kind": "workflow", "name": "shredding", "steps": [{"task": "shred"}]},
         {"kind": "workflow", "name": "tidy", "steps": [{"approve": "Clean?", "when": "outputs.dritty"}]},
         {"kind": "pool", "name": "spare", "release_workflow": "tidy"},
         {"kind": "profile", "name": "global", "params": {"secret": "classified"}},
@@ -360,6 +363,7 @@ async fn the_upgrade_names_the_pools_and_pending_installs_that_need_action() {
     for words in [
         "pool `ci` will refuse claims and releases",
         "pool `lent` will refuse claims and releases",
+        "pool `own` will refuse claims and releases",
         "pool `ci` no longer get the site's secrets `secret`",
         "will not run workflow `tidy` for its pools and rules, because a `when` asks for output `dritty`",
         "will cancel the pending install of m3: its request is from before the upgrade",

@@ -6,7 +6,7 @@ use muster_model::journal::Stream::Audit;
 use muster_model::state::{BootClient, BootTarget, MachineStatus};
 use muster_model::{
     Actor, Command, DiskConsent, Effect, GrantLapse, GrantedDisks, InstallPhase, InstallStatus,
-    MachineClaim, ObjectKind, PoolPhase, Rejection, Revision, Task, schema,
+    MachineClaim, ObjectKind, PoolPhase, Rejection, Revision, Task, UnerasedCause, schema,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -632,6 +632,22 @@ fn the_step_from_schema_9_keeps_claims_from_a_free_machine_with_the_os_of_a_user
     world.run(release_by_name(machine));
     world.succeed("m1");
     assert_eq!(world.gets(claim("a", 1)), "m1");
+}
+
+#[test]
+fn a_release_of_schema_9_whose_task_only_destroys_frees_no_machine_afterwards() {
+    let mut world = site_in(9);
+    world.run(Command::UpdateMember(Box::new(member(1, schema::CURRENT))));
+    world.put(
+        "task",
+        json!({"name": "shred", "script": "shred /dev/sda", "destroys": true}),
+    );
+    world.workflow("release", json!([{"task": "shred"}]));
+    world.run(offer(vec![world.uuid("m1")]));
+    world.run(claim("a", 1));
+    world.run(Command::RaiseSchema { to: 10 });
+    world.run(release("a"));
+    world.fails_to_erase(UnerasedCause::NoErase);
 }
 
 #[test]
