@@ -222,6 +222,13 @@ impl RenderJob {
         self
     }
 
+    /// Tells the template whether its text travels without TLS.
+    #[must_use]
+    pub fn sent_by_http(mut self, is_by_http: bool) -> Self {
+        Arc::make_mut(&mut self.seen.variables)["by_http"] = is_by_http.into();
+        self
+    }
+
     /// Gives the template no secure params.
     #[must_use]
     pub fn without_secrets(mut self) -> Self {

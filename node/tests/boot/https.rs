@@ -136,3 +136,22 @@ async fn curl_and_wget_trust_a_node_at_its_second_address() {
         );
     }
 }
+
+#[tokio::test]
+async fn the_password_hash_of_the_rescue_system_reaches_a_static_address_only_by_https() {
+    let (site, path) = site().await;
+    let url = serve(&site, Ipv4Addr::LOCALHOST).await;
+    let contents = include_str!("../../../deploy/content/rescue/templates/root-password-hash");
+    for object in [
+        json!({"template": {"name": "key", "contents": contents}}),
+        json!({"bootenv": {"name": "lab", "kernel": "lab/vmlinuz", "files": [{"path": "key", "template": "key"}]}}),
+        json!({"machine": {"name": "m1", "macs": [MAC], "uuid": UUID, "bootenv": "lab",
+            "params": {"install-kernel-args": "ip=127.0.0.2:::8::eth0:none", "root-password-hash": SECRET}}}),
+    ] {
+        site.apply(&object.to_string()).await;
+    }
+    for (url, answer) in [(url, SECRET), (format!("http://{}", site.address), "")] {
+        let line = format!("{CURL} --interface 127.0.0.2 {url}{path}/key");
+        assert_eq!(output(&site, &line).await.trim(), answer, "{url}");
+    }
+}

@@ -182,7 +182,7 @@ impl Tree {
                     token,
                     client: Some(client.address),
                 };
-                RenderJob::named(state, &context, template)
+                RenderJob::named(state, &context, template).sent_by_http(!is_https)
             };
             // The text gets the token that was sent and no other: otherwise a token of a boot would be
             // enough to read that of an install. Only root on a diskless machine gets one that its users do not have.
