@@ -4,7 +4,7 @@
 //! Every node makes and checks it by the cluster's keyring, so it is nowhere stored.
 
 use muster_raft::{Cluster, Keyring, Purpose};
-use muster_storage::model::{Attempt, Revision, Sha256};
+use muster_storage::model::{Attempt, Machine, Revision, Sha256};
 use muster_storage::{State, Timestamp};
 use uuid::Uuid;
 
@@ -45,7 +45,7 @@ pub fn issue(state: &State, keyring: &Keyring, machine: Uuid, now: Timestamp) ->
     match open_attempt(state, machine) {
         Some(attempt) => text(keyring, machine, Grant::Install(attempt)),
         None => {
-            let tag = bootenv_tag(state.bootenv_of(state.machine_with_uuid(machine)?));
+            let tag = bootenv_tag(state, state.machine_with_uuid(machine)?);
             let until = Timestamp(end_of_boot(steady(state, now)).0.saturating_add(tag));
             text(keyring, bearer(state, machine), Grant::Boot(until))
         }
@@ -155,24 +155,32 @@ pub fn may_read(cluster: &Cluster, machine: Uuid, token: &str) -> bool {
     has_its_bootenv && is_good(cluster, machine, token)
 }
 
-/// Whether a machine still has the bootenv for which the token with this end was made.
+/// Whether a machine has never left the bootenv for which the token with this end was made.
 fn has_bootenv_of(state: &State, machine: Uuid, until: Timestamp) -> bool {
     let Some(machine) = state.machine_with_uuid(machine) else {
         return false;
     };
     match until.0 % MINUTE_MS {
         // Nodes of 0.8.0 name no bootenv. But they give such a token neither to a disk nor to an installer.
-        0 => state
-            .bootenv(state.bootenv_of(machine))
-            .is_some_and(|bootenv| !bootenv.installs),
-        tag => tag == bootenv_tag(state.bootenv_of(machine)),
+        0 => {
+            let bootenv = state.bootenv(state.bootenv_of(machine));
+            bootenv.is_some_and(|bootenv| !bootenv.installs)
+                && left_bootenv(state, machine).is_none()
+        }
+        tag => tag == bootenv_tag(state, machine),
     }
 }
 
+fn left_bootenv(state: &State, machine: &Machine) -> Option<Revision> {
+    state.timeline(machine.uuid)?.left_bootenv
+}
+
 /// The milliseconds after the full hour at which the tokens of a bootenv end; never 0. The end is signed, so it binds a
-/// token to its bootenv, in a format that the nodes of 0.8.0 accept too.
-fn bootenv_tag(bootenv: &str) -> u64 {
-    let [a, b, c, d, ..] = Sha256::of(bootenv.as_bytes()).0;
+/// token to one stay in its bootenv, in a format that the nodes of 0.8.0 accept too.
+fn bootenv_tag(state: &State, machine: &Machine) -> u64 {
+    let since = left_bootenv(state, machine).unwrap_or_default();
+    let stay = format!("{} {since}", state.bootenv_of(machine));
+    let [a, b, c, d, ..] = Sha256::of(stay.as_bytes()).0;
     1 + u64::from(u32::from_be_bytes([a, b, c, d])) % (MINUTE_MS - 1)
 }
 

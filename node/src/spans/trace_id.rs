@@ -176,6 +176,7 @@ mod tests {
             external_leases: Vec::new(),
             addresses6: Vec::new(),
             unconfirmed6: Vec::new(),
+            left_bootenv: None,
             arch: None,
             machine: MACHINE,
             facts: facts.collect(),

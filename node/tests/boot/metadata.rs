@@ -490,10 +490,12 @@ async fn token_of_a_boot_ends_with_its_bootenv() {
     let params = path(&token(&site).await.unwrap(), "params.json");
     change_machine(&site, |machine| machine.params.clear()).await;
     assert!(site.get(&params).await.ok_text().contains("hunter2"));
-    for bootenv in ["told", "local", "hold"] {
+    for bootenv in ["told", "local", "hold", "live"] {
         change_machine(&site, |machine| machine.bootenv = bootenv.to_owned()).await;
         assert_eq!(site.get(&params).await.status, 403, "{bootenv}");
     }
+    let params = path(&token(&site).await.unwrap(), "params.json");
+    assert!(site.get(&params).await.ok_text().contains("hunter2"));
 }
 
 #[tokio::test]

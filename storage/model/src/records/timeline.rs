@@ -34,6 +34,9 @@ pub struct Timeline {
     /// Those of them that its present OS was not seen to use.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unconfirmed6: Vec<Ipv6Addr>,
+    /// When it last left a bootenv. The tokens of earlier boots stay ended if it returns to that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub left_bootenv: Option<Revision>,
 }
 
 /// An address that a NIC took from the DHCP server of a subnet in proxy mode. Nodes see only the client's request, so

@@ -11,8 +11,8 @@ use crate::event::{ChangeAction, Subject};
 use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, BootStep, FACTS_MAX, Fact, LOCAL, NodeId, Seen, Settings, Timeline,
-    TimelineStep, Timestamp, UnderWay,
+    Alert, AlertKind, BootStep, FACTS_MAX, Fact, Feature, LOCAL, Machine, NodeId, Seen, Settings,
+    Timeline, TimelineStep, Timestamp, UnderWay,
 };
 
 /// The most characters of the reason for which a script tells its machine to wait.
@@ -143,6 +143,27 @@ impl State {
             RowKey::Timeline(machine),
             Some(StateRow::Timeline(Arc::new(timeline))),
         );
+    }
+
+    /// Call this before a machine is written, which each change of the bootenv that it boots does.
+    pub(in crate::state) fn note_left_bootenv(&mut self, context: Context<'_>, new: &Machine) {
+        let Some(old) = self.get::<Machine>(&new.name) else {
+            return;
+        };
+        let before = match self.temporary_bootenvs_before.get(&old.uuid) {
+            Some(temporary) => temporary.as_deref().unwrap_or(&old.bootenv),
+            None => self.bootenv_of(old),
+        };
+        let has_left = before != LOCAL && before != self.bootenv_of(new);
+        if has_left && self.supports(Feature::TemporaryBootenvs) {
+            let known = self.timeline(new.uuid).cloned();
+            let timeline = Timeline {
+                left_bootenv: Some(context.revision),
+                ..known.unwrap_or_else(|| empty(new.uuid))
+            };
+            let row = StateRow::Timeline(Arc::new(timeline));
+            self.put(RowKey::Timeline(new.uuid), Some(row));
+        }
     }
 
     /// Stops watching a boot, without adding a fact to the timeline.
@@ -346,6 +367,7 @@ pub(in crate::state) fn empty(machine: Uuid) -> Timeline {
         external_leases: Vec::new(),
         addresses6: Vec::new(),
         unconfirmed6: Vec::new(),
+        left_bootenv: None,
         under_way: None,
     }
 }

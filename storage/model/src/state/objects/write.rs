@@ -174,6 +174,9 @@ impl State {
         };
         self.block_before_change(context, kind, &key, Some(&object));
         self.note_network_author(context, &object);
+        if let Object::Machine(machine) = &object {
+            self.note_left_bootenv(context, machine);
+        }
         self.put(
             RowKey::Object(kind, key),
             Some(StateRow::Object(Box::new(record))),
