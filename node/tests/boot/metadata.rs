@@ -597,6 +597,9 @@ async fn plain_params_have_no_secrets_if_a_file_is_only_for_https() {
     let live = json!({"bootenv": {"name": "live", "kernel": "live/vmlinuz",
         "files": [{"path": "secret", "template": "secret", "https_only": true}]}});
     site.apply(&live.to_string()).await;
+    // As 0.8.0 has stored it.
+    let plain = json!({"profile": {"name": "global", "params": {"user-data": "#!/bin/hunter2"}}});
+    site.apply(&plain.to_string()).await;
     for name in ["params.json", "var/lib/cloud/seed/nocloud/params.json"] {
         let text = site.get(&path(&token, name)).await.ok_text();
         assert!(text.contains("rack") && !text.contains("hunter2"), "{text}");

@@ -258,7 +258,7 @@ fn withhold_secrets(state: &State, machine: &Machine, params: &mut Map<String, V
     let bootenv = state.bootenv(state.bootenv_of(machine));
     let all = bootenv.is_some_and(|it| it.files.iter().any(|file| file.https_only));
     for (name, found) in state.params(Some(machine)) {
-        let is_secret = matches!(found.value, Kept::Sealed(_)) || state.is_secure(name);
+        let is_secret = matches!(found.value, Kept::Sealed(_)) || state.is_secret(name);
         let uses = |pack: &model::Content| pack.uses_param(bios_passwords::param_of(name));
         if is_secret && (all || state.all().any(uses)) {
             withhold(params, name);
