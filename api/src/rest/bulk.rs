@@ -187,7 +187,7 @@ impl BulkWork<'_> {
             return Ok(Decision::Skip(spared));
         }
         self.action
-            .plan(self.app, self.caller.permissions(), item, self.force)
+            .plan(self.app, self.caller, item, self.force)
             .await
     }
 

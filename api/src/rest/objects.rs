@@ -28,7 +28,7 @@ use super::request::extract::{KeyInPath, created, location};
 use super::write::conditions::{Conditions, etag};
 use super::write::settle::{Settled, admitted, settle};
 use super::write::trial::{self, WriteTrialReport};
-use super::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, permit, write};
+use super::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, guesses, permit, write};
 use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
@@ -149,13 +149,14 @@ async fn put(
     conditions: Conditions,
     Document { node: body, .. }: Document<ObjectBody>,
 ) -> Result<Encoded<Item>, Problem> {
-    let draft = Draft::new(Some(kind), body)?;
+    let mut draft = Draft::new(Some(kind), body)?;
     let known = name(caller.permissions(), &app, kind, &key);
     // An address in the path may be the name of a new machine, unless the machine that has it was sent.
     let key = match key.parse::<Ipv4Addr>() {
         Ok(_) if draft.key() != Some(&known) => key,
         _ => known,
     };
+    guesses::spoil(&app, &caller, &key, &mut draft);
     put_draft(
         &app,
         caller,

@@ -3,6 +3,7 @@
 pub mod conditions;
 mod disk_consent;
 pub mod dry_run;
+pub mod guesses;
 pub mod in_use;
 mod job_values;
 pub mod passwords;

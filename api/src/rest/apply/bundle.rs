@@ -20,7 +20,7 @@ use muster_input::{Draft, Repeated};
 use muster_site::prepare::{self, Applying, Digests, Warning, warnings_for};
 use muster_storage::access::Permissions;
 use muster_storage::command::PutMode;
-use muster_storage::model::{Object, ObjectKind, SetName};
+use muster_storage::model::{Object, ObjectKind, SetName, Settings};
 use muster_storage::{Command, Effect, Revision};
 use muster_types::apply::{self as api, Applied, AppliedObject, Became, Expectation};
 use muster_types::fields::PARTIAL;
@@ -45,7 +45,7 @@ use crate::rest::write::conditions::unchanged_since;
 use crate::rest::write::dry_run::{DryRun, readable};
 use crate::rest::write::settle::{admitted, check_file, settle_comparing};
 use crate::rest::write::trial::{self, WriteTrialReport};
-use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, permit};
+use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, guesses, permit};
 use crate::{App, SharedApp};
 
 use exports::Sources;
@@ -146,6 +146,10 @@ async fn read_and_apply(
         }),
         false => Vec::new(),
     };
+    for draft in sent.iter_mut().filter_map(|item| item.draft.as_mut().ok()) {
+        let key = draft.key().unwrap_or(Settings::NAME).to_owned();
+        guesses::spoil(app, &caller, &key, draft);
+    }
     sent.iter_mut().for_each(Sent::pack_params);
     let bundle = Bundle {
         app,

@@ -21,7 +21,7 @@ use muster_types::query::Force;
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
 
-use super::super::write::permit;
+use super::super::write::{Caller, permit};
 use crate::App;
 use crate::rest::machines::bios::wanted_bios;
 use crate::rest::machines::installs::labelling;
@@ -305,13 +305,14 @@ impl BulkAction {
     pub async fn plan(
         &self,
         app: &App,
-        permissions: &Permissions,
+        caller: &Caller,
         item: &Item,
         force: Force,
     ) -> Result<Decision, Problem> {
+        let permissions = caller.permissions();
         match (self, item) {
             (Self::Patch(patch), Item::Object(record)) => {
-                plan_patch(app, permissions, record, patch, force).await
+                plan_patch(app, caller, record, patch, force).await
             }
             (Self::Delete, Item::Object(record)) => {
                 plan_delete(app, permissions, record, force).await
@@ -392,14 +393,14 @@ impl BulkAction {
 
 async fn plan_patch(
     app: &App,
-    permissions: &Permissions,
+    caller: &Caller,
     record: &StoredRecord<Object>,
     patch: &Patch,
     force: Force,
 ) -> Result<Decision, Problem> {
-    let stored = &record.object;
+    let (stored, permissions) = (&record.object, caller.permissions());
     let settled = patch
-        .applied_to(app, permissions, stored.kind(), &stored.key(), force)
+        .applied_to(app, caller, stored.kind(), &stored.key(), force)
         .await?;
     if settled.object == *stored && settled.mode != PutMode::SwitchBootenv {
         return Ok(Decision::Unchanged);

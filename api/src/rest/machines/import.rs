@@ -81,7 +81,7 @@ async fn import(
         steps,
         objects,
         ..
-    } = plan_that_fits(&app, permissions, &request, force).await?;
+    } = plan_that_fits(&app, &caller, &request, force).await?;
     let report = trial::before_write(&app, permissions, &objects, &[], force).await?;
     let hurts = caller.hurts(&app, &objects, &[]).await;
     let is_finished = caller.for_object(LAST_PART).repeats(&app);
@@ -163,31 +163,29 @@ struct ImportPlan {
 /// Leaves out guessed columns if the site refuses the sheet with them, or the caller may not write what they say.
 async fn plan_that_fits(
     app: &App,
-    permissions: &Permissions,
+    caller: &Caller,
     request: &Import,
     force: Force,
 ) -> Result<ImportPlan, Problem> {
     let sheet = read(request, request.columns.clone()).await?;
     let (omissions, mut unanswered) = (sheet.guesses.omissions(), Unanswered::new());
-    let (faults, problem) =
-        match plan(app, permissions, request, sheet, force, &mut unanswered).await {
-            Ok(plan) if plan.faults.is_empty() => return Ok(plan),
-            Ok(plan) => {
-                let cause = plan.sheet.left_out.map(SheetFault::of_file);
-                (
-                    plan.faults.clone(),
-                    refusal(cause.into_iter().chain(plan.faults).collect()),
-                )
-            }
-            Err(problem) if problem.code == Code::Forbidden => {
-                (vec![SheetFault::of_file(&problem.detail)], problem)
-            }
-            Err(problem) => return Err(problem),
-        };
+    let (faults, problem) = match plan(app, caller, request, sheet, force, &mut unanswered).await {
+        Ok(plan) if plan.faults.is_empty() => return Ok(plan),
+        Ok(plan) => {
+            let cause = plan.sheet.left_out.map(SheetFault::of_file);
+            (
+                plan.faults.clone(),
+                refusal(cause.into_iter().chain(plan.faults).collect()),
+            )
+        }
+        Err(problem) if problem.code == Code::Forbidden => {
+            (vec![SheetFault::of_file(&problem.detail)], problem)
+        }
+        Err(problem) => return Err(problem),
+    };
     for omission in omissions {
         if let Ok(sheet) = read(request, omission.added_to(&request.columns)).await
-            && let Ok(mut plan) =
-                plan(app, permissions, request, sheet, force, &mut unanswered).await
+            && let Ok(mut plan) = plan(app, caller, request, sheet, force, &mut unanswered).await
             && plan.faults.is_empty()
         {
             plan.sheet.notes.insert(0, omission.note(&faults));
@@ -199,12 +197,13 @@ async fn plan_that_fits(
 
 async fn plan(
     app: &App,
-    permissions: &Permissions,
+    caller: &Caller,
     request: &Import,
     mut sheet: Sheet,
     force: Force,
     unanswered: &mut Unanswered,
 ) -> Result<ImportPlan, Problem> {
+    let permissions = caller.permissions();
     let (wanted, mut faults) = wanted::of(app, permissions, request, &mut sheet, unanswered).await;
     let mut steps: Vec<ImportWrites> = Vec::new();
     for one in wanted {
@@ -212,7 +211,7 @@ async fn plan(
         let before = steps.last_mut().filter(|it| it.is_new_machine_of(&one));
         let done = match before {
             Some(machine) => reserve_with(app, permissions, machine, one),
-            None => step(app, permissions, one, force).await,
+            None => step(app, caller, one, force).await,
         };
         let has_failed = faults.last().is_some_and(|it| it.row == Some(row));
         match done {
@@ -258,10 +257,11 @@ fn refusal(mut faults: Vec<SheetFault>) -> Problem {
 
 async fn step(
     app: &App,
-    permissions: &Permissions,
+    caller: &Caller,
     wanted: WantedObject,
     force: Force,
 ) -> Result<ImportWrites, Problem> {
+    let permissions = caller.permissions();
     let WantedObject {
         row,
         kind,
@@ -306,7 +306,7 @@ async fn step(
         }
         (Wish::Have { fields, .. }, Some(known)) => {
             let object = Patch::Merge(draft(kind, fields)?)
-                .applied_to(app, permissions, kind, &key, force)
+                .applied_to(app, caller, kind, &key, force)
                 .await?
                 .object;
             item.fields = known.object.changed_fields(&object);

@@ -249,7 +249,7 @@ async fn set_bmc(
         muster_input::parse(changes)?,
     )?);
     let settled = patch
-        .applied_to(&app, permissions, ObjectKind::Machine, &known.name, force)
+        .applied_to(&app, &caller, ObjectKind::Machine, &known.name, force)
         .await?;
     let expect = settled.read.map(|revision| Command::Expect {
         kind: ObjectKind::Machine,

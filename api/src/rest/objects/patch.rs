@@ -8,7 +8,7 @@ use json_patch::{PatchErrorKind, PatchOperation};
 use muster_input::Draft;
 use muster_input::read::{Content, DEPTH_MAX};
 use muster_site::{prepare, visible};
-use muster_storage::access::{AccessTarget, Permissions, Verb};
+use muster_storage::access::{AccessTarget, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::ObjectKind;
 use muster_types::headers::JSON_PATCH;
@@ -27,7 +27,7 @@ use crate::rest::request::extract::KeyInPath;
 use crate::rest::request::extract::KindInPath;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::settle::{Settled, admitted, check_file, settle};
-use crate::rest::write::{AuthenticatedCaller, unreadable};
+use crate::rest::write::{AuthenticatedCaller, Caller, guesses, unreadable};
 use crate::{App, SharedApp};
 
 /// The most operations in one patch.
@@ -68,7 +68,7 @@ pub async fn patch(
     };
     caller.unset_params = patch.unset_params();
     let permissions = caller.permissions();
-    let prepare = || patch.applied_to(&app, permissions, kind, &key, force);
+    let prepare = || patch.applied_to(&app, &caller, kind, &key, force);
     let (written, report) = put_over(&app, &caller, conditions.revision, force, prepare).await?;
     written
         .show(permissions, &app, StatusCode::OK, report)
@@ -97,11 +97,12 @@ impl Patch {
     pub async fn applied_to(
         &self,
         app: &App,
-        permissions: &Permissions,
+        caller: &Caller,
         kind: ObjectKind,
         key: &str,
         force: Force,
     ) -> Result<Settled, Problem> {
+        let permissions = caller.permissions();
         let (mut fields, revision) = app.cluster.read(|state| {
             let record = there(permissions, state, kind, key)?;
             let mut fields =
@@ -121,7 +122,8 @@ impl Patch {
         let mode = PutMode::Replace;
         let draft = match self {
             Self::Merge(changes) => {
-                let changes = admitted(app, permissions, key, changes.clone(), mode).await?;
+                let mut changes = admitted(app, permissions, key, changes.clone(), mode).await?;
+                guesses::spoil(app, caller, key, &mut changes);
                 json_patch::merge(&mut fields, &changes.fields.into());
                 let mut draft = Draft::of_fields(kind, muster_input::parse(fields)?)?;
                 draft.read_at = changes.read_at;
@@ -132,6 +134,7 @@ impl Patch {
                 operate(&mut fields, operations)?;
                 let mut draft =
                     admitted(app, permissions, key, Draft::new(Some(kind), fields)?, mode).await?;
+                guesses::spoil(app, caller, key, &mut draft);
                 draft.read_at = draft.read_at.filter(|read_at| *read_at != revision);
                 draft
             }

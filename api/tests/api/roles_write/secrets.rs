@@ -1,5 +1,7 @@
 //! Only who may read a secret learns from a write whether it has some value.
 
+use muster_storage::Command;
+use muster_storage::command::PutMode;
 use serde_json::{Value, json};
 
 use super::{NONE, rule, ways};
@@ -65,6 +67,48 @@ async fn a_guess_is_confirmed_only_with_the_permission_to_secrets() {
                 can_tell,
                 "{verb} {request}:\n{right}\n{wrong}"
             );
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_dry_run_confirms_no_guess_of_a_secret_in_plain_text() {
+    for (param, value) in [
+        ("user-data", "#!/bin/GUESS"),
+        ("repo", "http://ana:GUESS@git/a"),
+    ] {
+        let api = Api::with_machines(1).await;
+        let changes = |guess: &str| json!({"macs": [mac(1)], "params": {param: value.replace("GUESS", guess)}});
+        // No request stores user data like this any more.
+        let mut stored = changes("hunter2");
+        stored["name"] = "m1".into();
+        let object = serde_json::from_value(json!({"machine": stored})).unwrap();
+        let mode = PutMode::Apply;
+        api.propose(Command::Put { object, mode }).await;
+        let requests = |guess: &str| {
+            let put = ("PUT /dry-run/machines/m1".to_owned(), changes(guess));
+            ways("m1", &changes(guess), "/dry-run")
+                .into_iter()
+                .chain([put])
+        };
+        for (verb, can_tell) in [("render", false), ("secrets", true)] {
+            let user = api
+                .service_account(verb, json!([rule("write", &["*"]), rule(verb, &["*"])]))
+                .await;
+            let answer = async |(request, body): (String, Value)| {
+                let mut answer = api.by(&user, &request, body).await.expect(200).json();
+                answer["revision"] = NONE;
+                answer
+            };
+            for (right, wrong) in requests("hunter2").zip(requests("hunter3")) {
+                let request = right.0.clone();
+                let (right, wrong) = (answer(right).await, answer(wrong).await);
+                assert_eq!(
+                    right != wrong,
+                    can_tell,
+                    "{verb} {request}:\n{right}\n{wrong}"
+                );
+            }
         }
     }
 }
