@@ -11,7 +11,7 @@ use crate::state::table::State;
 use crate::state::{Kept, Owner, ParamValue};
 use crate::{
     Feature, InstallPhase, Job, Machine, MachineClaim, MachinePool, ObjectKind, Output,
-    OutputValue, Pooled, Run, StepWork, bios_passwords,
+    OutputValue, Pooled, Run, StepOutcome, StepResult, StepWork, bios_passwords,
 };
 
 impl State {
@@ -81,10 +81,48 @@ impl State {
                     .value
                     .plain()
                     .is_some_and(|value| Some(value) != stored);
-                let is_kept = pooled.kept.contains(name) && !pooled.kept_for_site.contains(name);
+                let is_kept = pooled.kept.contains(name)
+                    && match self.supports(Feature::DiskGrants) {
+                        true => !pooled.kept_for_site.contains(name),
+                        false => self.is_kept_by_holder(pooled.machine, name),
+                    };
                 is_tried || is_kept || self.host_key_param() == Some(name)
             }
             _ => false,
+        }
+    }
+
+    /// Schema 9 has not noted whose script has stored a param. Only the jobs that are still there can tell.
+    fn is_kept_by_holder(&self, machine: Uuid, name: &str) -> bool {
+        let since = self.claim_of(machine).map(|claim| claim.since);
+        let jobs = self.all_jobs().rev().map(|(job, _)| job);
+        let mut verdicts = Vec::new();
+        for job in jobs.take_while(|job| Some(job.ordered_at) >= since) {
+            let Some(run) = self.run_of(job.id, machine) else {
+                continue;
+            };
+            let stores_it = |result: &&StepResult| {
+                let task = job
+                    .task(result.step)
+                    .filter(|_| run.profile(result.step).is_none());
+                result.outcome == StepOutcome::Done
+                    && task.is_some_and(|task| task.kept().any(|kept| kept == name))
+            };
+            let results = run.results.iter().filter(stores_it);
+            let authors = results.map(|result| result.delegate.unwrap_or(machine));
+            verdicts.extend(authors.map(|author| self.are_secrets_of_holder(job, author, machine)));
+        }
+        !verdicts.is_empty() && !verdicts.contains(&false)
+    }
+
+    /// Stores that when the cluster is finalized.
+    pub(in crate::state) fn note_params_of_site(&mut self) {
+        let with_params = self.all_pooled().filter(|pooled| !pooled.kept.is_empty());
+        for mut pooled in Vec::from_iter(with_params.cloned()) {
+            let names = pooled.kept.iter();
+            let of_site = names.filter(|name| !self.is_kept_by_holder(pooled.machine, name));
+            pooled.kept_for_site = of_site.cloned().collect();
+            self.put_pooled(pooled);
         }
     }
 

@@ -21,6 +21,7 @@ impl State {
     /// The installs of the machines in `unknown` get no grant.
     pub(super) fn introduce_grants(&mut self, context: Context<'_>, unknown: &BTreeSet<Uuid>) {
         self.declare_erasing_tasks(context);
+        self.note_params_of_site();
         for uuid in Vec::from_iter(self.lifecycles.present.keys().copied()) {
             self.doubt_erase(uuid);
             self.note_keeping_layout(uuid);

@@ -1,11 +1,12 @@
 //! A secret that a delegate leaves for a claimed machine is the holder's only if the delegate is.
 
-use muster_model::command::JobCommand;
-use muster_model::{OutputValue, schema};
+use muster_model::command::{JobCommand, Steering};
+use muster_model::{Command, OutputValue, schema};
 use serde_json::json;
 
 use super::claims::{claim, offer, secret};
 use super::{FIRST, World, site_with_schema};
+use crate::site::member;
 
 /// `ann` holds `m1`, and also `m2` if this says so.
 fn claimed(schema: u16, holds_delegate: bool) -> World {
@@ -92,10 +93,30 @@ fn a_holder_gets_the_secrets_of_a_delegate_that_it_controls_only_in_its_own_jobs
 }
 
 #[test]
-fn the_output_is_withheld_before_the_cluster_is_finalized() {
-    for (holds_delegate, withheld) in [(false, "token"), (true, "")] {
+fn the_secrets_of_schema_9_are_the_holders_only_if_a_job_still_says_so() {
+    for (holds_delegate, has_job, withheld) in
+        [(false, true, "key"), (true, true, ""), (true, false, "key")]
+    {
         let mut world = claimed(9, holds_delegate);
+        world.run(Command::UpdateMember(Box::new(member(1, schema::CURRENT))));
+        world.put(
+            "task",
+            json!({"name": "once", "script": "true", "keeps": ["key"]}),
+        );
         world.join_as("admin");
-        assert_eq!(world.withheld_from_m1(), withheld);
+        let expected = if holds_delegate { "" } else { "key token" };
+        assert_eq!(world.withheld_from_m1(), expected);
+        if !has_job {
+            world.steer(Steering::Cancel, &[]);
+            world.run(JobCommand::Delete { job: world.job() });
+        }
+        world.run(Command::RaiseSchema { to: 10 });
+        let params = world.state.params(world.state.machine("m1"));
+        let names = world.state.withheld_secrets(world.uuid("m1"), &params);
+        assert_eq!(
+            Vec::from_iter(names).join(" "),
+            withheld,
+            "{holds_delegate} {has_job}"
+        );
     }
 }
