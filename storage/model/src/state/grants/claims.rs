@@ -176,7 +176,7 @@ impl State {
         let order = self.release_order(self.release_workflow(&pooled.pool), machine);
         let actor = MachinePool::actor(&pooled.pool);
         let member = (machine, self.hardware(machine.uuid));
-        let plan = self.plan_for(&order, (&actor, self.time()), vec![member]);
+        let plan = self.plan_for(&order, (&actor, self.time()), |_| vec![member]);
         let run = plan.runs.first();
         run.map(|run| self.takings_without_claim(&plan.job, run, machine))
             .unwrap_or_default()
