@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::claims::{claim, lab, release};
 use super::{World, site};
-use crate::machines::put;
+use crate::machines::{has, put};
 
 fn workflow(step: Value) -> muster_model::Command {
     put("workflow", json!({"name": "w", "steps": [step]}))
@@ -194,9 +194,14 @@ fn a_release_with_a_misspelt_output_fails_before_it_skips_a_step() {
         "w",
         json!([{"task": "look"}, {"task": "once", "when": "outputs.dritty"}]),
     );
-    world.put("pool", json!({"name": "lab", "release_workflow": "w"}));
+    world.put(
+        "pool",
+        json!({"name": "lab", "release_workflow": "w", "allow_unerased_disks": true}),
+    );
     world.run(release("a"));
-    assert_eq!(world.pool_phases(), "failed");
+    assert_eq!(world.pool_phases(), "release_failed");
+    let pooled = world.state.pooled(world.uuid("m1")).unwrap();
+    has(&pooled.why, "asks for output `dritty`");
     assert!(world.state.open_run(world.uuid("m1")).is_none());
 }
 

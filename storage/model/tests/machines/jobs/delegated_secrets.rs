@@ -18,7 +18,10 @@ fn claimed(schema: u16, holds_delegate: bool) -> World {
     ]);
     world.put("role", json!({"name": "tenant", "rules": rules}));
     world.put("user", json!({"name": "ann", "roles": ["tenant"]}));
-    world.put("pool", json!({"name": "lab", "release_workflow": "twice"}));
+    world.put(
+        "pool",
+        json!({"name": "lab", "release_workflow": "twice", "allow_unerased_disks": true}),
+    );
     let mut machines = vec![world.uuid("m1")];
     machines.extend(holds_delegate.then(|| world.uuid("m2")));
     world.run(offer(machines));
@@ -74,7 +77,7 @@ fn the_secrets_of_a_delegate_of_the_site_need_to_be_shared() {
         );
         world.put(
             "pool",
-            json!({"name": "lab", "release_workflow": "twice", "shared_secrets": ["key", "token"]}),
+            json!({"name": "lab", "release_workflow": "twice", "allow_unerased_disks": true, "shared_secrets": ["key", "token"]}),
         );
         assert_eq!(world.withheld_from_m1(), "", "{user} {holds_delegate}");
     }

@@ -279,7 +279,12 @@ fn transferred() -> World {
         order.sealed = [(PARAM.into(), passphrase(1))].into();
     });
     world.try_as("ann", order).unwrap();
-    world.run_installer("m1", InstallStatus::Done);
+    let machine = world.uuid("m1");
+    world.try_as("ann", world.install_order("m1")).unwrap();
+    let attempt = world.begin_install(machine);
+    world.run(world.kernel_sent(machine));
+    world.end_install(machine, attempt, InstallStatus::Done);
+    world.pass(60);
     world.run(transfer("bob"));
     world
 }
@@ -314,7 +319,7 @@ fn after_a_transfer_the_passphrase_of_the_site_is_enough_if_the_pool_shares_it()
 
     world.put(
         "pool",
-        json!({"name": "lab", "release_workflow": "twice", "shared_secrets": [PARAM]}),
+        json!({"name": "lab", "release_workflow": "twice", "allow_unerased_disks": true, "shared_secrets": [PARAM]}),
     );
     world.try_as("bob", rebuild(&world, None)).unwrap();
     world.begin_install(world.uuid("m1"));
