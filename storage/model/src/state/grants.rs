@@ -28,7 +28,7 @@ use crate::command::{ClaimCommand, ClaimOrder, JobCommand, JobOrder, PowerComman
 use crate::journal::Act;
 use crate::{
     Actor, BmcChange, Bootenv, Command, DiskConsent, DiskGrant, GrantedDisks, INSTALL_DISK, Job,
-    Machine, PoolPhase, RaidChange, Revision, Run, Sha256, StepWork,
+    Machine, MachinePool, PoolPhase, RaidChange, Revision, Run, Sha256, StepWork,
 };
 
 /// How many characters the digest of a plan has. A request for 256 machines has as many digests in its URL.
@@ -280,18 +280,24 @@ impl State {
         }
     }
 
-    /// The grants of the steps that a machine has left.
+    /// The grants of the steps that a machine has left. Only a release may erase kept disks that nobody has given up.
     pub(super) fn grants_of_run(
         &self,
         job: &Job,
         run: &Run,
         grant: impl Fn(&Machine, DiskTaking) -> DiskGrant,
     ) -> BTreeMap<usize, DiskGrant> {
-        let of_step = |(step, taking)| {
-            let granted = DiskGrant {
-                only_clears: self.only_clears(job, run, step),
-                ..grant(self.machine_with_uuid(run.machine)?, taking)
-            };
+        let is_release = self.pooled(run.machine).is_some_and(|pooled| {
+            matches!(pooled.phase, PoolPhase::Releasing | PoolPhase::Failed)
+                && job.ordered_by == MachinePool::actor(&pooled.pool)
+        });
+        let of_step = |(step, taking): (usize, DiskTaking)| {
+            let losses = taking.losses.iter();
+            let kept = losses.filter(|loss| is_release && loss.kind == LossKind::Kept);
+            let kept = Vec::from_iter(kept.map(|loss| loss.key().to_owned()));
+            let mut granted = grant(self.machine_with_uuid(run.machine)?, taking);
+            granted.only_clears = self.only_clears(job, run, step);
+            granted.given_up.extend(kept);
             Some((step, granted))
         };
         let takings = self.takings_of_run(job, run).into_iter();
@@ -299,20 +305,16 @@ impl State {
     }
 
     /// The grant for a taking. Known data is in it, because claims, rebuilds and rules need no consent to erase that.
-    /// Other losses are only if they were given up, or are the kept disks of a machine that is being released.
+    /// Other losses are only if they were given up.
     pub(super) fn grant(
         &self,
         machine: &Machine,
         taking: DiskTaking,
         consent: &DiskConsent,
     ) -> DiskGrant {
-        let pooled = self.pooled(machine.uuid);
-        let is_released = pooled
-            .is_some_and(|pooled| matches!(pooled.phase, PoolPhase::Releasing | PoolPhase::Failed));
-        let given_up = taking.losses.iter().filter(|loss| {
-            loss.needs_giving_up() && consent.give_up.contains(loss.key())
-                || loss.kind == LossKind::Kept && is_released
-        });
+        let losses = taking.losses.iter();
+        let given_up =
+            losses.filter(|loss| loss.needs_giving_up() && consent.give_up.contains(loss.key()));
         DiskGrant {
             reinstall: consent.reinstall || taking.losses.iter().any(DiskLoss::is_data),
             given_up: given_up.map(|loss| loss.key().to_owned()).collect(),

@@ -48,7 +48,6 @@ impl State {
                 }
             }
         }
-        // After the grants, because those of a machine whose release is due give up its kept disks.
         let used = self
             .all_pooled()
             .filter(|pooled| self.is_free_with_site_os(pooled));

@@ -1,14 +1,15 @@
 //! Histories of `consent` that few seeds draw, written out.
 
-use muster_model::command::DiscoveryCommand;
-use muster_model::{Command, DiskConsent, InstallStatus, schema};
+use muster_model::command::{DiscoveryCommand, Steering};
+use muster_model::{Command, DiskConsent, GrantLapse, InstallStatus, schema};
 use serde_json::json;
 use uuid::Uuid;
 
 use super::drives::report_of;
 use super::generator::install_order;
 use super::{OPERATOR, UNGRANTED_SCHEMA, bare_site};
-use crate::machines::jobs::claims::{claim, offer};
+use crate::machines::jobs::claims::{claim, offer, release};
+use crate::machines::jobs::enroll;
 use crate::machines::jobs::grants::propose;
 use crate::machines::jobs::lifecycle::diskless::DISKLESS;
 use crate::machines::{World, mac};
@@ -70,4 +71,31 @@ fn no_claim_gets_the_os_that_a_user_has_requested_for_a_free_machine_before_the_
     finish_install(&mut world, machine);
     let refusal = world.try_run(claim("a", 1)).expect_err("refused");
     assert_eq!(refusal.code(), "no_machines");
+}
+
+#[test]
+fn the_upgrade_gives_up_no_kept_disk_for_an_install_after_a_failed_release() {
+    let mut world = bare_site(UNGRANTED_SCHEMA);
+    world.put("pool", json!({"name": "lab"}));
+    let machine = add_machine(&mut world);
+    world.run(offer(vec![machine]));
+    world.run(claim("a", 1));
+    world.run(install_order(machine, "deb"));
+    finish_install(&mut world, machine);
+    let by = world.invite(machine, 1);
+    world.run(enroll(machine, by, 1));
+    world.run(release("a"));
+    world.steer(Steering::Cancel, &[]);
+    assert_eq!(world.pool_phases(), "release_failed");
+    let params = json!({"install-disk": {"serial": "DATA1"}});
+    world.run(world.changed("m1", json!({"params": params})));
+    world.pass(60);
+    world.run(install_order(machine, "deb"));
+
+    let to = schema::CURRENT;
+    world.run(Command::UpdateMember(Box::new(member(1, to))));
+    world.run(Command::RaiseSchema { to });
+    let install = world.state.active_install(machine).unwrap();
+    let lapse = world.state.lapse_of_install(install, world.now);
+    assert_eq!(lapse, Some(GrantLapse::NewLoss));
 }

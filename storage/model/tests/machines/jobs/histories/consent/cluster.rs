@@ -101,11 +101,6 @@ impl History {
         self.commit(Command::UpdateMember(Box::new(member(1, to))));
         self.must(Command::RaiseSchema { to });
         self.ledger.finalize();
-        for machine in self.machines() {
-            // Any pending work may erase the kept disks of a machine whose release is due.
-            let is_due = self.needs_release(machine) && !self.is_held(machine);
-            self.ledger.record_mut(machine).work.is_release |= is_due;
-        }
         true
     }
 
