@@ -178,7 +178,10 @@ fn of_known(
 ) -> Decision {
     let stored = state.inventory(machine.uuid);
     let news = sighting.filter(|new| {
-        stored.is_none_or(|it| !it.says(new) && it.seen_at.plus_secs(WRITE_SECS.0) <= now)
+        stored.is_none_or(|it| {
+            (!it.says(new) || state.is_inventory_outdated(it, now))
+                && it.seen_at.plus_secs(WRITE_SECS.0) <= now
+        })
     });
     let write = news.map(|sighting| {
         (

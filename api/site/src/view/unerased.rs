@@ -43,7 +43,7 @@ fn what_stays(disks: &UnerasedDisks) -> String {
     let hand_on = to_hand_on(&disks.pool);
     match &disks.cause {
         UnerasedCause::NotReleased => {
-            "it had data when it was offered; release it to erase that".to_owned()
+            "it may have data from before its offer, or from an OS that has used its disks since; release it to erase that".to_owned()
         }
         UnerasedCause::Lapsed(lapse) => super::lapse(lapse),
         UnerasedCause::NoErase => format!(

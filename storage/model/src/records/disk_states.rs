@@ -257,6 +257,7 @@ impl Lifecycle {
     }
 
     /// The state of the least erased disk, if all are wiped: those of the OS, all others on record and all that are built in.
+    /// Only an inventory tells which these are.
     fn last_erase<'a>(
         &'a self,
         os: &[&'a DiskState],
@@ -265,7 +266,7 @@ impl Lifecycle {
         let all = || os.iter().copied().chain(self.disks.values());
         let has_others = !self.disks.is_empty()
             && built_in(hardware).any(|disk| !self.disks.contains_key(disk.key()))
-            || hardware.is_some_and(|hardware| !hardware.driverless.is_empty());
+            || hardware.is_none_or(|hardware| !hardware.driverless.is_empty());
         if has_others || !all().all(DiskState::is_wiped) {
             return None;
         }
@@ -300,6 +301,29 @@ impl Lifecycle {
     pub fn open_to_os(&mut self, hardware: Option<&Hardware>) {
         for disk in built_in(hardware) {
             if let Some(entry) = self.entry_of(disk).filter(|entry| entry.is_wiped()) {
+                entry.replace(DiskState::default());
+            }
+        }
+    }
+
+    /// The built-in disks of an inventory, and those on record.
+    pub(crate) fn built_in_serials(&self, hardware: Option<&Hardware>) -> BTreeSet<String> {
+        let recorded = self.disks.iter().filter(|(_, disk)| !disk.is_external);
+        let recorded = recorded.map(|(serial, _)| serial.clone());
+        let seen = built_in(hardware).map(|disk| disk.key().to_owned());
+        seen.chain(recorded).collect()
+    }
+
+    /// These disks may be written unseen, so none counts as wiped, or as blank by an inventory.
+    pub(crate) fn doubt(&mut self, serials: &BTreeSet<String>, hardware: Option<&Hardware>) {
+        if self.disk.is_wiped() {
+            self.disk = DiskState::default();
+        }
+        for serial in serials {
+            if let Some(entry) = self
+                .entry(serial, hardware)
+                .filter(|entry| entry.is_wiped())
+            {
                 entry.replace(DiskState::default());
             }
         }
@@ -488,8 +512,7 @@ impl Lifecycle {
             None => (self.disk, self.disks) = Default::default(),
         }
         let disks = hardware.into_iter().flat_map(|hardware| &hardware.disks);
-        let taken = disks
-            .filter(|disk| !disk.blank && serials.is_none_or(|all| all.contains(&disk.serial)));
+        let taken = disks.filter(|disk| serials.is_none_or(|all| all.contains(&disk.serial)));
         self.taken_disks
             .extend(taken.map(|disk| disk.key().to_owned()));
         if self.all_disks().all(|disk| disk.last_os().is_none()) {

@@ -24,7 +24,7 @@ pub struct Lifecycle {
     /// If the layout of its last install keeps disks: the digest of how that install has chosen them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept_by: Option<Sha256>,
-    /// The disks that another machine has taken since its last inventory, which still shows data on them.
+    /// The disks that another machine has taken since its last inventory. What they have is not its own.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub taken_disks: BTreeSet<String>,
     /// Whether its RAID volumes have been changed since its last inventory.

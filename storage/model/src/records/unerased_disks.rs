@@ -27,7 +27,7 @@ pub struct UnerasedDisks {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum UnerasedCause {
-    /// That from before its offer. A person has to start the release.
+    /// That from before its offer, or of an OS that has run while it was free. A person has to start the release.
     NotReleased,
     /// All, because the grant of a step has lapsed.
     Lapsed(GrantLapse),

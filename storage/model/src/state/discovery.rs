@@ -309,6 +309,9 @@ impl State {
             Some(StateRow::Inventory(Arc::new(inventory))),
         );
         self.note_inventory(machine, has_old_disks);
+        if !has_old_disks {
+            self.doubt_disks_with_data(context, machine, seen_at);
+        }
         self.changed(context, ChangeAction::Updated, Subject::Hardware(machine));
         self.follow_order(context, machine);
         Ok(())

@@ -10,6 +10,7 @@ mod host_keys;
 mod passphrases;
 mod status;
 mod table;
+mod unseen_writes;
 
 pub use status::MachineStatus;
 pub(super) use table::LifecycleTables;

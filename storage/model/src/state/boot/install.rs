@@ -343,7 +343,12 @@ impl State {
 
     /// Notes that a node sent the kernel of the open attempt at the time `at`. If the report comes late and the
     /// attempt was opened after `at`, it is about an earlier boot and is ignored.
-    pub(in crate::state) fn start_attempt(&mut self, machine: Uuid, at: Timestamp) {
+    pub(in crate::state) fn start_attempt(
+        &mut self,
+        context: Context<'_>,
+        machine: Uuid,
+        at: Timestamp,
+    ) {
         let open = |install: &&Install| {
             let first_at = install.served.as_ref().map(|served| served.first_at);
             install.phase == InstallPhase::Open
@@ -352,7 +357,7 @@ impl State {
         };
         if let Some(mut install) = self.install(machine).filter(open).cloned() {
             install.started = true;
-            self.note_install_start(&install);
+            self.note_install_start(context, &install);
             self.put_install(install);
         }
     }
@@ -375,7 +380,7 @@ impl State {
         let token = match self.install(machine).cloned() {
             Some(install) if install.admits(verdict.attempt) => {
                 let why = format!("{reason} in attempt {}", install.attempt);
-                self.note_install_end(&install, verdict.status);
+                self.note_install_end(context, &install, verdict.status);
                 self.end_install(context, install, phase, &why, node);
                 TokenUse::Used
             }

@@ -75,10 +75,10 @@ impl State {
         for Seen { machine, at, step } in seen {
             if self.machine_with_uuid(*machine).is_some() {
                 match step {
-                    TimelineStep::Kernel { .. } => self.start_attempt(*machine, *at),
+                    TimelineStep::Kernel { .. } => self.start_attempt(context, *machine, *at),
                     TimelineStep::File { path } => {
                         self.note_fetched_unlock(*machine, path);
-                        self.note_fetched_file(*machine, path, *at);
+                        self.note_fetched_file(context, *machine, path, *at);
                     }
                     _ => {}
                 }
@@ -201,6 +201,7 @@ impl State {
         let at = at.min(context.at);
         if let TimelineStep::Script { boots, .. } = &step {
             self.end_diskless_boot(context, machine, boots, at);
+            self.note_diskless_writes(context, machine, boots);
         }
         let known = self.timelines.get(&machine);
         let mut timeline = known.map_or_else(|| empty(machine), |known| (**known).clone());

@@ -97,6 +97,17 @@ impl State {
         })
     }
 
+    /// Something may write to the disks of a machine. If that is free, it waits for a release.
+    pub(in crate::state) fn hold_back(&mut self, context: Context<'_>, machine: Uuid) {
+        let is_free = |pooled: &&Pooled| pooled.phase == PoolPhase::Free && !pooled.is_withdrawn;
+        if let Some(mut pooled) = self.pooled(machine).filter(is_free).cloned()
+            && !self.has_no_disks(machine)
+        {
+            pooled.since = context.at;
+            self.wait_for_release(context, pooled);
+        }
+    }
+
     /// Keeps claims from a machine until a person has released it.
     pub(in crate::state) fn wait_for_release(&mut self, context: Context<'_>, offered: Pooled) {
         let pool = self.get::<MachinePool>(&offered.pool);

@@ -80,6 +80,7 @@ impl State {
         }
         let id = self.enter_member(context, &refounding.member);
         self.suspend_installs(crate::Install::is_active);
+        self.doubt_restored_disks(context);
         self.forget_unconfirmed_nodes();
         self.pause(context);
         Ok(Effect::Member(id))

@@ -1,18 +1,19 @@
 //! What is lost if some disks of a machine are erased. This alone answers "does this lose data?".
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use uuid::Uuid;
 
 use crate::command::{Command, Rejection};
 use crate::records::HardwareMarks as _;
+use crate::state::MachineUse;
 use crate::state::objects::mac_swaps::written_machine;
 use crate::state::table::State;
 use crate::{
-    Actor, Disk, DiskState, GrantedDisks, Hardware, Lifecycle, Mac, Machine, Mark, Sha256,
-    Timestamp, real_serial,
+    Actor, Disk, DiskContents, DiskState, GrantedDisks, Hardware, Lifecycle, Mac, Machine, Mark,
+    Sha256, Timestamp, real_serial,
 };
 
 /// How many machines with the same serial are looked at. So many have no hardware in common.
@@ -20,6 +21,9 @@ const SAME_MARK_MAX: usize = 64;
 
 /// How the serial begins that QEMU makes from the name of a drive. All VMs of Proxmox VE have the same ones.
 const DRIVE_NAME: &str = "drive-";
+
+/// The vendor of VMs whose owners choose the serials of their disks, often the same for each VM.
+const QEMU: &str = "QEMU";
 
 /// Something that a request would destroy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -180,7 +184,12 @@ impl State {
         for twin in self.machines_with_same_hardware(&taken) {
             losses.extend(self.lost_by_twin(twin));
         }
-        losses.extend(self.lost_shared_disks(&taken));
+        for loss in self.lost_shared_disks(&taken) {
+            // A twin has the same disks too.
+            if !losses.contains(&loss) {
+                losses.push(loss);
+            }
+        }
         losses
     }
 
@@ -205,8 +214,8 @@ impl State {
         })
     }
 
-    /// An OS may have written to any disk, so all count while the machine has one. What discovery has found on the disks in
-    /// `gone` does not count.
+    /// An OS may have written to any disk, so all count while the machine has one. What another machine has written to the
+    /// disks in `gone`, and what discovery has found there, does not count.
     fn lost_data(&self, taken: &TakenDisks<'_>, gone: &BTreeSet<String>) -> Option<DiskLoss> {
         let (machine, lifecycle) = (taken.machine, &taken.lifecycle);
         let loss = |disk, data| Some(DiskLoss::new(machine, disk, LossKind::Data(data)));
@@ -217,7 +226,11 @@ impl State {
         if self.last_diskless_os(machine.uuid).is_some() {
             return loss(None, KnownData::Diskless);
         }
-        if let Some((serial, disk)) = taken.recorded().find(|(_, disk)| !disk.is_wiped()) {
+        let mut written = taken.recorded().filter(|(_, disk)| !disk.is_wiped());
+        let own = written.find(|(serial, disk)| {
+            disk.contents != DiskContents::Unknown || !gone.contains(*serial)
+        });
+        if let Some((serial, disk)) = own {
             return loss(Some(serial), KnownData::Written(disk.since));
         }
         let seen_at = self.inventory(machine.uuid).map(|known| known.seen_at);
@@ -331,30 +344,83 @@ impl State {
         DiskLoss::of_all(twin, &taken.serials(), &LossKind::OtherMachine)
     }
 
-    /// The disks that another machine keeps, or uses on a storage network.
+    /// The disks that another machine needs.
     fn lost_shared_disks(&self, taken: &TakenDisks<'_>) -> Vec<DiskLoss> {
         let mut losses = Vec::new();
         let unseen = taken.beyond_inventory();
         for disk in taken.in_inventory().chain(&unseen) {
-            let serial = real_serial(&disk.serial).filter(|serial| !serial.starts_with(DRIVE_NAME));
-            let mark = serial.and_then(|_| Mark::of_disk(disk));
-            let others = mark.iter().flat_map(|mark| self.marked_by(mark));
-            let is_needed = |uuid: &Uuid| {
-                let lifecycle = self.lifecycle(*uuid);
-                let recorded = lifecycle.disks.get(&disk.serial);
-                *uuid != taken.machine.uuid
-                    && recorded.is_some_and(|its| {
-                        its.is_kept || (disk.remote || its.is_external) && its.is_in_use()
-                    })
-            };
-            let owners = others.filter(is_needed);
-            let owners = owners.filter_map(|uuid| self.machine_with_uuid(uuid));
-            losses.extend(
-                owners
-                    .map(|owner| DiskLoss::new(owner, Some(&disk.serial), LossKind::OtherMachine)),
-            );
+            let others = self.others_with_disk(taken.machine, disk).into_iter();
+            for owner in others.filter(|other| self.needs_disk(other, disk)) {
+                losses.push(match self.lock(owner.uuid) {
+                    Some(_) => DiskLoss::new(owner, None, LossKind::LockedMachine),
+                    None => DiskLoss::new(owner, Some(&disk.serial), LossKind::OtherMachine),
+                });
+            }
         }
         losses
+    }
+
+    fn others_with_disk(&self, machine: &Machine, disk: &Disk) -> Vec<&Machine> {
+        let serial = real_serial(&disk.serial).filter(|serial| !serial.starts_with(DRIVE_NAME));
+        let mark = serial.and_then(|_| Mark::of_disk(disk));
+        let all = mark.iter().flat_map(|mark| self.marked_by(mark));
+        all.filter(|uuid| *uuid != machine.uuid)
+            .filter_map(|uuid| self.machine_with_uuid(uuid))
+            .collect()
+    }
+
+    /// A machine needs the disks that it keeps or uses on a storage network. While it is in use or locked, it also needs
+    /// the built-in ones that no other machine has taken. Those of any other machine are spare parts.
+    fn needs_disk(&self, owner: &Machine, disk: &Disk) -> bool {
+        let lifecycle = self.lifecycle(owner.uuid);
+        let recorded = lifecycle.disks.get(&disk.serial);
+        if recorded
+            .is_some_and(|its| its.is_kept || (disk.remote || its.is_external) && its.is_in_use())
+        {
+            return true;
+        }
+        // No claim gets a retired machine.
+        let is_retired = self.retirement(owner.uuid).is_some();
+        let is_over = |used: &MachineUse| is_retired && matches!(used, MachineUse::Pool(_));
+        self.has_built_in(owner, disk)
+            && !lifecycle.taken_disks.contains(&disk.serial)
+            && (self.lock(owner.uuid).is_some() || !self.uses_of(owner).iter().all(is_over))
+    }
+
+    fn has_built_in(&self, machine: &Machine, disk: &Disk) -> bool {
+        let hardware = self.hardware(machine.uuid).filter(|its| its.vendor != QEMU);
+        hardware
+            .and_then(|its| its.disk_with_serial(&disk.serial))
+            .is_some_and(Disk::is_built_in)
+    }
+
+    /// The other machines whose disks an OS on this one can write, each with the serials.
+    pub(in crate::state) fn shared_disks(
+        &self,
+        machine: &Machine,
+    ) -> BTreeMap<Uuid, BTreeSet<String>> {
+        let own = self.taken_disks(machine, &GrantedDisks::ChosenAtStep);
+        let mut shared = BTreeMap::<Uuid, BTreeSet<String>>::new();
+        for twin in self.machines_with_same_hardware(&own) {
+            let hardware = self.hardware(twin.uuid).or(own.hardware);
+            shared.insert(twin.uuid, self.known_disks(twin).built_in_serials(hardware));
+        }
+        for disk in own.in_inventory() {
+            // Many machines see a SAN disk, so it counts only if one writes what another has erased.
+            let recorded = own.lifecycle.disks.get(&disk.serial);
+            let is_written = disk.remote && recorded.is_some_and(DiskState::is_in_use);
+            for other in self.others_with_disk(machine, disk) {
+                if self.has_built_in(other, disk)
+                    || is_written && self.lifecycle(other.uuid).is_erased(&disk.serial)
+                {
+                    shared
+                        .entry(other.uuid)
+                        .or_default()
+                        .insert(disk.serial.clone());
+                }
+            }
+        }
+        shared
     }
 }
 

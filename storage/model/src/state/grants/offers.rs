@@ -3,7 +3,7 @@
 use super::DiskTaking;
 use crate::state::jobs::{ERASE_DISKS, serials_to_erase};
 use crate::state::table::State;
-use crate::{Actor, Disk, GrantedDisks, Machine, MachinePool, PoolPhase};
+use crate::{Actor, Disk, GrantedDisks, Lifecycle, Machine, MachinePool, PoolPhase};
 
 impl State {
     /// Whether an offer runs the pool's release workflow. It does for known data, and in a pool that erases also unless
@@ -48,12 +48,16 @@ impl State {
 
     fn is_known_to_be_empty(&self, machine: &Machine) -> bool {
         let lifecycle = self.known_disks(machine);
-        let is_empty = |disk: &Disk| match lifecycle.disks.contains_key(disk.key()) {
-            true => lifecycle.is_erased(disk.key()),
-            // An OS that has been erased since may have written to it.
-            false => disk.blank && !lifecycle.has_record() && !lifecycle.has_lost_volumes,
-        };
-        self.hardware(machine.uuid).is_some_and(|hardware| {
+        // An OS that has been erased since may have written to a disk that seems blank, also that of another machine.
+        let is_unused = |record: &Lifecycle| !record.has_record() && !record.has_lost_volumes;
+        let mut others = self.shared_disks(machine).into_keys();
+        let is_new = is_unused(&lifecycle) && others.all(|other| is_unused(&self.lifecycle(other)));
+        self.inventory(machine.uuid).is_some_and(|inventory| {
+            let is_empty = |disk: &Disk| match lifecycle.disks.contains_key(disk.key()) {
+                true => lifecycle.is_erased(disk.key()),
+                false => disk.blank && is_new && !self.is_before_restore(inventory.seen_at),
+            };
+            let hardware = &inventory.sighting.hardware;
             let mut built_in = hardware.disks.iter().filter(|disk| disk.is_built_in());
             hardware.driverless.is_empty()
                 && !lifecycle.has_changed_volumes

@@ -13,8 +13,8 @@ use crate::rules::invalid;
 use crate::state::row::{RowKey, StateRow};
 use crate::state::table::{Context, State};
 use crate::{
-    DeletedMachine, DiskContents, FormerMark, Hardware, Lifecycle, Machine, Mark, Object, Revision,
-    Timestamp,
+    DeletedMachine, DiskContents, Feature, FormerMark, Hardware, Lifecycle, Machine, Mark, Object,
+    Revision, Timestamp,
 };
 
 /// The grace period, unless the settings have another.
@@ -200,10 +200,13 @@ impl State {
             .filter(|deleted| deleted.is_hardware_of(machine));
         let deletions = Vec::from_iter(deletions.cloned());
         let newest = deletions.iter().max_by_key(|deleted| deleted.revision);
+        // With grants, a record of its own has begun as that of the deleted machine, and is newer.
+        let is_newer = known.has_record() && self.supports(Feature::DiskGrants);
         if let Some(deleted) = newest.filter(|_| {
-            known
-                .all_disks()
-                .all(|disk| disk.contents == DiskContents::Unknown)
+            !is_newer
+                && known
+                    .all_disks()
+                    .all(|disk| disk.contents == DiskContents::Unknown)
         }) {
             known.copy_disks_from(&deleted.lifecycle);
             self.put_lifecycle(known);

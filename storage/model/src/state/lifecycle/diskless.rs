@@ -126,6 +126,7 @@ impl State {
             self.fail_restart(context, uuid, why);
         }
         self.open_disks_to_holder(uuid);
+        self.note_diskless_writes(context, uuid, &report.bootenv);
         Ok(())
     }
 

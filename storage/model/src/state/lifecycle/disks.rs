@@ -2,7 +2,7 @@
 
 use uuid::Uuid;
 
-use crate::state::table::State;
+use crate::state::table::{Context, State};
 use crate::{
     BmcChange, CONFIRM_INSTALL, DiskContents, DiskGrant, DiskState, Feature, GrantedDisks,
     Hardware, Install, InstallDisks, InstallPhase, InstallStatus, InstalledMedium, Job, Lifecycle,
@@ -105,7 +105,7 @@ impl State {
     }
 
     /// An installer has got its kernel.
-    pub(in crate::state) fn note_install_start(&mut self, install: &Install) {
+    pub(in crate::state) fn note_install_start(&mut self, context: Context<'_>, install: &Install) {
         self.begin_writing(install.machine, install.grant.as_deref());
         let mut lifecycle = self.lifecycle(install.machine).into_owned();
         let (targets, hardware) = (
@@ -129,13 +129,19 @@ impl State {
             self.doubt_started_install(&mut lifecycle, targets.as_ref(), param);
         }
         self.put_disks(lifecycle);
+        self.doubt_shared_disks(context, install.machine);
     }
 
     /// An installer has reported its end.
-    pub(in crate::state) fn note_install_end(&mut self, install: &Install, status: InstallStatus) {
+    pub(in crate::state) fn note_install_end(
+        &mut self,
+        context: Context<'_>,
+        install: &Install,
+        status: InstallStatus,
+    ) {
         // The node that has sent the kernel may have died before it could say so.
         if !install.started {
-            self.note_install_start(install);
+            self.note_install_start(context, install);
         }
         if status == InstallStatus::Failed {
             return;
@@ -214,14 +220,20 @@ impl State {
 
     /// A machine has fetched one of its files. An installer writes only after it has confirmed its install, or at least
     /// after it has got its answers.
-    pub(in crate::state) fn note_fetched_file(&mut self, machine: Uuid, path: &str, at: Timestamp) {
+    pub(in crate::state) fn note_fetched_file(
+        &mut self,
+        context: Context<'_>,
+        machine: Uuid,
+        path: &str,
+        at: Timestamp,
+    ) {
         self.keep_fetched_passphrase(machine);
         let may_write = |install: &Install| {
             path == CONFIRM_INSTALL
                 || install.phase == InstallPhase::Open && self.is_last_question(install, path)
         };
         if self.install(machine).is_some_and(may_write) {
-            self.start_attempt(machine, at);
+            self.start_attempt(context, machine, at);
             self.change_disks(machine, |lifecycle, _| lifecycle.allow_writes());
         }
     }

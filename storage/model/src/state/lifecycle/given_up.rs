@@ -73,5 +73,7 @@ impl State {
                 self.announce_lifecycle(context, lifecycle);
             }
         }
+        // Without their entries, an old inventory would call them blank.
+        self.doubt_shared_disks(context, taker);
     }
 }

@@ -205,9 +205,10 @@ impl State {
                 MachineStatus::Cleared,
                 "it has no OS, but its former data may still be readable".to_owned(),
             ),
-            DiskContents::Unknown | DiskContents::Data => {
-                (MachineStatus::Unknown, why_unknown(lifecycle))
-            }
+            DiskContents::Unknown | DiskContents::Data => (
+                MachineStatus::Unknown,
+                why_unknown(lifecycle, self.hardware(machine.uuid).is_some()),
+            ),
         }
     }
 
@@ -239,11 +240,13 @@ impl State {
     }
 }
 
-fn why_unknown(lifecycle: &Lifecycle) -> String {
-    if !lifecycle.disks.is_empty() {
+fn why_unknown(lifecycle: &Lifecycle, has_inventory: bool) -> String {
+    if lifecycle.disks.is_empty() {
+        "no install is on record"
+    } else if has_inventory {
         "not all of its disks are erased"
     } else {
-        "no install is on record"
+        "it has no inventory, so it may have disks that are not erased"
     }
     .to_owned()
 }
