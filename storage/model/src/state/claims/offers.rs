@@ -57,6 +57,7 @@ impl State {
                 machine.name
             )));
         }
+        self.check_offered_once(context, machine)?;
         let needs_release = self.offer_needs_release(pool, machine);
         self.remove_own_inputs(context, uuid);
         if needs_release {
@@ -64,6 +65,23 @@ impl State {
         }
         self.write_pooled(context, offered);
         Ok(())
+    }
+
+    /// Refuses a request that offers the same hardware twice. Its second machine would be erased, which no plan has shown.
+    fn check_offered_once(&self, context: Context<'_>, machine: &Machine) -> Result<(), Rejection> {
+        let is_in_request = |other: &Uuid| {
+            self.pooled(*other)
+                .is_some_and(|pooled| pooled.revision == context.revision)
+        };
+        let Some(other) = self.shared_disks(machine).into_keys().find(is_in_request) else {
+            return Ok(());
+        };
+        Err(Rejection::Conflict(format!(
+            "machines `{}` and `{}` have the same NIC, serial or disk; offer only one of them, or boot both into \
+             `discovery` if a part was moved",
+            self.named_machine(other)?.name,
+            machine.name
+        )))
     }
 
     fn release_offered(
