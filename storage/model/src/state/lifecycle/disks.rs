@@ -93,13 +93,15 @@ impl State {
         })
     }
 
-    /// The work of a grant begins. Its machine takes over the disks of a deleted one, and no longer keeps those given up.
+    /// The work of a grant begins. Its machine takes over the disks of a deleted one, takes back those that another has
+    /// taken, and no longer keeps those given up.
     pub(in crate::state) fn begin_writing(&mut self, uuid: Uuid, grant: Option<&DiskGrant>) {
         if !self.supports(Feature::DiskGrants) {
             self.keep_doubts(uuid);
         } else if let Some((machine, grant)) = self.machine_with_uuid(uuid).zip(grant) {
             let mut lifecycle = self.known_disks(machine).into_owned();
             lifecycle.give_up(&grant.given_up, &machine.name);
+            lifecycle.taken_disks.clear();
             self.put_disks(lifecycle);
         }
     }
