@@ -174,16 +174,21 @@ pub struct Record {
     pub is_doubted: bool,
     /// From its release until an erase or the next request: its last holder may still be root on it.
     pub has_former_holder: bool,
-    /// The disks that were written through it. It must not be called erased while they can be read.
+    /// The disks that it, a twin or the cluster before a restore may have written, or on which discovery has found data.
+    /// It must not be called erased while they can be read.
     pub written: BTreeSet<Serial>,
     /// The disks that must be purged before a claim gets it.
     pub to_purge: BTreeSet<Serial>,
+    /// The disks that were neither discovered nor purged since a restore.
+    pub unseen: BTreeSet<Serial>,
+    /// The disks in its inventory, unless another object of its server has written since.
+    pub own_disks: BTreeSet<Serial>,
     /// The disks whose data an installer has written, or discovery has seen.
     pub known: BTreeSet<Serial>,
     pub kept: BTreeSet<Serial>,
     /// Whether the install that has kept them had an inventory, and so their serials.
     pub keeps_by_serial: bool,
-    /// Whether it has these four sets from a deleted machine, for the grace period of that one.
+    /// Whether it has its disks from a deleted machine, for the grace period of that one.
     pub is_heir: bool,
     /// Whether work has begun on it for which disks were given up, and may not have ended.
     pub takes_given_up: bool,
@@ -215,6 +220,7 @@ impl Record {
     fn forget_disks(&mut self) {
         self.written.clear();
         self.to_purge.clear();
+        self.unseen.clear();
         self.known.clear();
     }
 }
@@ -342,6 +348,9 @@ impl Ledger {
         for record in self.site.machines.values_mut() {
             record.work.is_suspended = true;
             record.awaits_confirmation = record.claim.is_some();
+            let disks = self.servers[record.server].disks;
+            record.written.extend(disks);
+            record.unseen.extend(disks);
         }
     }
 
@@ -376,7 +385,9 @@ impl Ledger {
     pub fn offer(&mut self, machine: Uuid) {
         let record = self.record_mut(machine);
         record.is_offered = true;
-        record.to_purge.extend(record.known.iter().copied());
+        record
+            .to_purge
+            .extend(record.known.union(&record.unseen).copied());
     }
 
     /// A claim gets a machine, and with it all of its disks.

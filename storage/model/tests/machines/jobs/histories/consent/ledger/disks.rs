@@ -47,18 +47,20 @@ impl Ledger {
         ]
     }
 
-    /// The same for what another machine loses: one that is the same server, or that has kept a disk which was moved.
+    /// The same for what another machine loses: one that is the same server, or from which a disk was moved.
     fn losses_of(&self, other: &Record, record: &Record, serial: Serial) -> [(bool, Fault); 2] {
         let (is_twin, has_data) = (record.is_twin_of(other), self.has_file_system(serial));
+        let is_moved = other.server != record.server && other.own_disks.contains(serial);
+        let is_in_use = other.claim.is_some() || other.purpose.is_some();
         let is_needed = if other.server == record.server {
-            let is_in_use = other.claim.is_some() || other.purpose.is_some();
             is_twin && (is_in_use || has_data && other.known.contains(serial))
         } else {
-            has_data && other.keeps_by_serial && other.kept.contains(serial)
+            is_moved && is_in_use
+                || has_data && other.keeps_by_serial && other.kept.contains(serial)
         };
         let is_lost = is_needed && !record.work.gives_up(serial, other);
         [
-            (is_twin && other.is_locked, Fault::Locked),
+            ((is_twin || is_moved) && other.is_locked, Fault::Locked),
             (is_lost, Fault::DiskOfOtherMachine),
         ]
     }
@@ -76,16 +78,18 @@ impl Ledger {
         record.takes_given_up |= record.work.is_release || !record.work.consent.give_up.is_empty();
     }
 
-    /// Disks that were given up for a machine leave the records of the other objects of its server. For an install that
-    /// happens at its end, so this goes on while the install does.
+    /// Disks that were given up for a machine no longer belong to the other objects of its server, but may still have their
+    /// data. For an install that happens at its end, so this goes on while the install does.
     pub fn take_from_twins(&mut self, machine: Uuid, goes_on: bool) {
         let record = self.record_mut(machine);
         let (server, takes) = (record.server, record.takes_given_up);
         record.takes_given_up &= goes_on;
         for twin in self.machines_on(server) {
             if takes && twin != machine {
-                self.record_mut(twin).forget_disks();
-                self.record_mut(twin).kept.clear();
+                let record = self.record_mut(twin);
+                record.known.clear();
+                record.kept.clear();
+                record.own_disks.clear();
             }
         }
     }
@@ -133,10 +137,26 @@ impl Ledger {
 
     /// A rule that has both a pool and a bootenv means its OS for the next holder.
     fn note_installed(&mut self, machine: Uuid, serials: impl IntoIterator<Item = Serial>) {
-        let record = self.record_mut(machine);
         for serial in serials {
+            let record = self.record_mut(machine);
             record.written.insert(serial);
             if !(record.is_offered && record.work.sender == NODE) {
+                record.to_purge.insert(serial);
+            }
+            self.note_for_twins(machine, serial);
+        }
+    }
+
+    /// What a machine writes is also on the disks of its twins.
+    fn note_for_twins(&mut self, machine: Uuid, serial: Serial) {
+        let writer = self.record(machine).clone();
+        let mut others = self.machines_on(writer.server);
+        others.retain(|other| *other != machine);
+        for other in others {
+            let record = self.record_mut(other);
+            record.own_disks.clear();
+            if record.is_twin_of(&writer) {
+                record.written.insert(serial);
                 record.to_purge.insert(serial);
             }
         }
@@ -159,17 +179,16 @@ impl Ledger {
         self.note_installed(machine, disks);
     }
 
-    /// A diskless OS does that. Without an inventory the cluster knows no disk that it could use, and whoever runs one on a
-    /// free machine means it for the next holder.
+    /// A diskless OS does that. Without an inventory, only a later discovery can tell whether a claim may get the disks.
     pub fn run_diskless_os(&mut self, machine: Uuid) {
         self.use_blank_disks(machine);
-        let disks = self.server_of(machine).disks;
-        let record = self.record_mut(machine);
-        if record.has_inventory {
-            record.written.extend(disks);
-            if !record.is_offered {
-                record.to_purge.extend(disks);
+        for serial in self.server_of(machine).disks {
+            let record = self.record_mut(machine);
+            record.written.insert(serial);
+            if record.has_inventory {
+                record.to_purge.insert(serial);
             }
+            self.note_for_twins(machine, serial);
         }
     }
 
@@ -191,8 +210,11 @@ impl Ledger {
             return;
         }
         self.data.remove(serial);
+        for record in self.site.machines.values_mut() {
+            record.written.remove(serial);
+        }
         let record = self.record_mut(machine);
-        record.written.remove(serial);
+        record.unseen.remove(serial);
         record.to_purge.remove(serial);
         record.passphrases.remove(serial);
     }
@@ -216,6 +238,9 @@ impl Ledger {
         let known = with_data.collect();
         let record = self.record_mut(machine);
         (record.has_inventory, record.known) = (true, known);
+        record.written.extend(record.known.iter().copied());
+        record.unseen.clear();
+        record.own_disks = disks.into();
         record.kept.retain(|serial| disks.contains(serial));
         record.passphrases.retain(|it, _| disks.contains(it));
     }
