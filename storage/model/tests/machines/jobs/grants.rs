@@ -35,7 +35,11 @@ pub(super) fn propose(
 }
 
 /// The answer to an administrator who overrides the protection of `m1`: `ok`, or the code of the refusal.
-fn answer(world: &mut World, command: impl Into<Command>, consent: Value) -> &'static str {
+pub(super) fn answer(
+    world: &mut World,
+    command: impl Into<Command>,
+    consent: Value,
+) -> &'static str {
     let (machine, consent): (_, DiskConsent) =
         (world.uuid("m1"), serde_json::from_value(consent).unwrap());
     match propose(world, "admin", command.into(), &[machine], &consent) {
@@ -44,7 +48,7 @@ fn answer(world: &mut World, command: impl Into<Command>, consent: Value) -> &'s
     }
 }
 
-fn ask_install(world: &mut World, consent: Value) -> &'static str {
+pub(super) fn ask_install(world: &mut World, consent: Value) -> &'static str {
     let order = world.install_order("m1");
     answer(world, order, consent)
 }
@@ -78,18 +82,18 @@ fn site_in(schema: u16) -> World {
     world
 }
 
-fn blank_site() -> World {
+pub(super) fn blank_site() -> World {
     site_in(schema::CURRENT)
 }
 
-fn installed_site() -> World {
+pub(super) fn installed_site() -> World {
     let mut world = blank_site();
     assert_eq!(ask_install(&mut world, json!({})), "ok");
     finish_install(&mut world);
     world
 }
 
-fn on_disk(serial: &str) -> Value {
+pub(super) fn on_disk(serial: &str) -> Value {
     json!({"install-disk": {"serial": serial}, "erase-method": "purge"})
 }
 
@@ -100,7 +104,7 @@ fn with_layout(keep: bool) -> Value {
     ]})
 }
 
-fn set_profile(world: &mut World, params: Value) {
+pub(super) fn set_profile(world: &mut World, params: Value) {
     world.put("profile", json!({"name": "global", "params": params}));
 }
 
@@ -114,14 +118,14 @@ fn finish_install(world: &mut World) {
     give_agent(world);
 }
 
-fn give_agent(world: &mut World) {
+pub(super) fn give_agent(world: &mut World) {
     let machine = world.uuid("m1");
     let by = world.invite(machine, 1);
     world.run(enroll(machine, by, 1));
     world.pass(60);
 }
 
-fn status(world: &World) -> MachineStatus {
+pub(super) fn status(world: &World) -> MachineStatus {
     world
         .state
         .machine_status(world.state.machine("m1").unwrap())
@@ -152,7 +156,7 @@ fn audit_of_given_up(world: &World) -> Vec<String> {
 }
 
 /// `ann` holds `m1` by this claim.
-fn claimed_site(order: ClaimCommand) -> World {
+pub(super) fn claimed_site(order: ClaimCommand) -> World {
     let mut world = blank_site();
     world.put(
         "role",

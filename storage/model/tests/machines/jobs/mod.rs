@@ -27,6 +27,7 @@ mod steps;
 mod temporary_bootenvs;
 mod time;
 mod transitions;
+mod unseen_writes;
 mod uses;
 
 use muster_model::command::{Admission, JobCommand, JobOrder, Steering, StepReport};
