@@ -29,7 +29,7 @@ impl State {
         let owners = BTreeSet::from_iter(owners.map(|owner| owner.uuid));
         for (other, serials) in shared {
             // One that has something to lose keeps its disks until they are given up.
-            self.doubt_disks(context, other, &serials, !owners.contains(&other));
+            self.mark_unknown(context, other, &serials, !owners.contains(&other));
             self.hold_back(context, other);
         }
     }
@@ -48,7 +48,7 @@ impl State {
         let serials = self
             .known_disks(machine)
             .built_in_serials(self.hardware(uuid));
-        self.doubt_disks(context, uuid, &serials, false);
+        self.mark_unknown(context, uuid, &serials, false);
         if self
             .pooled(uuid)
             .is_some_and(|pooled| self.erases_at_release(&pooled.pool))
@@ -68,7 +68,7 @@ impl State {
             (machine.uuid, serials)
         });
         for (machine, serials) in Vec::from_iter(recorded) {
-            self.doubt_disks(context, machine, &serials, false);
+            self.mark_unknown(context, machine, &serials, false);
         }
     }
 
@@ -81,7 +81,7 @@ impl State {
     ) {
         let serials = self.erased_disks_with_data(machine, seen_at);
         if self.supports(Feature::DiskGrants) && !serials.is_empty() {
-            self.doubt_disks(context, machine, &serials, false);
+            self.mark_unknown(context, machine, &serials, false);
         }
     }
 
@@ -127,7 +127,7 @@ impl State {
     }
 
     /// With `are_taken`, what these disks have from now on is another machine's.
-    fn doubt_disks(
+    fn mark_unknown(
         &mut self,
         context: Context<'_>,
         uuid: Uuid,
