@@ -7,14 +7,18 @@ use crate::state::DISCOVERY;
 use crate::state::boot::bootenv::BootenvSource;
 use crate::state::table::{Context, State};
 use crate::{
-    BmcChange, DiskConsent, DiskGrant, InstallPhase, Job, PowerPhase, Run, RunPhase, StepOutcome,
-    StepWork,
+    BmcChange, DiskConsent, DiskGrant, Feature, InstallPhase, Job, PowerPhase, Run, RunPhase,
+    StepOutcome, StepWork,
 };
 
 impl State {
     /// Gives a machine the bootenv of its step `boot`.
     fn boot_for_step(&mut self, context: Context<'_>, run: &mut Run, bootenv: &str) {
         let uuid = run.machine;
+        // In `always`, the install of a failed step is still open, and would take precedence.
+        if self.supports(Feature::TemporaryBootenvs) {
+            let _ = self.cancel_install(context, uuid);
+        }
         if let Some(machine) = self.machine_with_uuid(uuid) {
             run.former_bootenv
                 .get_or_insert_with(|| self.bootenv_of(machine).to_owned());

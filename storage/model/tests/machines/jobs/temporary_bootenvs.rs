@@ -102,6 +102,21 @@ fn an_install_step_ends_the_bootenv_of_an_earlier_step() {
 }
 
 #[test]
+fn a_step_of_always_boots_its_bootenv_after_a_failed_install_step() {
+    let mut world = site(1);
+    world.put(
+        "workflow",
+        json!({"name": "w", "steps": [{"install": "deb"}], "always": [{"boot": "ram"}]}),
+    );
+    world.order("w");
+    world.call("m1", FIRST);
+    // It has booted its disk instead of the installer.
+    world.call("m1", REBOOTED);
+    assert!(world.state.active_install(world.uuid("m1")).is_none());
+    assert_eq!(world.bootenvs("m1"), ("ram", "local"));
+}
+
+#[test]
 fn a_person_may_boot_the_configured_bootenv_only_while_the_job_is_stuck() {
     let mut world = site(1);
     world.workflow("w", json!([{"boot": "ram"}]));
