@@ -71,9 +71,13 @@ fn run_script(
 ) -> Result<String, String> {
     site.replace(machine(params));
     let functions = ["common/report.sh", "common/disks.sh"].map(|name| site.render(name).unwrap());
+    run_rendered(dir, disks, &functions.concat())
+}
+
+fn run_rendered(dir: &TempDir, disks: &str, functions: &str) -> Result<String, String> {
     fs::write(
         dir.path().join("script"),
-        format!("set -eu\n{}muster_disks", functions.concat()),
+        format!("set -eu\n{functions}muster_disks"),
     )
     .unwrap();
     let mut bash = Command::new("bash");
@@ -176,7 +180,7 @@ const DDF_AND_DATA: &str = r"disk sdb 480; udev sdb ID_FS_TYPE=ddf_raid_member; 
 const SOFTWARE_RAID: &str = "disk sdb 480; udev sdb ID_FS_TYPE=linux_raid_member";
 
 /// A storage layout has formatted `sdc` as a disk to keep.
-const KEPT_DATA: &str = "disk sdb 480; disk sdc 960; mkdir $root/sys/block/sdc/sdc1
+const KEPT_DATA: &str = "disk sdb 480; disk sdc 960 serial=DATA; mkdir $root/sys/block/sdc/sdc1
     echo PARTNAME=muster-keep | tee $root/sys/block/sdc/sdc1/{partition,uevent} >/dev/null";
 
 #[test]
@@ -196,6 +200,28 @@ fn an_install_without_a_layout_erases_no_kept_disk() {
     ]);
     let report = run(json!({"install-disk": "/dev/sdb", "install-storage": layout})).unwrap_err();
     assert!(report.contains("cannot follow param"), "{report}");
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn an_install_erases_only_the_kept_disks_that_it_has_given_up() {
+    let site = ContentTestSite::start();
+    site.replace(machine(&json!({"install-disk": "/dev/sdc"})));
+    let report = site.render("common/report.sh").unwrap();
+    for (mut seen, is_erased) in [
+        (json!({"given_up_disks": ["OTHER", "DATA"]}), true),
+        (json!({"gives_up_all_disks": true}), true),
+        (json!({"given_up_disks": ["DAT", "DATA2"]}), false),
+        (json!({}), false),
+    ] {
+        seen["name"] = "m1".into();
+        let text = format!("{{% set machine = {seen} %}}{{% include \"common/disks.sh\" %}}");
+        let functions = format!("{report}{}", site.evaluate(&text));
+        match run_rendered(&TempDir::new().unwrap(), KEPT_DATA, &functions) {
+            Ok(chosen) => assert!(is_erased && chosen == "sdc", "{seen}: {chosen}"),
+            Err(why) => assert!(!is_erased && why.contains("has a kept"), "{seen}: {why}"),
+        }
+    }
 }
 
 /// No multipath daemon runs, as in Debian's installer.

@@ -168,6 +168,18 @@ fn is_in_effect(
         .any(|hidden| hidden == setting)
 }
 
+/// What the pending install has given up: the names of machines, which stand for all disks, and the serials.
+fn given_up<'a>(state: &'a State, machine: &Machine) -> (Vec<&'a str>, Vec<&'a str>) {
+    let install = state.active_install(machine.uuid);
+    let grant = install.and_then(|install| install.grant.as_deref());
+    let keys = grant.into_iter().flat_map(|grant| &grant.given_up);
+    let hardware = state.hardware(machine.uuid);
+    keys.map(String::as_str).partition(|key| {
+        let mut disks = hardware.into_iter().flat_map(|hardware| &hardware.disks);
+        state.get::<Machine>(key).is_some() && !disks.any(|disk| disk.serial == *key)
+    })
+}
+
 /// For whom, and from which node, a template is rendered.
 #[derive(Clone, Debug)]
 pub struct RenderContext<'a> {
@@ -256,6 +268,9 @@ impl RenderContext<'_> {
                         .leases_on_nics(machine)
                         .any(|lease| state.is_reserved(lease.address));
                 value["has_reservation"] = has_reservation.into();
+                let (machines, serials) = given_up(state, machine);
+                value["given_up_disks"] = serials.into();
+                value["gives_up_all_disks"] = (!machines.is_empty()).into();
             }
             variables.insert("machine".to_owned(), value);
             let token = self

@@ -45,11 +45,19 @@ muster_partition_names() (
         [ ! -e "$part/partition" ] || echo "$(sed -n 's/^PARTNAME=//p' "$part/uevent")"
     done
 )
+# muster_is_given_up NAME: whether the request for this install has given up the disk.
+muster_is_given_up() {
+{%- for serial in machine.given_up_disks | default(value=[]) %}
+    if muster_serials "$1" | muster_has_line {{ serial | shell }}; then return 0; fi
+{%- endfor %}
+    return {% if machine.gives_up_all_disks | default(value=false) %}0{% else %}1{% endif %}
+}
 # muster_why_kept DISK…: prints which of these disks a storage layout has kept, or nothing. A mistake in a selector or a
 # profile must not erase it.
 muster_why_kept() (
     for disk; do
         muster_partition_names "$disk" | muster_has_line muster-keep || continue
+        if muster_is_given_up "${disk#/dev/}"; then continue; fi
         echo "The install would erase /dev/${disk#/dev/}, which has a kept volume. Choose another disk, or erase this one with the task erase"
         exit
     done
