@@ -8,6 +8,7 @@ pub mod in_use;
 mod job_values;
 pub mod passwords;
 pub mod permit;
+mod raid_consent;
 pub mod rejected;
 mod second_server;
 pub mod settle;
@@ -209,6 +210,7 @@ pub fn checked<'a>(
         if !state.remembers(request) {
             job_values::check(caller, state, &command)?;
             disk_consent::check_other_machines(&permissions, state, &disks)?;
+            raid_consent::check(state, &command, &disks, &caller.consent)?;
         }
         let assessment = Assessment::of(caller, &permissions, state, &command);
         let has_grants = state.supports(Feature::DiskGrants);

@@ -100,6 +100,24 @@ async fn a_kept_disk_is_erased_only_by_its_serial_and_the_audit_log_names_it() {
     let audit = audit.expect(200).json();
     assert_eq!(column(&audit, "key"), "m1");
     assert_eq!(column(&audit, "detail"), "DATA");
+    let contents = "{{ machine.given_up_disks | join(sep=',') }} {{ machine.gives_up_all_disks }}";
+    let draft = json!({"contents": contents});
+    let seen = api
+        .post("/api/v1/machines/m1/render?template=draft", &draft)
+        .await;
+    assert_eq!(seen.expect(200).text.trim(), "DATA false");
+}
+
+#[tokio::test]
+async fn a_raid_change_cannot_give_up_a_kept_disk() {
+    let api = site().await;
+    install(&api, "reinstall=true").await.expect(201);
+    api.finish_install("m1", InstallStatus::Done, "").await;
+    let volumes = json!({"params": {"raid-volumes": [{"level": 1, "drives": 2}]}});
+    api.change("m1", volumes).await;
+    let path = "/api/v1/machines/m1/raid?give_up=DATA";
+    let answer = api.post(path, &json!({"erase": true})).await;
+    assert_refused(answer, "conflict", "erase that disk first");
 }
 
 #[tokio::test]
