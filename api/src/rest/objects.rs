@@ -156,17 +156,13 @@ async fn put(
         Ok(_) if draft.key() != Some(&known) => key,
         _ => known,
     };
-    guesses::spoil(&app, &caller, &key, &mut draft);
-    put_draft(
-        &app,
-        caller,
-        &key,
-        draft,
-        conditions.revision,
-        conditions.mode(),
-        force,
-    )
-    .await
+    let (meant, mode) = (conditions.revision, conditions.mode());
+    if guesses::spoil(&app, &caller, &key, &mut draft) && !caller.repeats(&app) {
+        let (on_copy, mut spoiled) = (caller.on_copy(), draft.clone());
+        guesses::spoil(&app, &on_copy, &key, &mut spoiled);
+        Box::pin(put_draft(&app, on_copy, &key, spoiled, meant, mode, force)).await?;
+    }
+    put_draft(&app, caller, &key, draft, meant, mode, force).await
 }
 
 /// Writes a whole object as PUT does, and answers with it. `meant` is the revision that the stored one must have.

@@ -101,6 +101,14 @@ impl Caller {
         caller
     }
 
+    /// The same caller for a rehearsal of its write, which goes to a copy of the state.
+    pub fn on_copy(&self) -> Self {
+        Self {
+            dry_run: Some(DryRun::default()),
+            ..self.for_object("copy").without_key()
+        }
+    }
+
     /// Whether a request with this idempotency key was applied. Then its conditions must not be checked again: the
     /// write itself may have made them false.
     pub fn repeats(&self, app: &App) -> bool {

@@ -42,7 +42,7 @@ use crate::rest::request::body::{Document, word};
 use crate::rest::request::extract::Forced;
 use crate::rest::request::extract::Params;
 use crate::rest::write::conditions::unchanged_since;
-use crate::rest::write::dry_run::{DryRun, readable};
+use crate::rest::write::dry_run::readable;
 use crate::rest::write::settle::{admitted, check_file, settle_comparing};
 use crate::rest::write::trial::{self, WriteTrialReport};
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, guesses, permit};
@@ -146,12 +146,9 @@ async fn read_and_apply(
         }),
         false => Vec::new(),
     };
-    for draft in sent.iter_mut().filter_map(|item| item.draft.as_mut().ok()) {
-        let key = draft.key().unwrap_or(Settings::NAME).to_owned();
-        guesses::spoil(app, &caller, &key, draft);
-    }
+    let needs_rehearsal = spoil_guesses(app, &caller, &mut sent) && !caller.repeats(app);
     sent.iter_mut().for_each(Sent::pack_params);
-    let bundle = Bundle {
+    let mut bundle = Bundle {
         app,
         caller,
         set,
@@ -160,9 +157,22 @@ async fn read_and_apply(
         sources,
         sent,
     };
+    if needs_rehearsal {
+        Box::pin(bundle.rehearse_guesses(&renames)).await?;
+    }
     let mut answer = bundle.apply_with_retries(&renames).await?;
     renames::finish(&bundle, renames, &mut answer).await;
     Ok(answer)
+}
+
+/// As [`guesses::spoil`], for all objects.
+fn spoil_guesses(app: &App, caller: &Caller, sent: &mut [Sent]) -> bool {
+    let mut needs_rehearsal = false;
+    for draft in sent.iter_mut().filter_map(|item| item.draft.as_mut().ok()) {
+        let key = draft.key().unwrap_or(Settings::NAME).to_owned();
+        needs_rehearsal |= guesses::spoil(app, caller, &key, draft);
+    }
+    needs_rehearsal
 }
 
 /// Reads the objects of a request.
@@ -291,6 +301,21 @@ impl Prepared {
 }
 
 impl Bundle<'_> {
+    /// Applies it to a copy of the state, as if each guess of a secret in plain text were wrong.
+    async fn rehearse_guesses(&mut self, renames: &[Rename]) -> Result<(), Problem> {
+        let mut spoiled = Vec::from_iter(self.sent.iter().filter_map(|it| {
+            let draft = Ok(it.whole_draft()?);
+            Some(Sent::new(it.index, draft, it.expectation.clone()))
+        }));
+        let on_copy = self.caller.on_copy();
+        spoil_guesses(self.app, &on_copy, &mut spoiled);
+        let caller = std::mem::replace(&mut self.caller, on_copy);
+        let sent = std::mem::replace(&mut self.sent, spoiled);
+        let rehearsed = self.apply_with_retries(renames).await;
+        (self.caller, self.sent) = (caller, sent);
+        rehearsed.map(drop)
+    }
+
     /// `renames` has the machines that get another name afterwards.
     async fn apply_with_retries(&self, renames: &[Rename]) -> Result<Applied, Problem> {
         for _ in 0..ATTEMPTS {
@@ -329,8 +354,7 @@ impl Bundle<'_> {
             prepare::with_uncompared_secrets(caller.permissions(), state, &prepared.objects)
         });
         if !uncompared.is_empty() && caller.dry_run.is_none() && !repeats {
-            let mut on_copy = caller.for_object("copy").without_key();
-            on_copy.dry_run = Some(DryRun::default());
+            let on_copy = caller.on_copy();
             self.write(&on_copy, &mut prepared, repeats).await?;
             prepared = self.prepare(repeats, &uncompared)?;
         }

@@ -8,6 +8,7 @@ use json_patch::{PatchErrorKind, PatchOperation};
 use muster_input::Draft;
 use muster_input::read::{Content, DEPTH_MAX};
 use muster_site::{prepare, visible};
+use muster_storage::Revision;
 use muster_storage::access::{AccessTarget, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::ObjectKind;
@@ -102,6 +103,25 @@ impl Patch {
         key: &str,
         force: Force,
     ) -> Result<Settled, Problem> {
+        let patched = self.patched(app, caller, kind, key).await?;
+        if patched.needs_rehearsal {
+            let on_copy = &caller.on_copy();
+            let prepare = move || async move {
+                let spoiled = self.patched(app, on_copy, kind, key).await?;
+                spoiled.settled(app, on_copy, force)
+            };
+            Box::pin(put_over(app, on_copy, None, force, prepare)).await?;
+        }
+        patched.settled(app, caller, force)
+    }
+
+    async fn patched(
+        &self,
+        app: &App,
+        caller: &Caller,
+        kind: ObjectKind,
+        key: &str,
+    ) -> Result<Patched, Problem> {
         let permissions = caller.permissions();
         let (mut fields, revision) = app.cluster.read(|state| {
             let record = there(permissions, state, kind, key)?;
@@ -120,31 +140,51 @@ impl Patch {
             Ok::<_, Problem>((fields, record.revision))
         })?;
         let mode = PutMode::Replace;
-        let draft = match self {
+        let (draft, needs_rehearsal) = match self {
             Self::Merge(changes) => {
                 let mut changes = admitted(app, permissions, key, changes.clone(), mode).await?;
-                guesses::spoil(app, caller, key, &mut changes);
+                let needs_rehearsal = guesses::spoil(app, caller, key, &mut changes);
                 json_patch::merge(&mut fields, &changes.fields.into());
                 let mut draft = Draft::of_fields(kind, muster_input::parse(fields)?)?;
                 draft.read_at = changes.read_at;
-                draft
+                (draft, needs_rehearsal)
             }
             Self::Operations(operations) => {
                 fields["revision"] = revision.0.into();
                 operate(&mut fields, operations)?;
                 let mut draft =
                     admitted(app, permissions, key, Draft::new(Some(kind), fields)?, mode).await?;
-                guesses::spoil(app, caller, key, &mut draft);
+                let needs_rehearsal = guesses::spoil(app, caller, key, &mut draft);
                 draft.read_at = draft.read_at.filter(|read_at| *read_at != revision);
-                draft
+                (draft, needs_rehearsal)
             }
         };
-        let mut settled = settle(app, permissions, draft.with_key(key)?, mode, force)?;
+        Ok(Patched {
+            draft: draft.with_key(key)?,
+            revision,
+            needs_rehearsal,
+        })
+    }
+}
+
+/// A stored object with the changes of a patch, not yet checked.
+struct Patched {
+    draft: Draft,
+    /// Of the stored object.
+    revision: Revision,
+    /// See [`guesses::spoil`].
+    needs_rehearsal: bool,
+}
+
+impl Patched {
+    fn settled(self, app: &App, caller: &Caller, force: Force) -> Result<Settled, Problem> {
+        let permissions = caller.permissions();
+        let mut settled = settle(app, permissions, self.draft, PutMode::Replace, force)?;
         settled.object = app
             .cluster
             .read(|state| state.merged(&settled.object, permissions.user()));
         check_file(app, &settled.object)?;
-        settled.read = Some(revision);
+        settled.read = Some(self.revision);
         Ok(settled)
     }
 }

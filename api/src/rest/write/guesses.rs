@@ -1,5 +1,7 @@
 //! A dry run must not confirm a guess of a secret that is stored in plain text. So for a writer who may not read it, what
 //! is sent is changed first, and then differs from the stored value whether it was right or wrong.
+//!
+//! A real write is first rehearsed as such a dry run. So a right guess is refused wherever a change would be.
 
 use muster_input::merge::MergedFields;
 use muster_input::{Draft, secrets};
@@ -13,38 +15,46 @@ use uuid::Uuid;
 use super::Caller;
 use crate::App;
 
-/// Call this before stored values are merged into a draft, or put back.
-pub fn spoil(app: &App, caller: &Caller, key: &str, draft: &mut Draft) {
-    if caller.dry_run.is_none() {
-        return;
-    }
+/// Call this before stored values are merged into a draft, or put back. Only the draft of a dry run is changed.
+///
+/// Returns whether it is a real write with a guess, right or wrong, which must be rehearsed with [`Caller::on_copy`].
+pub fn spoil(app: &App, caller: &Caller, key: &str, draft: &mut Draft) -> bool {
     let unreadable = app.cluster.read(|state| {
         let record = state.object(draft.kind, key)?;
         let target = AccessTarget::object(state, &record.object);
         (!caller.permissions().may(Verb::Secrets, &target)).then(|| record.clone())
     });
     let Some(record) = unreadable else {
-        return;
+        return false;
     };
-    let (params, name) = (draft.fields.get_mut("params"), MachineClaim::USER_DATA);
+    let (mut fields, mut has_user_data) = (draft.fields.clone(), false);
+    let (params, name) = (fields.get_mut("params"), MachineClaim::USER_DATA);
     if let Some(sent) = params.and_then(|params| params.get_mut(name))
-        && value_in(&record.object, name) == Some(Kept::Plain(&*sent))
+        && let Some(Kept::Plain(stored)) = value_in(&record.object, name)
     {
-        *sent = match sent.as_str() {
-            Some(text) => format!("{text}\n").into(),
-            None => user_data_text(name, sent).unwrap_or_default(),
-        };
+        has_user_data = sent.as_str() != Some(HIDDEN);
+        if *sent == *stored {
+            *sent = match sent.as_str() {
+                Some(text) => format!("{text}\n").into(),
+                None => user_data_text(name, sent).unwrap_or_default(),
+            };
+        }
     }
     let stored = record.object.fields();
     if hidden(draft.kind, &stored).as_object() != Some(&stored) {
         let (shown, random) = (
-            hidden(draft.kind, &draft.fields),
+            hidden(draft.kind, &fields),
             Uuid::new_v4().simple().to_string(),
         );
-        for (name, sent) in &mut draft.fields {
+        for (name, sent) in &mut fields {
             replace_credentials(sent, &shown[name.as_str()], &random);
         }
     }
+    if caller.dry_run.is_none() {
+        return has_user_data || fields != draft.fields;
+    }
+    draft.fields = fields;
+    false
 }
 
 fn hidden(kind: ObjectKind, fields: &MergedFields) -> Value {

@@ -4,7 +4,7 @@ use muster_storage::Command;
 use muster_storage::command::PutMode;
 use serde_json::{Value, json};
 
-use super::{NONE, rule, ways};
+use super::{NONE, rule, verdict, ways};
 use crate::common::Api;
 use crate::common::rack::{column, mac, machine};
 
@@ -169,6 +169,33 @@ async fn an_apply_that_cannot_replace_a_secret_does_not_confirm_a_guess() {
             let answer = api.by(&writer, "POST /apply", file(param, guess)).await;
             let (_, detail) = answer.problem(423);
             assert!(detail.contains("locked"), "{param} {guess}: {detail}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_refused_write_confirms_no_guess_of_a_secret_in_plain_text() {
+    for (param, value) in [
+        ("user-data", "#!/bin/GUESS"),
+        ("repo", "http://ana:GUESS@git/a"),
+    ] {
+        let api = Api::with_machines(1).await;
+        let changes = |guess: &str| json!({"macs": [mac(1)], "params": {param: value.replace("GUESS", guess)}});
+        let mut stored = changes("hunter2");
+        stored["name"] = "m1".into();
+        let object = serde_json::from_value(json!({"machine": stored})).unwrap();
+        let mode = PutMode::Apply;
+        api.propose(Command::Put { object, mode }).await;
+        api.lock("m1").await;
+        let writer = api
+            .service_account("ci", json!([rule("write", &["*"])]))
+            .await;
+        for guess in ["hunter2", "hunter3"] {
+            let put = ("PUT /machines/m1".to_owned(), changes(guess));
+            for (request, body) in ways("m1", &changes(guess), "").into_iter().chain([put]) {
+                let answer = api.by(&writer, &request, body).await;
+                assert_eq!(verdict(&answer), "locked", "{request} {param} {guess}");
+            }
         }
     }
 }
