@@ -146,6 +146,7 @@ async fn each_answer_about_a_lapsed_step_says_why() {
         .await
         .expect(200);
     stop_keeping(&api).await;
+    let before = api.revision();
     api.start_install("m1").await;
 
     let paused = format!("`install deb` failed on m1: {WHY}");
@@ -166,13 +167,14 @@ async fn each_answer_about_a_lapsed_step_says_why() {
             &format!("job 1, install deb: {WHY}"),
         ),
         ("job", "paused", "/detail", &paused),
-        ("alert", "job_paused", "/object/why", &paused),
     ] {
         let mut entries = audit["items"].as_array().unwrap().iter();
         let entry = entries.find(|entry| entry["kind"] == kind && entry["action"] == action);
         let text = entry.and_then(|entry| entry.pointer(field)?.as_str());
         assert_eq!(text, Some(expected.as_str()), "{kind}: {audit}");
     }
+    let alerts = read(&format!("events?after={before}&kind=alert")).await;
+    assert!(alerts.to_string().contains(&paused), "{alerts}");
 }
 
 #[tokio::test]

@@ -146,7 +146,8 @@ async fn read_and_apply(
         }),
         false => Vec::new(),
     };
-    let needs_rehearsal = spoil_guesses(app, &caller, &mut sent) && !caller.repeats(app);
+    let guessed = spoil_guesses(app, &caller, &mut sent);
+    let needs_rehearsal = !guessed.is_empty() && !caller.repeats(app);
     sent.iter_mut().for_each(Sent::pack_params);
     let mut bundle = Bundle {
         app,
@@ -158,21 +159,23 @@ async fn read_and_apply(
         sent,
     };
     if needs_rehearsal {
-        Box::pin(bundle.rehearse_guesses(&renames)).await?;
+        Box::pin(bundle.rehearse_guesses(&renames, &guessed)).await?;
     }
     let mut answer = bundle.apply_with_retries(&renames).await?;
     renames::finish(&bundle, renames, &mut answer).await;
     Ok(answer)
 }
 
-/// As [`guesses::spoil`], for all objects.
-fn spoil_guesses(app: &App, caller: &Caller, sent: &mut [Sent]) -> bool {
-    let mut needs_rehearsal = false;
+/// As [`guesses::spoil`], for all objects. Returns the kinds and keys of those that must be rehearsed.
+fn spoil_guesses(app: &App, caller: &Caller, sent: &mut [Sent]) -> BTreeSet<(String, String)> {
+    let mut guessed = BTreeSet::new();
     for draft in sent.iter_mut().filter_map(|item| item.draft.as_mut().ok()) {
         let key = draft.key().unwrap_or(Settings::NAME).to_owned();
-        needs_rehearsal |= guesses::spoil(app, caller, &key, draft);
+        if guesses::spoil(app, caller, &key, draft) {
+            guessed.insert((draft.kind.to_string(), key));
+        }
     }
-    needs_rehearsal
+    guessed
 }
 
 /// Reads the objects of a request.
@@ -302,7 +305,11 @@ impl Prepared {
 
 impl Bundle<'_> {
     /// Applies it to a copy of the state, as if each guess of a secret in plain text were wrong.
-    async fn rehearse_guesses(&mut self, renames: &[Rename]) -> Result<(), Problem> {
+    async fn rehearse_guesses(
+        &mut self,
+        renames: &[Rename],
+        guessed: &BTreeSet<(String, String)>,
+    ) -> Result<(), Problem> {
         let mut spoiled = Vec::from_iter(self.sent.iter().filter_map(|it| {
             let draft = Ok(it.whole_draft()?);
             Some(Sent::new(it.index, draft, it.expectation.clone()))
@@ -313,7 +320,21 @@ impl Bundle<'_> {
         let sent = std::mem::replace(&mut self.sent, spoiled);
         let rehearsed = self.apply_with_retries(renames).await;
         (self.caller, self.sent) = (caller, sent);
-        rehearsed.map(drop)
+        // The real write would skip it only for a wrong guess.
+        let items = rehearsed?.items.into_iter();
+        let skipped = items.filter(|item| item.skipped == Some(true));
+        match skipped
+            .map(|item| (item.kind, item.key))
+            .find(|key| guessed.contains(key))
+        {
+            Some((kind, key)) => Err(Problem::new(
+                Code::Forbidden,
+                format!(
+                    "{kind} `{key}` is protected, and you may not read the secret that you have sent for it; write `<secure>` in its place"
+                ),
+            )),
+            None => Ok(()),
+        }
     }
 
     /// `renames` has the machines that get another name afterwards.

@@ -196,6 +196,11 @@ async fn a_refused_write_confirms_no_guess_of_a_secret_in_plain_text() {
                 let answer = api.by(&writer, &request, body).await;
                 assert_eq!(verdict(&answer), "locked", "{request} {param} {guess}");
             }
+            let [_, (_, objects), _] = ways("m1", &changes(guess), "");
+            let answer = api
+                .by(&writer, "POST /apply?skip_protected=true", objects)
+                .await;
+            assert_ne!(verdict(&answer), "allowed", "{param} {guess}");
         }
     }
 }
