@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use crate::claims::{self, KEY, claimer};
 use crate::common::rack::column;
+use crate::common::stream::Stream;
 use crate::common::{Api, RouterAnswer};
 use crate::install_guards::layout;
 
@@ -173,8 +174,9 @@ async fn each_answer_about_a_lapsed_step_says_why() {
         let text = entry.and_then(|entry| entry.pointer(field)?.as_str());
         assert_eq!(text, Some(expected.as_str()), "{kind}: {audit}");
     }
-    let alerts = read(&format!("events?after={before}&kind=alert")).await;
-    assert!(alerts.to_string().contains(&paused), "{alerts}");
+    let path = format!("/api/v1/events?after={before}&kind=alert");
+    let (_, alert) = Stream::open(&api, &path, None).await.next().await.unwrap();
+    assert_eq!(alert["object"]["why"], paused);
 }
 
 #[tokio::test]

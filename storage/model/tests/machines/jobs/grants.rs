@@ -564,7 +564,9 @@ fn a_reinstall_of_schema_9_goes_on_only_if_nothing_that_chooses_its_disks_was_wr
             "machine" => world.run(world.changed("m1", json!({"params": on_disk("DATA")}))),
             "param" => world.put("param", json!({"name": "install-disk"})),
             "inventory" => {
-                let sighting = server_with(1, |_| {});
+                let sighting = server_with(1, |hardware| {
+                    hardware.disks = vec![disk("sda", 480, "OS"), disk("sdb", 960, "DATA")];
+                });
                 world.run(DiscoveryCommand::Inventory { machine, sighting });
             }
             _ => world.put(

@@ -126,7 +126,7 @@ fn the_params_of_a_claim_choose_its_disk_also_after_a_claim_workflow() {
     set_workflows(&mut world, "twice", Some("prepare"));
     let order = claim_with_os_on("DATA");
     assert_eq!(plan(&world, order.clone()).takings[0].disks, only("DATA"));
-    world.run(order);
+    propose(&mut world, "admin", order.into(), &[], DiskConsent::NONE).unwrap();
     world.succeed("m1");
     assert_eq!(granted(&world), only("DATA"));
 }
