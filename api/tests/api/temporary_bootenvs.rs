@@ -2,6 +2,7 @@
 
 use muster_raft::Cluster;
 use muster_storage::command::{JobCommand, JobOrder, Steering};
+use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 
 use crate::apply::{M1, ORDER, UNCHANGED, apply, became, m1, site};
@@ -133,4 +134,46 @@ async fn a_revert_does_not_bring_back_the_bootenv_of_a_job() {
     api.propose(cancel.into()).await;
     let reverted = api.post("/api/v1/revert/machines/m1", &during).await;
     assert_eq!(reverted.expect(200).json()["bootenv"], "discover");
+}
+
+#[tokio::test]
+async fn an_export_in_between_does_not_let_the_unchanged_file_undo_an_install() {
+    let api = configured().await;
+    boot(&api, "debian").await;
+    api.finish_install("m1", InstallStatus::Done, "").await;
+    let mut export = file("r1");
+    export["bootenv"] = "local".into();
+    let headers = ["muster-export: true", "content-type: application/json"];
+    api.call(
+        "POST",
+        "/api/v1/apply",
+        &headers,
+        json!([export]).to_string(),
+    )
+    .await
+    .expect(200);
+    assert_eq!(became(&apply(&api, &file("r1")).await), UNCHANGED);
+    assert_eq!(stored(&api), "local");
+}
+
+#[tokio::test]
+async fn the_unchanged_file_applies_after_a_release() {
+    let api = configured().await;
+    let objects = json!([
+        {"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]},
+        {"kind": "pool", "name": "ci", "allow_unerased_disks": true},
+    ]);
+    api.apply(&objects).await.expect(200);
+    boot(&api, "debian").await;
+    api.finish_install("m1", InstallStatus::Done, "").await;
+    let offer = json!({"pool": "ci", "machines": ["m1"]});
+    api.post("/api/v1/pooled/offer?reinstall=true", &offer)
+        .await
+        .expect(200);
+    assert_eq!(became(&apply(&api, &file("r1")).await), UNCHANGED);
+    api.post("/api/v1/jobs/1/steer", &json!({"action": "approve"}))
+        .await
+        .expect(200);
+    assert_eq!(became(&apply(&api, &file("r1")).await), UNCHANGED);
+    assert_eq!(stored(&api), "local");
 }

@@ -64,6 +64,8 @@ pub struct Applying {
     bootenv: Option<AppliedBootenv>,
     /// Whether the machine has its bootenv from an install or a job.
     by_install: bool,
+    /// Whether it keeps that, because the file asks for nothing new.
+    keeps_bootenv: bool,
     /// A warning about that.
     warning: Option<Warning>,
 }
@@ -168,6 +170,7 @@ impl Applying {
             is_limited,
             reads_secrets,
             by_install: false,
+            keeps_bootenv: false,
             warning: None,
         };
         applying.settle_machine(state, &mut fields)?;
@@ -186,6 +189,15 @@ impl Applying {
     /// Says which file the object comes from.
     pub fn comes_from(&mut self, file_name: Option<&str>) {
         self.file_name = file_name.map(str::to_owned);
+    }
+
+    /// Says that the object comes from an export. That only describes what an install or a job has decided, so the
+    /// bootenv in the unchanged site file must not look new afterwards.
+    pub fn comes_from_export(&mut self) {
+        let last = self.last.as_deref().and_then(|last| last.bootenv.as_ref());
+        if self.keeps_bootenv && last.is_some() {
+            self.bootenv = last.cloned();
+        }
     }
 
     /// The name of the file for the next apply. An edited copy does not take the place of the site file.
@@ -274,6 +286,7 @@ impl Applying {
         let decided = bootenv::Decided::of(state, machine, last);
         self.by_install = decided.is_some();
         let standing = decided.filter(|decided| decided.stands_against(meant));
+        self.keeps_bootenv = standing.is_some();
         if standing.is_none() {
             state.check_bootenv_change(machine, meant)?;
         }

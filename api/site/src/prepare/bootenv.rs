@@ -11,7 +11,7 @@ use muster_storage::{Revision, State};
 
 use super::Warning;
 
-/// The decision of an install, a job or a claim about what a machine boots. Only a new bootenv in a file overrules it.
+/// The decision of an install, a job or a pool about what a machine boots. Only a new bootenv in a file overrules it.
 pub struct Decided<'a> {
     state: &'a State,
     machine: &'a Machine,
@@ -31,7 +31,9 @@ impl<'a> Decided<'a> {
             install.gave() == state.bootenv_of(machine)
                 && last.is_none_or(|last| last.after != Some(install.order))
         });
-        (install.is_some() || state.has_bootenv_by_job(machine)).then_some(Self {
+        // A release ends the record of the last install.
+        let by_pool = state.pooled(machine.uuid).is_some() && state.bootenv_of(machine) == LOCAL;
+        (install.is_some() || by_pool || state.has_bootenv_by_job(machine)).then_some(Self {
             state,
             machine,
             last,

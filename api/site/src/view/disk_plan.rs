@@ -39,6 +39,12 @@ fn effect_of(state: &State, name: &str, takings: &[&DiskTaking]) -> (PlannedEffe
         None => (PlannedEffect::New, UNKNOWN.to_owned()),
     };
     let loses_os = effect == PlannedEffect::LosesOs;
+    if loses_os && erases_nothing(takings) {
+        return (
+            effect,
+            format!("{on_disk}; no disk is erased, so the next holder can read it"),
+        );
+    }
     let others = takings.iter().flat_map(|taking| {
         let losses = taking.losses.iter();
         let losses = losses.filter(move |loss| !(loses_os && loss.is_data()));

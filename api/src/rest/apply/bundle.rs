@@ -461,6 +461,9 @@ impl Bundle<'_> {
         let mut all: Vec<(Applying, Object)> = all.into_iter().zip(objects).collect();
         for (sent, (applying, _)) in self.sent.iter().zip(&mut all) {
             applying.comes_from(self.sources.files.name_at(sent.index));
+            if self.sources.is_exported(sent) {
+                applying.comes_from_export();
+            }
         }
         let conflicts = self
             .sent

@@ -122,7 +122,9 @@ fn install(machine: String, bootenv: String, user: String) -> PendingWork {
 fn release(machine: String, user: Option<String>, job: Option<u64>) -> PendingWork {
     PendingWork {
         kind: PendingKind::Release,
-        confirm: format!("erases {machine}, and makes it free in its pool"),
+        confirm: format!(
+            "runs the release workflow, which may erase {machine}, and makes it free in its pool"
+        ),
         confirm_erases: true,
         cancel: format!("stops the release of {machine}, and withdraws it from its pool"),
         key: machine.clone(),
@@ -138,7 +140,7 @@ fn claim(holder: String, user: String, machines: Vec<String>) -> PendingWork {
     PendingWork {
         kind: PendingKind::Claim,
         confirm: format!("gives user `{user}` control of {names} again"),
-        cancel: format!("releases and erases {names}"),
+        cancel: format!("releases {names}, so their pool may erase them"),
         cancel_erases: true,
         key: holder,
         machines,

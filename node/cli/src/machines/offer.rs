@@ -69,7 +69,7 @@ pub async fn run(context: &Context, options: OfferOptions) -> Result<(), CliErro
     let releasing = Vec::from_iter(releasing.map(|pooled| pooled.machine.clone()));
     if !releasing.is_empty() && !consent.mode.dry_run {
         eprintln!(
-            "muster: the pool's release workflow is erasing {}; they are free when it has succeeded",
+            "muster: the pool's release workflow is running on {}; they are free when it has succeeded",
             confirm::some_of(&releasing)
         );
     }
@@ -89,7 +89,7 @@ fn review_offer(offer: &Offer, foreseen: &PooledMachinePage, is_selected: bool) 
     )];
     if !erased.is_empty() {
         effects.push(format!(
-            "first, the pool's release workflow erases {}",
+            "first, the pool's release workflow runs on {}; the default one erases all disks",
             confirm::some_of(&erased)
         ));
     }

@@ -52,7 +52,7 @@ fn an_offer_says_that_it_erases() {
     let offer = "machines offer web1 --pool ci --reinstall";
     rack.desk
         .check(&format!("{offer} --dry-run"), 0, "loses its OS: web1");
-    rack.desk.check(offer, 0, "is erasing web1");
+    rack.desk.check(offer, 0, "is running on web1");
 }
 
 #[test]

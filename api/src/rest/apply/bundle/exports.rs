@@ -25,6 +25,10 @@ impl Sources {
         Ok(Self { files, origins })
     }
 
+    pub fn is_exported(&self, sent: &Sent) -> bool {
+        self.files.are_export || self.origins.name_at(sent.index) == Some(FROM_EXPORT)
+    }
+
     /// Gives an object of the request its present purposes, if it is an exported machine.
     pub fn keep_purposes(&self, state: &State, sent: &Sent, object: &mut Object) -> Vec<Warning> {
         let Object::Machine(machine) = object else {
@@ -33,9 +37,7 @@ impl Sources {
         let Some(present) = state.get::<Machine>(&machine.name) else {
             return Vec::new();
         };
-        let is_exported =
-            self.files.are_export || self.origins.name_at(sent.index) == Some(FROM_EXPORT);
-        if !is_exported && !looks_like_old_export(state, sent, machine, present) {
+        if !self.is_exported(sent) && !looks_like_old_export(state, sent, machine, present) {
             return Vec::new();
         }
         let warning = |text| Warning {
