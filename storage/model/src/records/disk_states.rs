@@ -221,6 +221,18 @@ impl Lifecycle {
         self.kept_by = other.kept_by;
     }
 
+    /// It may also have the disks of an older record.
+    pub(crate) fn add_disks_of_older(&mut self, older: &Self) {
+        if !self.has_record() || older.disk.is_in_use() && !self.disk.is_in_use() {
+            self.disk.clone_from(&older.disk);
+        }
+        for (serial, disk) in &older.disks {
+            let entry = self.disks.entry(serial.clone());
+            entry.or_insert_with(|| disk.clone());
+        }
+        self.kept_by = self.kept_by.or(older.kept_by);
+    }
+
     /// Whether an install has kept disks that Muster could not tell.
     pub(crate) fn keeps_unnamed_disks(&self) -> bool {
         self.kept_by.is_some() && self.disk.is_in_use()

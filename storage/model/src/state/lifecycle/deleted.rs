@@ -3,6 +3,8 @@
 //! No secret of a tenant is among them: a held machine cannot be deleted, and a release removes what its claim has added.
 
 use std::borrow::Cow;
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use uuid::Uuid;
@@ -136,20 +138,24 @@ impl State {
         named.filter(may_have_its_disks).collect()
     }
 
-    /// The lifecycle of a machine. Without a record of its own, it has the disks of the deleted machine that it was.
+    /// The lifecycle of a machine. Without a record of its own, it has the disks of each deleted machine that it may be.
     pub(in crate::state) fn known_disks(&self, machine: &Machine) -> Cow<'_, Lifecycle> {
         let mut known = self.lifecycle(machine.uuid);
         let mut deleted = Vec::from_iter(self.deleted_with_macs_of(machine));
-        if deleted.is_empty() && !known.has_record() {
-            deleted = self.deleted_with_parts_of(machine);
-        }
-        let recorded = deleted
-            .iter()
-            .filter(|deleted| deleted.lifecycle.has_record());
-        if let Some(newest) = recorded.max_by_key(|deleted| deleted.revision)
-            && !known.has_record()
-        {
-            known.to_mut().copy_disks_from(&newest.lifecycle);
+        if !known.has_record() {
+            let has_record = |deleted: &&DeletedMachine| deleted.lifecycle.has_record();
+            if !deleted.iter().any(has_record) {
+                deleted.extend(self.deleted_with_parts_of(machine));
+            }
+            deleted.sort_by_key(|deleted| Reverse(deleted.revision));
+            let mut newer_macs = BTreeSet::new();
+            for former in deleted.iter().copied().filter(has_record) {
+                // A newer record with one of its MACs has begun as a copy of it.
+                if former.macs.iter().all(|mac| !newer_macs.contains(mac)) {
+                    known.to_mut().add_disks_of_older(&former.lifecycle);
+                }
+                newer_macs.extend(former.macs.iter().copied());
+            }
         }
         if deleted
             .iter()

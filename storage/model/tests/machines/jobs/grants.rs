@@ -109,7 +109,7 @@ pub(super) fn set_profile(world: &mut World, params: Value) {
 }
 
 /// The pending install of `m1` succeeds, and the new OS has an agent.
-fn finish_install(world: &mut World) {
+pub(super) fn finish_install(world: &mut World) {
     let machine = world.uuid("m1");
     let attempt = world.begin_install(machine);
     world.run(world.kernel_sent(machine));
@@ -396,37 +396,6 @@ fn a_machine_loses_only_those_disks_to_the_erase_of_a_twin_that_it_erases() {
         );
         world.succeed("new");
         assert_eq!(status(&world), expected, "{erased}");
-    }
-}
-
-#[test]
-fn a_machine_that_is_deleted_and_added_again_still_has_its_os() {
-    for nic in [1, 2] {
-        let mut world = installed_site();
-        world.delete_machine("m1");
-        world.put("machine", json!({"name": "m1", "macs": [mac(nic)]}));
-        assert_eq!(ask_install(&mut world, json!({})), "data_loss", "{nic}");
-        assert_eq!(ask_install(&mut world, json!({"reinstall": true})), "ok");
-    }
-}
-
-#[test]
-fn a_deleted_machine_is_known_by_its_serial_unless_the_disks_differ() {
-    for (serial, expected) in [("DATA", "data_loss"), ("OTHER", "ok")] {
-        let mut world = blank_site();
-        set_profile(&mut world, on_disk("DATA"));
-        assert_eq!(ask_install(&mut world, json!({})), "ok");
-        finish_install(&mut world);
-        world.delete_machine("m1");
-        set_profile(&mut world, on_disk(serial));
-        world.put("machine", json!({"name": "m1", "macs": [mac(3)]}));
-        let sighting = server_with(3, |hardware| {
-            hardware.serial = "TAG1".to_owned();
-            hardware.disks = vec![disk("sda", 960, serial)];
-        });
-        let machine = world.uuid("m1");
-        world.run(DiscoveryCommand::Inventory { machine, sighting });
-        assert_eq!(ask_install(&mut world, json!({})), expected, "{serial}");
     }
 }
 

@@ -7,6 +7,7 @@ mod claims;
 mod conditions;
 mod delegated_secrets;
 mod delegates;
+mod deleted_disks;
 mod fence;
 mod grants;
 mod histories;
