@@ -1,8 +1,7 @@
 //! Some RAID volumes are never deleted, whatever is given up. The cluster refuses that once the BMC has named them. Here
 //! the request is refused, so that nobody gives up such a disk in vain, or is advised to.
 
-use muster_storage::command::PowerCommand;
-use muster_storage::model::{BmcChange, DiskConsent, Machine, MachinePool};
+use muster_storage::model::{DiskConsent, Machine, MachinePool};
 use muster_storage::state::{DiskLoss, DiskPlan, LossKind};
 use muster_storage::{Command, State};
 use muster_types::{Code, Problem};
@@ -19,7 +18,8 @@ pub fn check(
             .iter()
             .try_for_each(|part| check(state, part, plan, consent));
     }
-    let Some(machine) = losing_volumes(state, command) else {
+    let losing = command.machine_losing_volumes();
+    let Some(machine) = losing.and_then(|uuid| state.machine_with_uuid(uuid)) else {
         return Ok(());
     };
     let takings = plan.takings.iter().filter(|it| it.machine == machine.name);
@@ -30,21 +30,6 @@ pub fn check(
         let detail = format!("machine `{}` {why}", machine.name);
         Err(Problem::new(Code::Conflict, detail))
     })
-}
-
-/// The machine whose volumes a command may delete.
-fn losing_volumes<'a>(state: &'a State, command: &Command) -> Option<&'a Machine> {
-    let Command::Power(command) = command else {
-        return None;
-    };
-    match &**command {
-        PowerCommand::Change {
-            machine,
-            change: BmcChange::Raid(raid),
-            ..
-        } if raid.may_erase => state.machine_with_uuid(*machine),
-        _ => None,
-    }
 }
 
 fn why_kept(
@@ -75,9 +60,8 @@ fn why_kept(
              `erase-disks`. To delete only other volumes, {otherwise}"
         ));
     }
-    let layout = state.storage_plan(None, |name| state.plain_param(Some(machine), name), None);
-    let layout = layout.and_then(Result::ok);
-    (is_lost(None) && layout.is_some_and(|layout| !layout.kept_groups.is_empty())).then(|| {
+    let param = |name: &str| state.plain_param(Some(machine), name);
+    (is_lost(None) && state.layout_keeps_disks(param)).then(|| {
         "keeps a volume, and Muster cannot tell which; boot the machine into `discovery` once, or take `keep` out of its layout"
             .to_owned()
     })

@@ -214,6 +214,11 @@ impl Lifecycle {
         self.disk.contents != DiskContents::Unknown || !self.disks.is_empty()
     }
 
+    /// Whether an install is on record.
+    pub(crate) fn has_install(&self) -> bool {
+        self.disk.is_in_use() || self.disks.values().any(|disk| disk.is_for_os)
+    }
+
     /// It has the same disks as the machine of another record.
     pub(crate) fn copy_disks_from(&mut self, other: &Self) {
         self.disk.clone_from(&other.disk);

@@ -94,7 +94,7 @@ impl State {
         // Read before the command, which may raise the schema.
         let has_grants = self.supports(Feature::DiskGrants);
         let is_protecting = !risks.is_empty() && (has_grants || self.settings().protect_in_use);
-        let disks = has_grants.then(|| self.disk_plan(command, context.actor));
+        let disks = has_grants.then(|| self.plan_to_check(proposal, context.actor));
         let disks = disks.unwrap_or_default();
         let effect = self.execute(context, command)?;
         self.check_administrator_stays()?;

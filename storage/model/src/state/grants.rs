@@ -24,7 +24,9 @@ use uuid::Uuid;
 use super::DISCOVERY;
 use super::objects::mac_swaps::written_machine;
 use super::table::{Context, State};
-use crate::command::{ClaimCommand, ClaimOrder, JobCommand, JobOrder, PowerCommand, Rejection};
+use crate::command::{
+    ClaimCommand, ClaimOrder, JobCommand, JobOrder, PowerCommand, Proposal, Rejection,
+};
 use crate::journal::Act;
 use crate::{
     Actor, BmcChange, Bootenv, Command, DiskConsent, DiskGrant, GrantedDisks, INSTALL_DISK, Job,
@@ -66,7 +68,7 @@ impl DiskPlan {
         if self.takings.is_empty() {
             return Self::EMPTY_DIGEST.to_owned();
         }
-        let digest = Sha256::of(json!(self.takings).to_string().as_bytes());
+        let digest = digest_of(&json!(self.takings));
         digest.to_string().chars().take(DIGEST_CHARS).collect()
     }
 
@@ -106,6 +108,17 @@ impl State {
         let takings = requests.flat_map(|request| self.takings(request, &written, by));
         DiskPlan {
             takings: takings.collect(),
+        }
+    }
+
+    /// The plan that a proposal is checked against. That of a claim or a release has no losses, so only a review needs it.
+    pub(super) fn plan_to_check(&self, proposal: &Proposal, by: &Actor) -> DiskPlan {
+        let is_reviewed = !proposal.consent.reviewed.is_empty();
+        match DiskRequest::of(&proposal.command) {
+            Some(DiskRequest::Claim(_) | DiskRequest::Release(..)) if !is_reviewed => {
+                DiskPlan::default()
+            }
+            _ => self.disk_plan(&proposal.command, by),
         }
     }
 
@@ -156,9 +169,13 @@ impl State {
         bootenv: &str,
         by: &Actor,
     ) -> Option<DiskTaking> {
-        let bootenv = self.bootenv(bootenv).filter(|known| known.installs)?;
+        let bootenv = self.installing_bootenv(bootenv)?;
         let param = |name: &str| self.plain_param(Some(machine), name);
         Some(self.install_taking_with(machine, bootenv, param, by))
+    }
+
+    pub(super) fn installing_bootenv(&self, name: &str) -> Option<&Bootenv> {
+        self.bootenv(name).filter(|known| known.installs)
     }
 
     pub(super) fn install_taking_with<'a>(
@@ -177,8 +194,7 @@ impl State {
         };
         let mut taking = self.taking(machine, disks, Some(choice), by);
         // No record has the disks that this layout is the first to keep.
-        let plan = self.storage_plan(None, param, None).and_then(Result::ok);
-        if plan.is_some_and(|plan| !plan.kept_groups.is_empty())
+        if self.layout_keeps_disks(param)
             && !self.follows_layout(machine, bootenv)
             && taking.losses.iter().all(|loss| loss.kind != LossKind::Kept)
         {
@@ -212,7 +228,7 @@ impl State {
         bootenv: &Bootenv,
         param: impl Fn(&str) -> Option<&'a Value> + Copy,
     ) -> Sha256 {
-        let plan = self.storage_plan(None, param, None).and_then(Result::ok);
+        let plan = self.valid_plan(param);
         let choice = match plan.filter(|_| self.follows_layout(machine, bootenv)) {
             Some(plan) => Value::from_iter(
                 plan.groups
@@ -221,7 +237,7 @@ impl State {
             ),
             None => json!({"disk": param(INSTALL_DISK), "hook": param(self.layout_hook_param())}),
         };
-        Sha256::of(choice.to_string().as_bytes())
+        digest_of(&choice)
     }
 
     fn job_takings(&self, order: &JobOrder, by: &Actor) -> Vec<DiskTaking> {
@@ -353,6 +369,18 @@ impl Command {
             .iter()
             .any(|part| DiskRequest::of(part).is_some())
     }
+
+    /// The machine whose RAID volumes it may delete. It does not look into the parts of [`Command::Many`].
+    pub fn machine_losing_volumes(&self) -> Option<Uuid> {
+        match DiskRequest::of(self)? {
+            DiskRequest::Raid(machine, _) => Some(machine),
+            _ => None,
+        }
+    }
+}
+
+fn digest_of(value: &Value) -> Sha256 {
+    Sha256::of(value.to_string().as_bytes())
 }
 
 fn parts_of(command: &Command) -> &[Command] {

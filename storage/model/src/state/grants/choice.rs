@@ -85,6 +85,20 @@ impl State {
         (are_named && !may_be_others).then_some(disks)
     }
 
+    /// The plan of the layout in these params, if they have one without a fault.
+    pub(in crate::state) fn valid_plan<'a>(
+        &self,
+        param: impl Fn(&str) -> Option<&'a Value>,
+    ) -> Option<StoragePlan> {
+        self.storage_plan(None, param, None)?.ok()
+    }
+
+    /// Whether the layout in these params keeps a disk.
+    pub fn layout_keeps_disks<'a>(&self, param: impl Fn(&str) -> Option<&'a Value>) -> bool {
+        let plan = self.valid_plan(param);
+        plan.is_some_and(|plan| !plan.kept_groups.is_empty())
+    }
+
     /// Whether a bootenv is that of a built-in OS, or of a copy of its pack.
     pub(in crate::state) fn is_like_built_in(&self, bootenv: &Bootenv) -> bool {
         self.builds_on_common(ObjectKind::Bootenv, &bootenv.name)
@@ -98,8 +112,7 @@ impl State {
         bootenv: &Bootenv,
     ) -> Option<Sha256> {
         let param = |name: &str| self.plain_param(Some(machine), name);
-        let plan = self.storage_plan(None, param, None)?.ok()?;
-        (!plan.kept_groups.is_empty() && self.follows_layout(machine, bootenv))
+        (self.layout_keeps_disks(param) && self.follows_layout(machine, bootenv))
             .then(|| self.choice_of_disks(machine, bootenv, param))
     }
 
@@ -109,7 +122,7 @@ impl State {
         machine: Uuid,
         param: impl Fn(&str) -> Option<&'a Value> + Copy,
     ) -> Vec<String> {
-        let plan = self.storage_plan(None, param, None).and_then(Result::ok);
+        let plan = self.valid_plan(param);
         let (hardware, mut selected) = (self.hardware(machine), Vec::new());
         for selector in disk_selectors(plan.as_ref(), param(INSTALL_DISK)) {
             let fitting = hardware.and_then(|hardware| hardware.fitting(selector));

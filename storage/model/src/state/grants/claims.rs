@@ -7,13 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::DiskTaking;
+use super::{DiskTaking, digest_of};
 use crate::command::{ClaimOrder, Rejection};
 use crate::state::JobPlan;
 use crate::state::table::State;
 use crate::{
-    Actor, Bootenv, GrantedDisks, Job, Machine, MachinePool, PoolPhase, Pooled, Revision, Run,
-    Sha256, StepWork,
+    Actor, GrantedDisks, Job, Machine, MachinePool, PoolPhase, Pooled, Revision, Run, Sha256,
+    StepWork,
 };
 
 impl State {
@@ -31,10 +31,7 @@ impl State {
         let of_machine = |machine: &Machine| {
             let (mut takings, install) = self.takings_of_claimed(order, by, machine);
             takings.extend(install);
-            if takings.is_empty() {
-                takings.push(self.taking_of_no_disk(machine, by));
-            }
-            on_terms(takings, &json!(machine.uuid))
+            self.on_terms(machine, takings, &json!(machine.uuid), by)
         };
         machines.flat_map(of_machine).collect()
     }
@@ -58,7 +55,8 @@ impl State {
                     .any(|(step, _)| self.changes_choice_of_disks(&job, step));
             }
         }
-        let (installer, param) = self.inputs_of_claim(order, machine);
+        let (bootenv, param) = self.inputs_of_claim(order, machine);
+        let installer = bootenv.and_then(|name| self.installing_bootenv(name));
         let install = installer.map(|installer| match are_disks_changed {
             true => self.taking(machine, GrantedDisks::ChosenAtStep, None, by),
             false => self.install_taking_with(machine, installer, param, by),
@@ -66,15 +64,12 @@ impl State {
         (prepared, install)
     }
 
-    /// The installer and the params that a machine would have with a claim.
-    pub(super) fn inputs_of_claim<'a>(
+    /// The bootenv and the params that a machine would have with a claim.
+    pub(in crate::state) fn inputs_of_claim<'a>(
         &'a self,
         order: &'a ClaimOrder,
         machine: &'a Machine,
-    ) -> (
-        Option<&'a Bootenv>,
-        impl Fn(&str) -> Option<&'a Value> + Copy,
-    ) {
+    ) -> (Option<&'a str>, impl Fn(&str) -> Option<&'a Value> + Copy) {
         // More machines for a claim get what it has asked for at first.
         let (bootenv, params) = match self.claim(&order.holder, &order.pool) {
             Some(claim) => (&claim.bootenv, &claim.params),
@@ -85,8 +80,7 @@ impl State {
                 .get(name)
                 .or_else(|| self.plain_param_without_claim(Some(machine), name))
         };
-        let bootenv = bootenv.as_ref().and_then(|name| self.bootenv(name));
-        (bootenv.filter(|known| known.installs), param)
+        (bootenv.as_deref(), param)
     }
 
     /// The digest of the disks that the plan of a claim shows for the install of a free machine. None if it has no
@@ -129,7 +123,7 @@ impl State {
     ) -> Vec<DiskTaking> {
         let released = self.machines_to_release(machines, holder, claim, by);
         // The tasks of a workflow are long, and the same for all machines of a pool.
-        let (mut workflows, mut all) = (BTreeMap::new(), Vec::new());
+        let (mut workflows, mut all) = (BTreeMap::new(), Vec::<DiskTaking>::new());
         for pooled in &released.unwrap_or_default() {
             let Some(machine) = self.machine_with_uuid(pooled.machine) else {
                 continue;
@@ -137,18 +131,15 @@ impl State {
             let workflow = *workflows
                 .entry(pooled.pool.clone())
                 .or_insert_with(|| self.digest_of_release_workflow(&pooled.pool));
-            let (mut takings, cleared) = self.takings_of_released(pooled, machine);
-            if takings.is_empty() {
-                takings.push(self.taking_of_no_disk(machine, by));
-            }
-            // The holder loses the OS, whatever the workflow erases.
-            for taking in &mut takings {
-                taking.takes_os = true;
-            }
+            let (takings, cleared) = self.takings_of_released(pooled, machine);
             let claim = self.claim_of(machine.uuid).map(|claim| claim.id);
             let purposes = self.purpose_digests(machine);
             let terms = json!([pooled, claim, purposes, workflow, cleared]);
-            all.extend(on_terms(takings, &terms));
+            all.extend(self.on_terms(machine, takings, &terms, by));
+        }
+        // The holder loses the OS, whatever the workflow erases.
+        for taking in &mut all {
+            taking.takes_os = true;
         }
         all
     }
@@ -204,23 +195,24 @@ impl State {
         (takings.into_values().collect(), cleared)
     }
 
-    fn taking_of_no_disk(&self, machine: &Machine, by: &Actor) -> DiskTaking {
-        DiskTaking {
-            takes_os: false,
-            ..self.taking(machine, GrantedDisks::Serials(BTreeSet::new()), None, by)
+    /// Nobody has to accept the losses, but a review still holds only while they stay the same.
+    fn on_terms(
+        &self,
+        machine: &Machine,
+        mut takings: Vec<DiskTaking>,
+        terms: &Value,
+        by: &Actor,
+    ) -> Vec<DiskTaking> {
+        if takings.is_empty() {
+            takings.push(DiskTaking {
+                takes_os: false,
+                ..self.taking(machine, GrantedDisks::Serials(BTreeSet::new()), None, by)
+            });
         }
+        for taking in &mut takings {
+            let losses = std::mem::take(&mut taking.losses);
+            taking.terms = Some(digest_of(&json!([terms, losses])));
+        }
+        takings
     }
-}
-
-/// Nobody has to accept the losses, but a review still holds only while they stay the same.
-fn on_terms(mut takings: Vec<DiskTaking>, terms: &Value) -> Vec<DiskTaking> {
-    for taking in &mut takings {
-        let losses = std::mem::take(&mut taking.losses);
-        taking.terms = Some(digest_of(&json!([terms, losses])));
-    }
-    takings
-}
-
-fn digest_of(value: &Value) -> Sha256 {
-    Sha256::of(value.to_string().as_bytes())
 }

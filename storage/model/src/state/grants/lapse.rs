@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::DiskTaking;
+use super::{DiskTaking, digest_of};
 use crate::state::MachineUse;
 use crate::state::table::State;
 use crate::{
@@ -65,13 +65,9 @@ impl State {
                 .flat_map(|task| task.kept())
                 .map(String::as_str),
         );
-        self.new_purpose(machine, grant, &own_marks).or_else(|| {
-            new_loss(
-                grant,
-                &taking,
-                self.has_written_since(machine, job.ordered_at),
-            )
-        })
+        let is_own_data = self.has_written_since(machine, job.ordered_at);
+        self.new_purpose(machine, grant, &own_marks)
+            .or_else(|| new_loss(grant, &taking, is_own_data))
     }
 
     fn has_granted_disks(
@@ -87,10 +83,7 @@ impl State {
                 taken.is_subset(granted)
             }
             (GrantedDisks::Serials(_), _) => false,
-            (GrantedDisks::ChosenByInstaller(granted), GrantedDisks::ChosenByInstaller(choice)) => {
-                choice == granted
-            }
-            // A machine that was discovered since has serials for the same choice.
+            // Only the choice counts, because a machine that was discovered since has serials for it.
             (GrantedDisks::ChosenByInstaller(granted), _) => {
                 let param = |name: &str| self.plain_param(Some(machine), name);
                 self.bootenv(bootenv)
@@ -114,7 +107,7 @@ impl State {
     pub(super) fn purpose_digests(&self, machine: &Machine) -> BTreeMap<String, Sha256> {
         let digest = |used| match used {
             MachineUse::Purpose { param, .. } => {
-                let digest = Sha256::of(machine.params.get(&param)?.to_string().as_bytes());
+                let digest = digest_of(machine.params.get(&param)?);
                 Some((param, digest))
             }
             _ => None,

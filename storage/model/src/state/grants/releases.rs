@@ -53,7 +53,8 @@ impl State {
         user: &Actor,
         machine: &Machine,
     ) -> Option<Rejection> {
-        let (installer, param) = self.inputs_of_claim(order, machine);
+        let (bootenv, param) = self.inputs_of_claim(order, machine);
+        let installer = bootenv.and_then(|name| self.installing_bootenv(name));
         let pool = self.get::<MachinePool>(&order.pool)?;
         if let Some(unerased) = self.unerased_after(pool, machine, installer, param) {
             return Some(Rejection::NoErasableMachines(unerased));
@@ -167,8 +168,6 @@ impl State {
         param: impl Fn(&str) -> Option<&'a Value> + Copy,
     ) -> BTreeSet<String> {
         let (hardware, lifecycle) = (self.hardware(machine.uuid), self.lifecycle(machine.uuid));
-        let has_install =
-            lifecycle.disk.is_in_use() || lifecycle.disks.values().any(|disk| disk.is_for_os);
         let mut of_os: Vec<String> =
             match installer.map(|known| self.certain_install_disks(machine, known, param)) {
                 Some(Some(disks)) => {
@@ -176,7 +175,7 @@ impl State {
                     all.iter().map(|disk| disk.serial.clone()).collect()
                 }
                 Some(None) => self.disks_in_reach(machine.uuid, param),
-                None if has_install => lifecycle
+                None if lifecycle.has_install() => lifecycle
                     .os_disks(hardware)
                     .into_iter()
                     .map(str::to_owned)
@@ -206,7 +205,7 @@ impl State {
         machine: Uuid,
         param: impl Fn(&str) -> Option<&'a Value>,
     ) -> bool {
-        let plan = self.storage_plan(None, param, None).and_then(Result::ok);
+        let plan = self.valid_plan(param);
         let groups = plan.iter().flat_map(|plan| &plan.groups);
         let mut kept = groups
             .filter(|group| group.keep)

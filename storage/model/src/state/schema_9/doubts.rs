@@ -8,9 +8,7 @@ use uuid::Uuid;
 use crate::records::ChooseDisks as _;
 use crate::state::grants::disk_selectors;
 use crate::state::table::State;
-use crate::{
-    Disk, DiskContents, DiskState, Hardware, INSTALL_DISK, InstallDisks, Lifecycle, Timestamp,
-};
+use crate::{Disk, DiskState, Hardware, INSTALL_DISK, InstallDisks, Lifecycle, Timestamp};
 
 impl State {
     /// Counts the disks as used that these params name by serial or WWN, for an install whose disks Muster cannot tell. The
@@ -21,7 +19,7 @@ impl State {
         param: impl Fn(&str) -> Option<&'a Value> + Copy,
     ) {
         let hardware = self.hardware(lifecycle.machine);
-        let plan = self.storage_plan(None, param, None).and_then(Result::ok);
+        let plan = self.valid_plan(param);
         let serial_of = |selector: &Value| {
             selector.get("serial").or(selector.get("wwn"))?;
             let found = hardware.and_then(|hardware| hardware.fitting(selector)?.pop());
@@ -108,17 +106,12 @@ impl Lifecycle {
         hardware: Option<&'a Hardware>,
         planned: &[&'a Disk],
     ) -> BTreeSet<&'a str> {
-        let written = self
-            .disks
-            .iter()
-            .filter(|(_, disk)| disk.contents != DiskContents::Erased);
-        let has_install = self.disk.is_in_use() || self.disks.values().any(|disk| disk.is_for_os);
-        let mut used = if has_install || planned.is_empty() {
+        let mut used = if self.has_install() || planned.is_empty() {
             self.os_disks(hardware)
         } else {
             planned.iter().map(|disk| disk.key()).collect()
         };
-        used.extend(written.map(|(serial, _)| serial.as_str()));
+        used.extend(self.unerased_disks());
         used
     }
 

@@ -13,8 +13,7 @@ impl State {
         machine: &Machine,
         plan: &StoragePlan,
     ) -> Option<String> {
-        self.pool_of_next_release(machine)
-            .filter(|pool| !pool.allow_unerased_disks)?;
+        self.pool_of_next_release(machine)?;
         let hardware = self.hardware(machine.uuid);
         let erased = serials_to_erase(self.param_of_release(machine, ERASE_DISKS), hardware);
         let assigned = hardware.and_then(|hardware| plan.assign_disks(hardware).ok());
@@ -30,7 +29,7 @@ impl State {
         self.pooled(machine.uuid)
             .filter(|pooled| job.ordered_by == MachinePool::actor(&pooled.pool))?;
         let param = |name: &str| self.plain_param_without_claim(Some(machine), name);
-        self.kept_beyond_release(machine, &self.storage_plan(None, param, None)?.ok()?)
+        self.kept_beyond_release(machine, &self.valid_plan(param)?)
     }
 }
 

@@ -28,22 +28,13 @@ impl State {
         order: &ClaimOrder,
         machine: &Machine,
     ) -> Option<String> {
-        // More machines for a claim get what it has asked for at first.
-        let (bootenv, params) = match self.claim(&order.holder, &order.pool) {
-            Some(claim) => (&claim.bootenv, &claim.params),
-            None => (&order.bootenv, &order.params),
-        };
-        let param = |name: &str| {
-            params
-                .get(name)
-                .or_else(|| self.plain_param_without_claim(Some(machine), name))
-        };
-        match bootenv.as_ref().and_then(|name| self.bootenv(name)) {
-            Some(bootenv) if bootenv.installs => self.spared_after_install(machine, bootenv, param),
-            _ if self.is_diskless(bootenv.as_ref().unwrap_or(&machine.bootenv)) => {
+        let (bootenv, param) = self.inputs_of_claim(order, machine);
+        match bootenv.and_then(|name| self.installing_bootenv(name)) {
+            Some(installer) => self.spared_after_install(machine, installer, param),
+            None if self.is_diskless(bootenv.unwrap_or(&machine.bootenv)) => {
                 self.spared_after_diskless_os(machine)
             }
-            _ => self.spared_by_next_release(machine, &self.lifecycle(machine.uuid)),
+            None => self.spared_by_next_release(machine, &self.lifecycle(machine.uuid)),
         }
     }
 
@@ -95,16 +86,11 @@ impl State {
         self.spared_by_next_release(machine, &after)
     }
 
-    fn spared_by_next_release(&self, machine: &Machine, disks: &Lifecycle) -> Option<String> {
-        self.spared_by_pool(self.pool_of_next_release(machine)?, machine, disks)
-    }
-
-    /// The pool that will release a machine. None for a withdrawn machine that nobody holds.
+    /// The pool that will release a machine, if that must erase it. None for a withdrawn machine that nobody holds.
     pub(super) fn pool_of_next_release(&self, machine: &Machine) -> Option<&MachinePool> {
-        let pooled = self
-            .pooled(machine.uuid)
+        self.pooled(machine.uuid)
             .filter(|pooled| pooled.is_held() || !pooled.is_withdrawn)?;
-        self.get::<MachinePool>(&pooled.pool)
+        self.pool_that_erases(machine)
     }
 
     /// A param as a release sees it. The trial of a claim passes a machine that has the claim's params, and those do not
@@ -113,16 +99,9 @@ impl State {
         self.plain_param_without_claim(self.machine_with_uuid(machine.uuid), name)
     }
 
-    /// Why a release of this pool would fail on a machine whose disks are like this.
-    fn spared_by_pool(
-        &self,
-        pool: &MachinePool,
-        machine: &Machine,
-        disks: &Lifecycle,
-    ) -> Option<String> {
-        if pool.allow_unerased_disks {
-            return None;
-        }
+    /// Why the next release would fail on a machine whose disks are like this.
+    fn spared_by_next_release(&self, machine: &Machine, disks: &Lifecycle) -> Option<String> {
+        let pool = self.pool_of_next_release(machine)?;
         let hardware = self.hardware(machine.uuid);
         let listed = self.param_of_release(machine, ERASE_DISKS);
         // The release asks for the serials, and a discovery may bring them until then.

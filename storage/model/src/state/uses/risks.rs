@@ -13,8 +13,8 @@ use crate::journal::Act;
 use crate::state::table::{Context, State};
 use crate::state::{JobPlan, schema_9};
 use crate::{
-    Actor, BmcChange, Command, Feature, LOCAL, Machine, Object, ObjectKind, PoolPhase, Pooled,
-    PowerAction, Run, StepWork, Task,
+    Actor, Command, Feature, LOCAL, Machine, Object, ObjectKind, PoolPhase, Pooled, PowerAction,
+    Run, StepWork, Task,
 };
 
 /// What a command does to a machine, the worst first.
@@ -165,9 +165,10 @@ impl State {
                     .filter_map(|uuid| of_uuid(uuid, harm))
                     .collect()
             }
-            Command::Power(command) => {
-                Vec::from_iter(harm_of_power(command).and_then(|(uuid, harm)| of_uuid(uuid, harm)))
-            }
+            Command::Power(power) => Vec::from_iter(match command.machine_losing_volumes() {
+                Some(uuid) => of_uuid(uuid, Harm::Erase),
+                None => shut_down_by(power).and_then(|uuid| of_uuid(uuid, Harm::Shutdown)),
+            }),
             Command::Job(command) => match &**command {
                 JobCommand::Order(order) => self.risks_of_order(order, by),
                 JobCommand::Steer { job, how, machines } => {
@@ -492,14 +493,9 @@ impl State {
     }
 }
 
-/// The machine whose OS a command may shut down or erase.
-fn harm_of_power(command: &PowerCommand) -> Option<(Uuid, Harm)> {
+/// The machine whose OS a command may shut down.
+fn shut_down_by(command: &PowerCommand) -> Option<Uuid> {
     let (machine, action) = match command {
-        PowerCommand::Change {
-            machine,
-            change: BmcChange::Raid(raid),
-            ..
-        } if raid.may_erase => return Some((*machine, Harm::Erase)),
         PowerCommand::Order {
             machine, action, ..
         } => (*machine, *action),
@@ -512,7 +508,7 @@ fn harm_of_power(command: &PowerCommand) -> Option<(Uuid, Harm)> {
         action,
         PowerAction::Shutdown | PowerAction::Bios | PowerAction::Firmware | PowerAction::Raid
     )
-    .then_some((machine, Harm::Shutdown))
+    .then_some(machine)
 }
 
 impl Harm {
