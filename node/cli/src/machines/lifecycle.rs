@@ -18,6 +18,8 @@ pub enum MaintenanceVerb {
     /// Take machines out of service. They keep their claims and their disks.
     Start(ServiceOptions),
     /// Put machines back into service.
+    // Scripts may give `--reason`, which has no effect here.
+    #[command(mut_arg("reason", |flag| flag.hide(true)))]
     End(ServiceOptions),
 }
 
