@@ -6,6 +6,7 @@ mod identity;
 mod kept_secrets;
 mod protected;
 mod prune;
+mod rehearsal;
 mod renames;
 mod skipped;
 mod steps;
@@ -20,7 +21,7 @@ use muster_input::{Draft, Repeated};
 use muster_site::prepare::{self, Applying, Digests, Warning, warnings_for};
 use muster_storage::access::Permissions;
 use muster_storage::command::PutMode;
-use muster_storage::model::{Object, ObjectKind, SetName, Settings};
+use muster_storage::model::{Object, ObjectKind, SetName};
 use muster_storage::{Command, Effect, Revision};
 use muster_types::apply::{self as api, Applied, AppliedObject, Became, Expectation};
 use muster_types::fields::PARTIAL;
@@ -45,7 +46,7 @@ use crate::rest::write::conditions::unchanged_since;
 use crate::rest::write::dry_run::readable;
 use crate::rest::write::settle::{admitted, check_file, settle_comparing};
 use crate::rest::write::trial::{self, WriteTrialReport};
-use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, guesses, permit};
+use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, permit};
 use crate::{App, SharedApp};
 
 use exports::Sources;
@@ -146,7 +147,7 @@ async fn read_and_apply(
         }),
         false => Vec::new(),
     };
-    let guessed = spoil_guesses(app, &caller, &mut sent);
+    let guessed = rehearsal::spoil_guesses(app, &caller, &mut sent);
     let needs_rehearsal = !guessed.is_empty() && !caller.repeats(app);
     sent.iter_mut().for_each(Sent::pack_params);
     let mut bundle = Bundle {
@@ -164,18 +165,6 @@ async fn read_and_apply(
     let mut answer = bundle.apply_with_retries(&renames).await?;
     renames::finish(&bundle, renames, &mut answer).await;
     Ok(answer)
-}
-
-/// As [`guesses::spoil`], for all objects. Returns the kinds and keys of those that must be rehearsed.
-fn spoil_guesses(app: &App, caller: &Caller, sent: &mut [Sent]) -> BTreeSet<(String, String)> {
-    let mut guessed = BTreeSet::new();
-    for draft in sent.iter_mut().filter_map(|item| item.draft.as_mut().ok()) {
-        let key = draft.key().unwrap_or(Settings::NAME).to_owned();
-        if guesses::spoil(app, caller, &key, draft) {
-            guessed.insert((draft.kind.to_string(), key));
-        }
-    }
-    guessed
 }
 
 /// Reads the objects of a request.
@@ -304,39 +293,6 @@ impl Prepared {
 }
 
 impl Bundle<'_> {
-    /// Applies it to a copy of the state, as if each guess of a secret in plain text were wrong.
-    async fn rehearse_guesses(
-        &mut self,
-        renames: &[Rename],
-        guessed: &BTreeSet<(String, String)>,
-    ) -> Result<(), Problem> {
-        let mut spoiled = Vec::from_iter(self.sent.iter().filter_map(|it| {
-            let draft = Ok(it.whole_draft()?);
-            Some(Sent::new(it.index, draft, it.expectation.clone()))
-        }));
-        let on_copy = self.caller.on_copy();
-        spoil_guesses(self.app, &on_copy, &mut spoiled);
-        let caller = std::mem::replace(&mut self.caller, on_copy);
-        let sent = std::mem::replace(&mut self.sent, spoiled);
-        let rehearsed = self.apply_with_retries(renames).await;
-        (self.caller, self.sent) = (caller, sent);
-        // The real write would skip it only for a wrong guess.
-        let items = rehearsed?.items.into_iter();
-        let skipped = items.filter(|item| item.skipped == Some(true));
-        match skipped
-            .map(|item| (item.kind, item.key))
-            .find(|key| guessed.contains(key))
-        {
-            Some((kind, key)) => Err(Problem::new(
-                Code::Forbidden,
-                format!(
-                    "{kind} `{key}` is protected, and you may not read the secret that you have sent for it; write `<secure>` in its place"
-                ),
-            )),
-            None => Ok(()),
-        }
-    }
-
     /// `renames` has the machines that get another name afterwards.
     async fn apply_with_retries(&self, renames: &[Rename]) -> Result<Applied, Problem> {
         for _ in 0..ATTEMPTS {
@@ -364,22 +320,10 @@ impl Bundle<'_> {
         Err(busy())
     }
 
-    /// A secret that the sender may not read counts as changed, or the answer would test a guess. But an unchanged file
-    /// should write nothing. So such secrets are compared once a copy of the state has taken them as changed: then a
-    /// wrong guess replaces the secret, and is in the audit log.
     async fn apply(&self, renames: &[Rename]) -> Result<Applied, Problem> {
-        let Self { app, caller, .. } = self;
-        let repeats = caller.repeats(app);
-        let mut prepared = self.prepare(repeats, &BTreeSet::new())?;
-        let uncompared = app.read_for(prepared.objects.len(), |state| {
-            prepare::with_uncompared_secrets(caller.permissions(), state, &prepared.objects)
-        });
-        if !uncompared.is_empty() && caller.dry_run.is_none() && !repeats {
-            let on_copy = caller.on_copy();
-            self.write(&on_copy, &mut prepared, repeats).await?;
-            prepared = self.prepare(repeats, &uncompared)?;
-        }
-        let (revision, report) = self.write(caller, &mut prepared, repeats).await?;
+        let repeats = self.caller.repeats(self.app);
+        let mut prepared = self.prepare_comparing(repeats).await?;
+        let (revision, report) = self.write(&self.caller, &mut prepared, repeats).await?;
         Ok(self.answer(prepared, renames, revision.0, report))
     }
 
