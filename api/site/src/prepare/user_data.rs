@@ -3,7 +3,7 @@
 
 use muster_input::user_data::UserData;
 use muster_storage::State;
-use muster_storage::model::{MachineClaim, Object};
+use muster_storage::model::{HIDDEN, MachineClaim, Object};
 use muster_storage::state::{Kept, value_in};
 use muster_types::Problem;
 use serde_json::Value;
@@ -28,7 +28,8 @@ pub fn is_given(state: &State, object: &Object) -> bool {
     matches!(given, Some(Kept::Plain(_))) && given != stored()
 }
 
-/// Refuses new user data where it cannot be encrypted.
+/// Refuses more user data where it cannot be encrypted. What is there may be replaced: if only the stored value were
+/// accepted, anybody could test a guess of it without leaving a trace.
 pub fn check(state: &State, objects: &[Object]) -> Vec<FoundProblem> {
     let problem = |object: &Object| {
         let field = match object {
@@ -38,7 +39,10 @@ pub fn check(state: &State, objects: &[Object]) -> Vec<FoundProblem> {
         };
         let stored = state.object(object.kind(), &object.key());
         let known = stored.map_or_else(Vec::new, |record| outside_params(&record.object));
-        let is_new = outside_params(object).iter().any(|it| !known.contains(it));
+        let given = outside_params(object);
+        // An edited list of steps does not get its hidden values back.
+        let is_lost = |it: &Value| it == HIDDEN && !known.contains(it);
+        let is_new = given.len() > known.len() || given.iter().any(is_lost);
         let why = "user data is a secret, and would be stored here in plain text; set it with `muster params set user-data`";
         is_new.then(|| Problem::invalid(field, why))
     };

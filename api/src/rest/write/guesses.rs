@@ -4,12 +4,10 @@
 //! A real write is first rehearsed as such a dry run. So a right guess is refused wherever a change would be.
 
 use muster_input::merge::MergedFields;
-use muster_input::{Draft, secrets};
-use muster_site::prepare::user_data_text;
+use muster_input::{Draft, PASSWORD_HASH, secrets};
 use muster_storage::access::{AccessTarget, Verb};
-use muster_storage::model::{HIDDEN, MachineClaim, ObjectKind};
-use muster_storage::state::{Kept, value_in};
-use serde_json::Value;
+use muster_storage::model::{HIDDEN, ObjectKind};
+use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::Caller;
@@ -27,34 +25,68 @@ pub fn spoil(app: &App, caller: &Caller, key: &str, draft: &mut Draft) -> bool {
     let Some(record) = unreadable else {
         return false;
     };
-    let (mut fields, mut has_user_data) = (draft.fields.clone(), false);
-    let (params, name) = (fields.get_mut("params"), MachineClaim::USER_DATA);
-    if let Some(sent) = params.and_then(|params| params.get_mut(name))
-        && let Some(Kept::Plain(stored)) = value_in(&record.object, name)
-    {
-        has_user_data = sent.as_str() != Some(HIDDEN);
-        if *sent == *stored {
-            *sent = match sent.as_str() {
-                Some(text) => format!("{text}\n").into(),
-                None => user_data_text(name, sent).unwrap_or_default(),
-            };
+    let (mut fields, stored) = (draft.fields.clone(), record.object.fields());
+    let random = Uuid::new_v4();
+    let public = record.object.clone().into_public(|_| false).fields();
+    for (name, sent) in &mut fields {
+        // A hash is hidden too, but it has a salt, and would not be valid after a change.
+        if name != PASSWORD_HASH
+            && let Some((stored, shown)) = stored.get(name).zip(public.get(name))
+        {
+            change_hidden_values(sent, stored, shown, random);
         }
     }
-    let stored = record.object.fields();
     if hidden(draft.kind, &stored).as_object() != Some(&stored) {
-        let (shown, random) = (
-            hidden(draft.kind, &fields),
-            Uuid::new_v4().simple().to_string(),
-        );
+        let (shown, random) = (hidden(draft.kind, &fields), random.simple().to_string());
         for (name, sent) in &mut fields {
             replace_credentials(sent, &shown[name.as_str()], &random);
         }
     }
     if caller.dry_run.is_none() {
-        return has_user_data || fields != draft.fields;
+        return fields != draft.fields;
     }
     draft.fields = fields;
     false
+}
+
+/// Changes what is sent for the values that are stored in plain text and hidden as a whole, which is user data. `shown`
+/// is `stored` as answers show it. The stored value itself decides nothing here, or a schema could tell what was changed.
+fn change_hidden_values(sent: &mut Value, stored: &Value, shown: &Value, random: Uuid) {
+    if stored.is_null() || stored == shown {
+        return;
+    }
+    match sent {
+        _ if shown == HIDDEN => change_user_data(sent, random),
+        Value::Array(items) => {
+            for (index, item) in items.iter_mut().enumerate() {
+                change_hidden_values(item, &stored[index], &shown[index], random);
+            }
+        }
+        Value::Object(fields) => {
+            for (name, value) in fields {
+                let name = name.as_str();
+                change_hidden_values(value, &stored[name], &shown[name], random);
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Makes user data differ from any that is stored. What was valid stays valid, and what was not stays invalid.
+fn change_user_data(sent: &mut Value, random: Uuid) {
+    match sent {
+        Value::Null => {}
+        Value::String(text) if text.as_str() == HIDDEN => {}
+        // Every format allows blank lines at its end.
+        Value::String(text) => {
+            let bits = format!("1{:b}", random.as_u128());
+            text.push_str(&bits.replace('0', " ").replace('1', "\n"));
+        }
+        Value::Object(fields) => {
+            fields.insert("dry_run".to_owned(), random.to_string().into());
+        }
+        other => *other = json!([random.to_string()]),
+    }
 }
 
 fn hidden(kind: ObjectKind, fields: &MergedFields) -> Value {

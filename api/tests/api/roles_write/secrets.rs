@@ -204,3 +204,103 @@ async fn a_refused_write_confirms_no_guess_of_a_secret_in_plain_text() {
         }
     }
 }
+
+/// The path of an object that has user data in plain text outside of its params, and its kind and fields.
+fn outside_params(user_data: &Value) -> [(&'static str, &'static str, Value); 3] {
+    let plain = json!({"approve": "Sure?"});
+    let step = json!({"approve": "Sure?", "params": {"user-data": user_data}});
+    let param = json!({"name": "user-data", "default": user_data});
+    let steps = json!({"name": "w", "steps": [plain, step]});
+    let always = json!({"name": "w", "steps": [plain], "always": [{"reboot": true, "params": step["params"]}]});
+    [
+        ("params/user-data", "param", param),
+        ("workflows/w", "workflow", steps),
+        ("workflows/w", "workflow", always),
+    ]
+}
+
+/// Stores such an object as 0.8.0 did. Also returns the token of a writer who may not read it.
+async fn with_old(kind: &str, fields: &Value) -> (Api, String) {
+    let api = Api::new().await;
+    let object = serde_json::from_value(json!({kind: fields})).unwrap();
+    let mode = PutMode::Apply;
+    api.propose(Command::Put { object, mode }).await;
+    let rules = json!([rule("write", &["*"])]);
+    let writer = api.service_account("ci", rules).await;
+    (api, writer)
+}
+
+fn site_file(kind: &str, fields: &Value) -> Value {
+    let mut object = fields.clone();
+    object["kind"] = kind.into();
+    json!([object])
+}
+
+#[tokio::test]
+async fn a_dry_run_confirms_no_guess_of_user_data_in_a_default_or_a_step() {
+    for [right, wrong] in [
+        ["#!/bin/hunter2", "#!/bin/hunter3"].map(Value::from),
+        ["hunter2", "hunter3"].map(|it| json!({"password": it})),
+    ] {
+        let pairs = outside_params(&right)
+            .into_iter()
+            .zip(outside_params(&wrong));
+        for ((path, kind, right), (_, _, wrong)) in pairs {
+            let (api, writer) = with_old(kind, &right).await;
+            let answers = async |fields: &Value| {
+                let mut all = Vec::new();
+                for (request, body) in [
+                    (format!("PUT /dry-run/{path}"), fields.clone()),
+                    (format!("PATCH /dry-run/{path}"), fields.clone()),
+                    ("POST /dry-run/apply".to_owned(), site_file(kind, fields)),
+                ] {
+                    let mut answer = api.by(&writer, &request, body).await.expect(200).json();
+                    assert_eq!(column(&answer, "result"), "changed", "{request} {fields}");
+                    answer["revision"] = NONE;
+                    all.push(answer);
+                }
+                all
+            };
+            assert_eq!(answers(&right).await, answers(&wrong).await, "{path}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn an_unchanged_default_or_step_applies_and_a_wrong_guess_replaces_its_user_data() {
+    let [right, wrong] = ["#!right", "#!wrong"].map(|it| outside_params(&it.into()));
+    for ((_, kind, right), (_, _, wrong)) in right.into_iter().zip(wrong) {
+        let (api, writer) = with_old(kind, &right).await;
+        for (fields, result) in [
+            (&right, "unchanged"),
+            (&wrong, "changed"),
+            (&right, "changed"),
+        ] {
+            let answer = api
+                .by(&writer, "POST /apply", site_file(kind, fields))
+                .await;
+            assert_eq!(
+                column(&answer.expect(200).json(), "result"),
+                result,
+                "{fields}"
+            );
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_step_gets_no_more_user_data_and_does_not_lose_what_is_hidden() {
+    let step = |user_data: &str| json!({"approve": "Sure?", "params": {"user-data": user_data}});
+    let old = json!({"name": "w", "steps": [step("#!right")]});
+    let (api, writer) = with_old("workflow", &old).await;
+    for steps in [
+        json!([step("#!right"), step("#!right")]),
+        json!([step("#!wrong"), step("#!wrong")]),
+        json!([{"approve": "First?"}, step("<secure>")]),
+    ] {
+        let answer = api
+            .by(&writer, "PATCH /workflows/w", json!({"steps": steps}))
+            .await;
+        answer.problem(422);
+    }
+}
