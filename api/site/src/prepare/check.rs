@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use muster_input::options;
+use muster_input::secrets;
 use muster_render::template::{Sources, TEMPLATE_MAX, TEMPLATES_MAX};
 use muster_storage::State;
-use muster_storage::model::{Listed as _, Object, Param};
+use muster_storage::model::{Listed as _, MachineClaim, Object, Param};
 use muster_types::Problem;
 use serde_json::Value;
 
@@ -72,6 +73,11 @@ fn param_values(object: &Object) -> Vec<(String, &String, &Value)> {
     let default = Param::of(object)
         .and_then(|param| Some(("default".to_owned(), &param.name, param.default.as_ref()?)));
     own.chain(default).chain(step_params(object)).collect()
+}
+
+/// Whether answers hide this value, or a part of it. If it stays, a new schema is not tried on it: that could be a guess.
+fn is_hidden(param: &str, value: &Value) -> bool {
+    param == MachineClaim::USER_DATA || secrets::has_credential(param, value)
 }
 
 /// The params of the steps of a workflow, each with its field and its value.
@@ -234,7 +240,8 @@ fn check_params(
         let new = param_values(object)
             .into_iter()
             .filter(|(field, name, value)| {
-                stored.gets_new_schema(name) || known.get(field) != Some(value)
+                known.get(field) != Some(value)
+                    || stored.gets_new_schema(name) && !is_hidden(name, value)
             });
         let problems =
             new.filter_map(|(field, name, value)| schemas.check(&field, name, value).err());

@@ -304,3 +304,19 @@ async fn a_step_gets_no_more_user_data_and_does_not_lose_what_is_hidden() {
         answer.problem(422);
     }
 }
+
+#[tokio::test]
+async fn a_schema_confirms_no_guess_of_a_default_that_stays() {
+    for (name, value) in [
+        ("user-data", "#!/bin/GUESS"),
+        ("repo", "http://ana:GUESS@git/a"),
+    ] {
+        let old = json!({"name": name, "default": value.replace("GUESS", "hunter2")});
+        let (api, writer) = with_old("param", &old).await;
+        for guess in ["hunter2", "hunter3"] {
+            let request = format!("PATCH /dry-run/params/{name}");
+            let changes = json!({"schema": {"pattern": guess}});
+            api.by(&writer, &request, changes).await.expect(200);
+        }
+    }
+}
