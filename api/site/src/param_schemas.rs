@@ -210,16 +210,22 @@ impl Schemas {
         Err((place, first + &others.collect::<String>() + &check.advice))
     }
 
-    /// The unencrypted params of an object that do not fit: where, and why.
+    /// The visible params of an object that do not fit: where, and why.
     pub fn unfit(&self, object: &Object) -> Vec<(String, String)> {
         let values = object.params().into_iter().flat_map(|params| params.plain);
-        let checked = values.filter(|(name, _)| self.0.contains_key(*name));
+        let checked =
+            values.filter(|(name, value)| self.0.contains_key(*name) && !is_hidden(name, value));
         let unfit = checked.filter_map(|(name, value)| {
             let field = format!("params.{name}");
             self.check(&field, name, value).err()
         });
         unfit.collect()
     }
+}
+
+/// Whether answers hide this value, or a part of it. No schema is tried on it once it is stored: that could be a guess.
+pub fn is_hidden(param: &str, value: &Value) -> bool {
+    param == MachineClaim::USER_DATA || secrets::has_credential(param, value)
 }
 
 /// Objects with values of params whose schemas are about to change.

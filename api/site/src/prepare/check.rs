@@ -4,16 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use muster_input::options;
-use muster_input::secrets;
 use muster_render::template::{Sources, TEMPLATE_MAX, TEMPLATES_MAX};
 use muster_storage::State;
-use muster_storage::model::{Listed as _, MachineClaim, Object, Param};
+use muster_storage::model::{Listed as _, Object, Param};
 use muster_types::Problem;
 use serde_json::Value;
 
 use super::content::{origins, unpacked};
 use super::{bios_passwords, newer_params, ratcheting, shared_secrets, size, user_data};
-use crate::param_schemas::Schemas;
+use crate::param_schemas::{Schemas, is_hidden};
 
 /// A problem of an object, with the position of the object among those that were checked.
 pub type FoundProblem = (usize, Problem);
@@ -73,11 +72,6 @@ fn param_values(object: &Object) -> Vec<(String, &String, &Value)> {
     let default = Param::of(object)
         .and_then(|param| Some(("default".to_owned(), &param.name, param.default.as_ref()?)));
     own.chain(default).chain(step_params(object)).collect()
-}
-
-/// Whether answers hide this value, or a part of it. If it stays, a new schema is not tried on it: that could be a guess.
-fn is_hidden(param: &str, value: &Value) -> bool {
-    param == MachineClaim::USER_DATA || secrets::has_credential(param, value)
 }
 
 /// The params of the steps of a workflow, each with its field and its value.

@@ -20,7 +20,7 @@ use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::settle::settle_together;
 use crate::rest::write::trial::{self, Cases, insight};
-use crate::rest::write::{AuthenticatedCaller, permit, write};
+use crate::rest::write::{AuthenticatedCaller, guesses, permit, write};
 use crate::{App, SharedApp};
 
 pub fn bind(handlers: &mut Handlers) {
@@ -34,10 +34,9 @@ async fn install(
     body: Document<ContentOrder>,
 ) -> Result<Json<ContentResult>, Problem> {
     let ContentOrder { content } = body.parse()?;
-    let mut objects: Vec<_> = content
-        .into_iter()
-        .map(|it| Object::Content(it.into()))
-        .collect();
+    let packs = content.into_iter();
+    let objects = packs.map(|pack| guesses::spoil_pack(&app, &caller, pack));
+    let mut objects = objects.collect::<Result<Vec<_>, _>>()?;
     let (permissions, mode) = (caller.permissions(), PutMode::Apply);
     permit::objects(&app, permissions, &objects, mode)?;
     let mut commands = settle_together(&app, permissions, &mut objects, force)?;

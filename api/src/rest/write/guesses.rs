@@ -6,7 +6,8 @@
 use muster_input::merge::MergedFields;
 use muster_input::{Draft, PASSWORD_HASH, secrets};
 use muster_storage::access::{AccessTarget, Verb};
-use muster_storage::model::{HIDDEN, ObjectKind};
+use muster_storage::model::{Content, HIDDEN, Object, ObjectKind};
+use muster_types::Problem;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -17,15 +18,37 @@ use crate::App;
 ///
 /// Returns whether it is a real write with a guess, right or wrong, which must be rehearsed with [`Caller::on_copy`].
 pub fn spoil(app: &App, caller: &Caller, key: &str, draft: &mut Draft) -> bool {
+    spoil_fields(app, caller, (draft.kind, key), &mut draft.fields)
+}
+
+/// As [`spoil`], for a content pack. A real write needs no rehearsal, because its answer does not say what has changed.
+pub fn spoil_pack(app: &App, caller: &Caller, pack: Content) -> Result<Object, Problem> {
+    let object = Object::Content(pack.into());
+    if caller.dry_run.is_none() {
+        return Ok(object);
+    }
+    let mut fields = object.fields();
+    spoil_fields(app, caller, (object.kind(), &object.key()), &mut fields);
+    let spoiled = serde_json::from_value(fields.into());
+    let spoiled = spoiled.map_err(|error| Problem::invalid("content", error.to_string()))?;
+    Ok(Object::Content(spoiled))
+}
+
+fn spoil_fields(
+    app: &App,
+    caller: &Caller,
+    (kind, key): (ObjectKind, &str),
+    sent_fields: &mut MergedFields,
+) -> bool {
     let unreadable = app.cluster.read(|state| {
-        let record = state.object(draft.kind, key)?;
+        let record = state.object(kind, key)?;
         let target = AccessTarget::object(state, &record.object);
         (!caller.permissions().may(Verb::Secrets, &target)).then(|| record.clone())
     });
     let Some(record) = unreadable else {
         return false;
     };
-    let (mut fields, stored) = (draft.fields.clone(), record.object.fields());
+    let (mut fields, stored) = (sent_fields.clone(), record.object.fields());
     let random = Uuid::new_v4();
     let public = record.object.clone().into_public(|_| false).fields();
     for (name, sent) in &mut fields {
@@ -36,16 +59,16 @@ pub fn spoil(app: &App, caller: &Caller, key: &str, draft: &mut Draft) -> bool {
             change_hidden_values(sent, stored, shown, random);
         }
     }
-    if hidden(draft.kind, &stored).as_object() != Some(&stored) {
-        let (shown, random) = (hidden(draft.kind, &fields), random.simple().to_string());
+    if hidden(kind, &stored).as_object() != Some(&stored) {
+        let (shown, random) = (hidden(kind, &fields), random.simple().to_string());
         for (name, sent) in &mut fields {
             replace_credentials(sent, &shown[name.as_str()], &random);
         }
     }
     if caller.dry_run.is_none() {
-        return fields != draft.fields;
+        return fields != *sent_fields;
     }
-    draft.fields = fields;
+    *sent_fields = fields;
     false
 }
 

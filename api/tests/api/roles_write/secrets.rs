@@ -320,3 +320,34 @@ async fn a_schema_confirms_no_guess_of_a_default_that_stays() {
         }
     }
 }
+
+#[tokio::test]
+async fn the_problems_of_an_object_confirm_no_guess_in_a_schema() {
+    let old = json!({"name": "p", "params": {"repo": "http://ana:hunter2@git/a"}});
+    let (api, writer) = with_old("profile", &old).await;
+    for guess in ["hunter2", "hunter3"] {
+        let param = json!({"name": "repo", "schema": {"pattern": guess}});
+        let declared = api.by(&writer, "POST /apply", site_file("param", &param));
+        declared.await.expect(200);
+        let shown = api.by(&writer, "GET /profiles/p", NONE).await;
+        assert_eq!(shown.expect(200).json()["available"], true, "{guess}");
+    }
+}
+
+#[tokio::test]
+async fn the_dry_run_of_a_content_pack_confirms_no_guess() {
+    let pack = |password: &str| {
+        let repo = json!({"name": "repo", "default": format!("http://ana:{password}@git/a")});
+        json!({"content": [{"name": "ours", "version": "1.0.0", "declares": [repo]}]})
+    };
+    let api = Api::new().await;
+    let installed = api.post("/api/v1/apply/content", &pack("hunter2")).await;
+    installed.expect(200);
+    let rules = json!([rule("write", &["*"])]);
+    let writer = api.service_account("ci", rules).await;
+    let answer = async |guess| {
+        let answer = api.by(&writer, "POST /dry-run/apply/content", pack(guess));
+        answer.await.expect(200).json()["items"].take()
+    };
+    assert_eq!(answer("hunter2").await, answer("hunter3").await);
+}
