@@ -123,9 +123,9 @@ END
 check_root_archive() {
     machine_for "$rendering" bios
     [ "$(install_root 'curl() { first_node_fails "$@"; }; pieces 7')" = archive ]
-    # Of the made-up curl, only HTTPS gives files.
-    [ "$(install_root 'mkdir -p seed; echo https_only >seed/user-data; download_seed user-data')" = "$(<"$rendering/user-data")" ]
-    rm "$root/reports"
+    # The made-up curl prints each file that it fetches by HTTPS, and notes a request by HTTP in /reports.
+    [ "$(install_root 'mkdir -p seed; : >seed/user-data; download_seed user-data')" = "$(<"$rendering/user-data")" ]
+    [ "$(install_root 'echo https_only >seed/user-data; download_seed user-data')" = "$(cat "$rendering/user-data"{,})" ]
     install_root 'muster_check_storage && check_room' >&2
     [ ! -e "$root/reports" ]
     if install_root 'space1=1200; check_room' >&2; then false; fi

@@ -46,7 +46,7 @@ tell() {
     muster_report "" "$1" || true
 }
 
-# download HTTP|HTTPS PATH FILE: fetches a file of this machine from any node. One that has secrets needs HTTPS.
+# download HTTP|HTTPS PATH FILE: fetches a file of this machine from any node. One that can have secrets needs HTTPS.
 download() {
     download_by=$1 download_path=$2 download_file=$3
     case $download_by in
@@ -64,9 +64,10 @@ download() {
     again "no node sent $download_path"
 }
 
-# download_seed NAME: fetches a file for cloud-init.
+# download_seed NAME: fetches a file for cloud-init. A hook may have a secret that Muster does not know, so it uses HTTPS.
+# It tries seed/ first, which nodes also send to a static address that is not reserved.
 download_seed() {
-    download HTTP "seed/$1" "seed/$1"
+    download HTTPS "seed/$1" "seed/$1"
     [ "$(head -c 11 "seed/$1")" != https_only ] || download HTTPS "$1" "seed/$1"
 }
 
