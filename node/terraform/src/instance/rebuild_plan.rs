@@ -4,11 +4,12 @@
 //! refresh stores the attribute, and each plan checks that it still holds. If a new bootenv gives it another value,
 //! OpenTofu itself compares the two plans.
 
-use muster_client::{ApiCall, ApiClient};
+use muster_client::{ApiCall, ApiClient, ClientError};
 use muster_types::claims::{Claim, REBUILD_CLAIM, Rebuild};
 
 use super::plan::{self, IN_PLACE, REBUILD_PLAN, text};
 use crate::protocol::Diagnostic;
+use crate::site;
 use crate::value::Value;
 
 /// The dry run of a rebuild with the bootenv of this instance. No other input can change which disks that erases, so
@@ -41,9 +42,17 @@ pub fn of_answer(claim: &Claim) -> Value {
 }
 
 /// None if the rebuild would be refused now, as in maintenance, or if this user may not ask.
-async fn present(client: &ApiClient, instance: &Value) -> Option<Value> {
-    let claim = client.ask(dry_run(instance)).await.ok()?;
-    Some(of_answer(&claim))
+async fn present(client: &ApiClient, instance: &Value) -> Result<Option<Value>, ClientError> {
+    match client.ask(dry_run(instance)).await {
+        Ok(claim) => Ok(Some(of_answer(&claim))),
+        Err(error) if is_refusal(&error) => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// Whether a node has decided against the request. After any other error, the next try may succeed.
+fn is_refusal(error: &ClientError) -> bool {
+    matches!(error, ClientError::Problem { status: status @ 400..500, .. } if !matches!(status, 408 | 429))
 }
 
 /// The instance with what a rebuild would erase now. If the cluster does not say that, the last answer stays.
@@ -52,18 +61,27 @@ pub async fn refreshed(client: &ApiClient, instance: Value) -> Value {
         return instance.with(REBUILD_PLAN, Value::Null);
     }
     match present(client, &instance).await {
-        Some(now) => instance.with(REBUILD_PLAN, now),
-        None => instance,
+        Ok(Some(now)) => instance.with(REBUILD_PLAN, now),
+        // The plan of a rebuild checks the last answer again.
+        Ok(None) | Err(_) => instance,
     }
 }
 
-/// Fails if the disks have changed since the state was refreshed.
+/// Fails if the disks have changed since the state was refreshed, or if the cluster does not answer.
 pub async fn check_unchanged(client: &ApiClient, prior: &Value) -> Result<(), String> {
     let seen = prior.get(REBUILD_PLAN);
-    if !seen.is_null() && present(client, prior).await.is_some_and(|now| now != *seen) {
-        return Err(changed(prior));
+    if seen.is_null() {
+        return Ok(());
     }
-    Ok(())
+    match present(client, prior).await {
+        Ok(Some(now)) if now != *seen => Err(changed(prior)),
+        Ok(_) => Ok(()),
+        Err(error) => Err(format!(
+            "cannot check which disks a rebuild of machine `{}` would erase, so nothing was erased: {}. Plan again",
+            text(prior, "name"),
+            site::told(error)
+        )),
+    }
 }
 
 /// The error for a rebuild that would erase something else than its plan has shown.
@@ -121,6 +139,26 @@ mod tests {
             assert!(told.detail.contains(words), "{told:?}");
             assert!(told.summary.contains("m1"), "{told:?}");
         }
+    }
+
+    #[test]
+    fn only_a_definite_answer_counts_as_a_refusal() {
+        let problem = |status: u16| ClientError::Problem {
+            status,
+            code: String::new(),
+            detail: String::new(),
+            body: Json::Null,
+        };
+        for status in [403, 404, 409, 422, 423] {
+            assert!(is_refusal(&problem(status)), "{status}");
+        }
+        for status in [408, 429, 500, 503, 504] {
+            assert!(!is_refusal(&problem(status)), "{status}");
+        }
+        assert!(!is_refusal(&ClientError::Unknown {
+            target: "n1".to_owned(),
+            problem: "connection reset".to_owned(),
+        }));
     }
 
     #[test]
