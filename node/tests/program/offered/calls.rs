@@ -274,6 +274,13 @@ const ADAPTED: [(&str, &[&str]); 6] = [
     ),
 ];
 
+/// The calls of 0.5.0 whose warnings were false alarms: a task of the workflow keeps the output `made`, although no script
+/// names it, and the param `color` is declared.
+const UNWARNED: [&str; 2] = [
+    r#"api POST /api/v1/dry-run/jobs {"run": "upgrade", "machines": ["w1"]}"#,
+    "muster run upgrade w1 --param-file color={file}",
+];
+
 /// Every call with its answer. Of an adapted call, that is the last answer.
 fn conversation<'a>(calls: &'a str, adapted: &[(&str, &[&str])]) -> Vec<(&'a str, Value)> {
     let scratch = tempfile::tempdir().unwrap();
@@ -345,10 +352,10 @@ fn everything_that_the_last_release_answered_is_answered() {
             let lacking = lacks(before, now).filter(|what| !what.contains(".min_schema was "));
             // A new BMC password needs no warning about backups any more.
             let is_rotation = call.contains("bmc/password {}") || call.contains("rotate-password");
-            // This workflow asks for an output that its task keeps, and was given a declared param.
-            let is_upgrade = call.contains(r#""run": "upgrade""#) || call.contains("run upgrade");
             let is_warning = |what: &String| what.contains(".hurts") || what.contains(".warnings");
-            let lacking = lacking.filter(|what| !((is_rotation || is_upgrade) && is_warning(what)));
+            let lacking = lacking.filter(|what| !(is_rotation && is_warning(what)));
+            let is_unwarned = version == "0.5.0" && UNWARNED.contains(&call.as_str());
+            let lacking = lacking.filter(|what| !(is_unwarned && what == ".body.warnings is gone"));
             gone.extend(lacking.map(|what| format!("{version}: {call}\n    {what}")));
         }
     }
