@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use muster_raft::{Backup, Cluster, ClusterError, Inspection, Purpose, Start, restore};
 use muster_storage::command::PutMode;
-use muster_storage::model::{Artifact, JoinToken, Object, ObjectKind, Sha256, Token};
+use muster_storage::model::{Artifact, JoinToken, Object, Sha256, Token};
 use muster_storage::state::StateRow;
 use muster_storage::{Actor, Command, State, Timestamp};
 
@@ -70,18 +70,21 @@ async fn back_up(cluster: &Cluster, file: &Path, artifacts: bool) {
     written.await.unwrap().unwrap();
 }
 
-/// The rows that a new cluster must not change.
-fn kept(state: &State) -> BTreeMap<Vec<u8>, Vec<u8>> {
+/// The rows that a new cluster must not change, without the mark that suspends a password.
+fn kept(state: &State) -> BTreeMap<Vec<u8>, StateRow> {
     let rows = state.rows().unwrap().into_iter();
-    let rows = rows.filter_map(|row| Some((row.key, row.value?)));
-    rows.filter(|(key, value)| {
-        let (_, row) = StateRow::decode(key, value).unwrap();
-        match row {
-            // The password of a user is suspended.
-            StateRow::Object(record) => record.object.kind() != ObjectKind::User,
-            StateRow::Lease(_) | StateRow::Report(_) | StateRow::Remembered(_) => true,
-            _ => false,
+    rows.filter_map(|stored| {
+        let (_, mut row) = StateRow::decode(&stored.key, &stored.value?).unwrap();
+        match &mut row {
+            StateRow::Object(record) => {
+                if let Object::User(user) = &mut record.object {
+                    user.password_hash = user.confirmed_hash().to_owned();
+                }
+            }
+            StateRow::Lease(_) | StateRow::Report(_) | StateRow::Remembered(_) => {}
+            _ => return None,
         }
+        Some((stored.key, row))
     })
     .collect()
 }
