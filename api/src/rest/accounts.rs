@@ -1,5 +1,6 @@
 //! Who may use the API: passwords, tokens, permissions and sign-on.
 
+pub mod allowed;
 pub mod sign_on;
 pub mod tokens;
 pub mod users;

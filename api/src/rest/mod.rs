@@ -51,6 +51,7 @@ pub(crate) fn handlers() -> Handlers {
         accounts::tokens::bind,
         accounts::users::bind,
         accounts::whoami::bind,
+        accounts::allowed::bind,
         apply::built_in::bind,
         apply::bundle::bind,
         apply::content::bind,

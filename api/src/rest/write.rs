@@ -13,6 +13,7 @@ pub mod rejected;
 mod second_server;
 pub mod settle;
 pub mod trial;
+mod unchanged;
 pub mod unreadable;
 mod zones;
 
@@ -60,6 +61,8 @@ pub struct Caller {
     override_in_use: Option<String>,
     /// Which data it may erase.
     pub consent: DiskConsent,
+    /// The revision after which the objects of its writes must not have changed.
+    unchanged_since: Option<Revision>,
     /// Whether its uploads may be on only one node or in only one room at first.
     pub accepts_single_copy: bool,
     /// Whether it brings back a version of an object whose static addresses a tenant has set.
@@ -200,7 +203,7 @@ pub struct CheckedWrite<'a> {
 pub fn checked<'a>(
     app: &App,
     caller: &'a Caller,
-    if_match: Option<Revision>,
+    mut if_match: Option<Revision>,
     command: Command,
 ) -> Result<CheckedWrite<'a>, Problem> {
     let (access, now) = (&caller.access, app.cluster.now());
@@ -216,6 +219,9 @@ pub fn checked<'a>(
         };
         let disks = state.disk_plan(&command, &access.actor);
         if !state.remembers(request) {
+            if let Some(since) = caller.unchanged_since {
+                if_match = if_match.or(unchanged::check(state, &command, since)?);
+            }
             job_values::check(caller, state, &command)?;
             disk_consent::check_other_machines(&permissions, state, &disks)?;
             raid_consent::check(state, &command, &disks, &caller.consent)?;
@@ -357,6 +363,7 @@ impl<S: Send + Sync> FromRequestParts<S> for AuthenticatedCaller {
             key,
             dry_run,
             consent: disk_consent::of_parameters(&protection),
+            unchanged_since: protection.unchanged_since.map(Revision),
             override_in_use: protection.override_in_use,
             restores_tenant_network: false,
             unset_params: BTreeSet::new(),

@@ -8,6 +8,7 @@ mod nodes;
 
 mod access;
 mod addresses;
+mod allowed;
 mod apply;
 mod artifacts;
 mod audit;

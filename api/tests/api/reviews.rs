@@ -1,4 +1,4 @@
-//! Claims and releases are held to their dry runs, and no write ignores `reviewed`.
+//! Writes are held to their dry runs, and none ignores `reviewed` or `unchanged_since`.
 
 use muster_raft::Cluster;
 use serde_json::{Value, json};
@@ -135,4 +135,47 @@ async fn an_exclusive_creation_takes_over_no_claim_and_loses_its_own_to_none() {
         assert_eq!(create(2, is_exclusive).await.problem(409).0, "exists");
     }
     assert_eq!(create(1, true).await.expect(200).json()["id"], first["id"]);
+}
+
+#[tokio::test]
+async fn a_write_is_refused_if_its_object_has_changed_since_its_review() {
+    let api = Api::with_machines(2).await;
+    let first = api.get("/api/v1/machines/m1").await.json()["revision"].take();
+    for (at, (request, body)) in [
+        ("PATCH /machines/m1", json!({"labels": {"a": "b"}})),
+        ("POST /revert/machines/m1", json!({"to": first})),
+        ("PUT /machines/m1/lock", json!({"reason": "mine"})),
+        ("POST /machines/m1/install", json!({"bootenv": "deb"})),
+        ("DELETE /machines/m1", Value::Null),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let reviewed = api.revision();
+        api.change("m1", json!({"description": at.to_string()}))
+            .await;
+        let (root, changed) = (api.token("admin").await, api.revision());
+        let stale = format!("{request}?unchanged_since={reviewed}");
+        let (code, detail) = api.by(&root, &stale, body.clone()).await.problem(409);
+        assert_eq!(code, "plan_changed", "{request}: {detail}");
+
+        api.change("m2", json!({"description": at.to_string()}))
+            .await;
+        let present = format!("{request}?unchanged_since={changed}").replacen('/', "/dry-run/", 1);
+        api.by(&root, &present, body).await.expect(200);
+    }
+    let delete = format!("/api/v1/machines/m1?unchanged_since={}", api.revision());
+    assert!(api.delete(&delete).await.status.is_success());
+}
+
+#[tokio::test]
+async fn a_bulk_request_leaves_the_machine_that_has_changed_since_its_review() {
+    let api = Api::with_machines(2).await;
+    let reviewed = api.revision();
+    api.change("m1", json!({"description": "needed"})).await;
+    let path = format!("/api/v1/bulk/machines/delete?unchanged_since={reviewed}");
+    let body = json!({"select": {"keys": ["m1", "m2"]}});
+    let answer = api.post(&path, &body).await.expect(200).json();
+    assert_eq!(column(&answer, "outcome"), "refused done");
+    assert_eq!(column(&answer, "code"), "plan_changed -");
 }

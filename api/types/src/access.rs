@@ -1,5 +1,7 @@
 //! Who somebody is and what they may do: tokens, passwords, permissions, and sign-on with a provider.
 
+use std::collections::BTreeMap;
+
 use muster_model::access::Verb::{Admin, Read, Write};
 use muster_model::{Provider, journal};
 use schemars::JsonSchema;
@@ -20,6 +22,8 @@ const SIGN_ON_REFUSALS: &[u16] = &[400, 401, 403, 409, 413, 422, 503, 504];
 endpoints! {
     /// Who sends this request, and with which rights.
     pub const WHOAMI: Endpoint<Account> = get("/whoami", Needs::Account);
+    /// All that the sender may do, with the keys of the objects where a permission is limited to some.
+    pub const LIST_PERMISSIONS: Endpoint<AllowedVerbs> = get("/whoami/permissions", Needs::Account);
     /// Whether a user may do something.
     pub const CHECK_PERMISSION: Endpoint<Decision, (), PermissionQuery> =
         get("/users/{name}/can", Owner(Read)).known_as("check_right");
@@ -313,6 +317,23 @@ answers! {
         /// How the request came in.
         #[serde(flatten)]
         pub arrival: Arrival,
+    }
+
+    /// All that the sender of a request may do now.
+    pub struct AllowedVerbs {
+        /// One item for each kind on which it has a permission.
+        pub items: Vec<AllowedOn>,
+    }
+
+    /// The permissions on one kind. A verb that is limited to some fields is listed too.
+    pub struct AllowedOn {
+        /// The kind, as in the rules of a role.
+        pub kind: String = "machines",
+        /// The verbs that are allowed on all things of this kind.
+        pub on_all: Vec<String> = ["read"],
+        /// The verbs that a selector, a list of names or a claim limits. Each has the keys of the objects on which it is
+        /// allowed now. Leases are not listed.
+        pub on_some: BTreeMap<String, Vec<String>> = json!({"install": ["m1"]}),
     }
 
     /// Whether a user may do something.

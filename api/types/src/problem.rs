@@ -64,7 +64,7 @@ codes! {
     TooManyDeletions = "too_many_deletions", CONFLICT, "The apply would delete more objects than the request allows";
     Protected = "protected", CONFLICT, "A machine is in use, and the request does not override that";
     DataLoss = "data_loss", CONFLICT, "The request would erase data that it has not accepted to lose";
-    PlanChanged = "plan_changed", CONFLICT, "The request would erase something else than its dry run has shown";
+    PlanChanged = "plan_changed", CONFLICT, "The request would no longer do what its dry run has shown";
     NoMachines = "no_machines", CONFLICT, "The pool has too few free machines that fit";
     NotMet = "not_met", CONFLICT, "The condition was not met in time";
     UnsupportedMediaType = "unsupported_media_type", UNSUPPORTED_MEDIA_TYPE, "The body has a type or an encoding that the API does not read";

@@ -140,9 +140,10 @@ impl Route {
         let force = Force::PARAMETERS.iter().filter(|_| self.method != "get");
         // Without a dry run there is no plan, and nothing would compare a digest.
         let has_plan = matches!(self.dry, Dry::Report | Dry::OwnAnswer);
+        let needs_plan = |it: &Parameter| ["reviewed", "unchanged_since"].contains(&it.name());
         let protection = Protection::PARAMETERS
             .iter()
-            .filter(move |it| self.method != "get" && (has_plan || it.name() != "reviewed"));
+            .filter(move |it| self.method != "get" && (has_plan || !needs_plan(it)));
         own.filter(move |it| has_labels || it.name() != "label")
             .chain(force)
             .chain(protection)

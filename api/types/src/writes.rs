@@ -117,8 +117,10 @@ answers! {
 
     /// What a write would change. Nothing was written.
     pub struct DryRun {
-        /// The changes.
+        /// The changes that the sender may see.
         pub items: Vec<Difference>,
+        /// Whether it would change anything, also what the sender may not see.
+        pub has_changes: bool,
         /// Those of the warnings that say who loses something. Show them to a person before you write.
         pub hurts?: Vec<String> = [HURT],
         /// The machines whose disks it would overwrite.

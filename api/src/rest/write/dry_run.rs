@@ -86,6 +86,7 @@ pub async fn report(
     items.extend(progress.unrecorded.clone());
     let answer = writes::DryRun {
         plan: progress.plan.clone(),
+        has_changes: !items.is_empty() || changes().next().is_some(),
         items,
         hurts,
         revision: app.cluster.read(State::revision).0,

@@ -1,0 +1,64 @@
+//! A client asks what its user may do, and whether a write would change anything.
+
+use serde_json::{Value, json};
+
+use crate::claims::{claimer, site};
+use crate::common::Api;
+
+async fn allowed_on(api: &Api, user: &str, kind: &str) -> Option<Value> {
+    let answer = api.by(user, "GET /whoami/permissions", Value::Null).await;
+    let answer = answer.expect(200).json();
+    let mut items = answer["items"].as_array().unwrap().iter();
+    items.find(|item| item["kind"] == kind).cloned()
+}
+
+#[tokio::test]
+async fn a_limited_verb_lists_the_objects_on_which_it_is_allowed() {
+    let api = Api::with_machines(3).await;
+    let rules = json!([
+        {"verbs": ["read"], "kinds": ["machines"]},
+        {"verbs": ["power"], "kinds": ["machines"], "selector": {"rack": "r1"}},
+        {"verbs": ["delete"], "kinds": ["machines"], "names": ["web-*"]},
+    ]);
+    let team = api.service_account("team", rules).await;
+    assert_eq!(
+        allowed_on(&api, &team, "machines").await.unwrap(),
+        json!({"kind": "machines", "on_all": ["read"], "on_some": {"power": ["m1", "m3"], "delete": []}})
+    );
+    assert_eq!(allowed_on(&api, &team, "subnets").await, None);
+}
+
+#[tokio::test]
+async fn a_holder_may_install_the_machines_of_its_claim() {
+    let api = site(1).await;
+    let holder = claimer(&api, "ana").await;
+    let installable = async || {
+        let machines = allowed_on(&api, &holder, "machines").await;
+        machines.unwrap()["on_some"]["install"].take()
+    };
+    assert_eq!(installable().await, json!([]));
+    let claim = json!({"pool": "ci", "holder": "ana"});
+    assert!(
+        api.by(&holder, "POST /claims", claim)
+            .await
+            .status
+            .is_success()
+    );
+    assert_eq!(installable().await, json!(["m1"]));
+}
+
+#[tokio::test]
+async fn a_dry_run_says_that_it_changes_what_its_sender_cannot_see() {
+    let api = Api::with_machines(1).await;
+    let user = json!({"name": "ana", "roles": [], "password": "the first password"});
+    api.post("/api/v1/users", &user).await.expect(201);
+    // `ana:the first password`
+    let ana = "authorization: Basic YW5hOnRoZSBmaXJzdCBwYXNzd29yZA==";
+    let new = json!({"password": "the second password"});
+    let answer = api.by(ana, "PUT /dry-run/users/ana/password", new).await;
+    assert_eq!(answer.expect(200).json()["has_changes"], true);
+
+    let same = json!({"labels": {"rack": "r1"}});
+    let answer = api.patch("/api/v1/dry-run/machines/m1", &same).await;
+    assert_eq!(answer.expect(200).json()["has_changes"], false);
+}
