@@ -8,7 +8,7 @@ const OUT = 'dist/site';
 
 interface OpenApi {
   paths: Record<string, { get?: { operationId: string }; post?: object }>;
-  components: { schemas: Record<string, { description?: string; properties?: object }> };
+  components: { schemas: Record<string, { description?: string; required?: string[] }> };
 }
 
 /** Takes the kinds of objects and their schemas from the OpenAPI document. So a new kind needs no code here. */
@@ -20,7 +20,8 @@ function kinds(): Plugin {
     if (!plural || !one) return [];
     const name = one.replace(/^./, (letter) => letter.toUpperCase());
     const schema = components.schemas[`${name}Write`];
-    const key = ['name', 'address', 'path'].find((it) => it in (schema?.properties ?? {}));
+    // An apply needs only the kind and the key of an object.
+    const key = components.schemas[`${name}Apply`]?.required?.find((it) => it !== 'kind');
     return [{ kind: { one, plural, key, isCreated: paths[`/api/v1/${plural}`]?.post !== undefined }, schema }];
   });
   const modules: Record<string, unknown> = {

@@ -1,23 +1,17 @@
-// What people do every day, and on a bad one. `CONSOLE_CHAPTERS=lists,why` runs only these files of `day/`.
+// What people do every day, and on a bad one. `CONSOLE_CHAPTERS=lists,why` runs only these files of `day/`,
+// and `CONSOLE_ONLY` only the chapters with these names.
 // Each chapter has a browser window of its own. One that fails does not stop the others.
 
 import assert from 'node:assert/strict';
+import { globSync } from 'node:fs';
+import { basename } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { PASSWORD, Tab, api, describeFailure, lab, step, withBrowser, type Chapter } from './lab.ts';
 
-/** The part that stops nodes comes last. */
-const PARTS: Record<string, () => Promise<{ chapters: Chapter[] }>> = {
-  lists: () => import('./day/lists.ts'),
-  search: () => import('./day/search.ts'),
-  why: () => import('./day/why.ts'),
-  forms: () => import('./day/forms.ts'),
-  claims: () => import('./day/claims.ts'),
-  lifecycle: () => import('./day/lifecycle.ts'),
-  hardware: () => import('./day/hardware.ts'),
-  marks: () => import('./day/marks.ts'),
-  'first-hour': () => import('./day/first-hour.ts'),
-  site: () => import('./day/site.ts'),
-};
+/** The files of `day/`. The part that stops nodes comes last. */
+const PARTS = globSync('*.ts', { cwd: `${import.meta.dirname}/day` })
+  .map((file) => basename(file, '.ts'))
+  .sort((one, other) => Number(one === 'site') - Number(other === 'site') || one.localeCompare(other));
 
 const SUBNET = { name: 'lab', cidr: '10.77.0.0/24', pools: ['10.77.0.100-10.77.0.199'] };
 
@@ -43,10 +37,11 @@ await withBrowser(async (browser) => {
   await api('POST', '/subnets', SUBNET);
   await lab('installer');
   const failures = new Map<string, string>();
-  for (const name of (process.env.CONSOLE_CHAPTERS || Object.keys(PARTS).join()).split(',')) {
-    const part = PARTS[name];
-    assert.ok(part, `CONSOLE_CHAPTERS has "${name}"; there are ${Object.keys(PARTS).join(', ')}`);
-    for (const chapter of (await part()).chapters) {
+  for (const name of (process.env.CONSOLE_CHAPTERS || PARTS.join()).split(',')) {
+    assert.ok(PARTS.includes(name), `CONSOLE_CHAPTERS has "${name}"; there are ${PARTS.join(', ')}`);
+    const { chapters } = (await import(`./day/${name}.ts`)) as { chapters: Chapter[] };
+    const only = process.env.CONSOLE_ONLY?.split(',');
+    for (const chapter of chapters.filter((it) => only?.includes(it.name) ?? true)) {
       const failure = await attempt(browser, chapter);
       if (failure) failures.set(chapter.name, failure);
     }

@@ -10,8 +10,8 @@
 
   const IDLE_MS = 300;
   let isResuming = $state(true);
-  // With other rights, the page begins anew.
-  const rights = $derived(JSON.stringify([session.account?.user, session.account?.rules]));
+  // With other permissions, the page begins anew.
+  const userAndPermissions = $derived(`${session.account?.user} ${session.permissions.outline}`);
 
   onMount(async () => {
     const page = await session.resume();
@@ -35,7 +35,7 @@
   {#if !session.account || session.hasEnded}<SignIn />{/if}
   {#if session.account}
     <div hidden={session.hasEnded}>
-      {#key rights}<Frame />{/key}
+      {#key userAndPermissions}<Frame />{/key}
     </div>
   {/if}
 {/if}

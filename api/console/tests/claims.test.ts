@@ -4,7 +4,6 @@ import { expect, test, vi } from 'vitest';
 import { listedDetail } from '../src/pages/machines/columns';
 import { filtered } from '../src/site/filter';
 import type { Machine } from '../src/site/machine';
-import { allows } from '../src/site/rights';
 
 vi.mock('../src/pages/pools/columns', () => ({ CLAIMS: [] }));
 
@@ -36,12 +35,6 @@ test.each([
       .map((it) => it.name)
       .join(' '),
   ).toBe(names);
-});
-
-test('a rule for all kinds changes no pool, unless it is `admin`', () => {
-  expect(allows([{ verbs: ['write'], kinds: ['*'] }], 'write', 'pools')).toBe(false);
-  expect(allows([{ verbs: ['write'], kinds: ['pools'] }], 'write', 'pools')).toBe(true);
-  expect(allows([{ verbs: ['admin'], kinds: ['*'] }], 'claim', 'pools')).toBe(true);
 });
 
 test('a machine in use is not shown as idle, and a free machine of a pool is', () => {

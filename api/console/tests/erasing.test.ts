@@ -2,9 +2,10 @@
 
 import { afterEach, expect, test, vi } from 'vitest';
 import { claim, offer, rebuild, release, withdraw } from '../src/change/claims';
+import { isOutdated } from '../src/change/hold';
 import { order } from '../src/change/jobs';
 import { install } from '../src/change/machines';
-import { isPlanChanged, type Effect } from '../src/change/plan.svelte';
+import type { Effect } from '../src/change/plan.svelte';
 
 vi.hoisted(() => {
   const plain = (value: unknown) => value;
@@ -112,7 +113,7 @@ test('each piece of a large install has the digests of its own machines', async 
 test('a write tells its review that the plan has changed', async () => {
   answering({ items: [{ key: 'm1', outcome: 'refused', code: 'plan_changed' }] });
   const { refused } = await PLANS.install.run({ ...WRITE, reviewed: [planned('m1', 'new')] });
-  expect(refused.map(isPlanChanged)).toEqual([true]);
+  expect(refused.map(isOutdated)).toEqual([true]);
 });
 
 test('only the command line gives up a disk', async () => {

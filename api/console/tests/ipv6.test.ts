@@ -4,7 +4,6 @@ import type { Finding } from '../src/pages/site/needs';
 import { filtered } from '../src/site/filter';
 import { address6Of } from '../src/site/ipv6';
 import { detailOf, stepDetail, type Machine, type Step } from '../src/site/machine';
-import { allows } from '../src/site/rights';
 import { causesOf, type Card } from '../src/site/why';
 
 vi.mock('../src/api/link.svelte', () => ({ link: {} }));
@@ -71,19 +70,6 @@ test('a machine would get no address only if no subnet of either family answers'
       causes.map(({ text, remedy }) => `${text} ${remedy}`),
       JSON.stringify(fields),
     ).toEqual(expected);
-  }
-});
-
-test('whoever reads subnets reads those of IPv6, but only a rule that names them writes them', () => {
-  for (const [verb, kind, reads, writes] of [
-    ['write', 'subnets', true, false],
-    ['write', '*', true, false],
-    ['write', 'subnets6', true, true],
-    ['admin', '*', true, true],
-    ['write', 'machines', false, false],
-  ] as const) {
-    const rules = [{ verbs: [verb], kinds: [kind] }];
-    expect([allows(rules, 'read', 'subnets6'), allows(rules, 'write', 'subnets6')], kind).toEqual([reads, writes]);
   }
 });
 

@@ -12,7 +12,6 @@ import {
   withPiece,
   type JobMachine,
 } from '../src/site/jobs';
-import { allows } from '../src/site/rights';
 
 const run = (machine: string, phase: string, more: object = {}) =>
   ({ machine, uuid: machine, phase, step: 0, results: [], ...more }) as unknown as JobMachine;
@@ -76,19 +75,6 @@ test('a workflow needs the params of its tasks, also through other workflows', (
   ];
   expect(needsOf('retire', workflows, tasks)).toEqual(['method']);
   expect(needsOf('other', workflows, tasks)).toEqual(['url']);
-});
-
-test.each([
-  ['run', 'machines', 'run', 'machines', true],
-  ['admin', '*', 'run', 'machines', true],
-  ['admin', 'machines', 'run', 'machines', false],
-  ['write', '*', 'write', 'tasks', false],
-  ['delete', '*', 'delete', 'workflows', false],
-  ['write', 'tasks', 'write', 'tasks', true],
-  ['admin', '*', 'write', 'tasks', true],
-  ['write', '*', 'read', 'tasks', true],
-] as const)('the right %s on %s allows %s on %s: %s', (own, on, verb, kind, may) => {
-  expect(allows([{ verbs: [own], kinds: [on] }], verb, kind)).toBe(may);
 });
 
 test('a step says who does it, and when', () => {

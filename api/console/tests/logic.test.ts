@@ -15,7 +15,7 @@ import { filtered } from '../src/site/filter';
 import { factsOf, portsOf, type Hardware } from '../src/site/hardware';
 import { mayChangeFlag, type Machine, type Step } from '../src/site/machine';
 import { powerChange, powerOf, type Power } from '../src/site/power';
-import { allows } from '../src/site/rights';
+import { Permissions } from '../src/site/permissions';
 import { command, withInput } from '../src/site/words';
 
 const machine = (name: string, more: object = {}) =>
@@ -158,23 +158,13 @@ test('a cause that several machines have is said once', () => {
   ]);
 });
 
-test('a rule with a selector allows only its machines', () => {
-  const rules = [{ verbs: ['install'], kinds: ['machines'], selector: { rack: 'r1' } }];
-  expect(SITE.map((it) => allows(rules, 'install', 'machines', it))).toEqual([true, false, false]);
-  expect([
-    allows(rules, 'read', 'machines'),
-    allows(rules, 'write', 'machines'),
-    allows(rules, 'read', 'leases'),
-  ]).toEqual([true, false, false]);
-});
-
-test.each([
-  ['power', 'machines', true],
-  ['admin', '*', true],
-  ['admin', 'machines', false],
-  ['install', '*', false],
-])('the right %s on %s allows to switch machines: %s', (verb, kind, may) => {
-  expect(allows([{ verbs: [verb], kinds: [kind] }], 'power', 'machines')).toBe(may);
+test('a permission that is limited allows only the objects that a node has named', () => {
+  const permissions = new Permissions([{ kind: 'machines', on_all: ['read'], on_some: { install: ['m1'] } }]);
+  const verbsOn = (name?: string) =>
+    (['read', 'install', 'write'] as const).filter((verb) =>
+      permissions.allow(verb, 'machines', name ? { name } : undefined),
+    );
+  expect([verbsOn('m1'), verbsOn('m2'), verbsOn()]).toEqual([['read', 'install'], ['read'], ['read', 'install']]);
 });
 
 test.each([

@@ -7,7 +7,7 @@
   import Notice from '../parts/Notice.svelte';
   import { isOpen, type Machine } from '../site/machine';
   import { isSwitching } from '../site/power';
-  import type { Verb } from '../site/rights';
+  import type { Verb } from '../site/permissions';
   import { session } from '../site/session.svelte';
   import { goToInstall } from './choice';
   import ClaimActions from './ClaimActions.svelte';

@@ -12,14 +12,17 @@
   import Causes from './Causes.svelte';
   import Changes from './Changes.svelte';
   import Effects from './Effects.svelte';
+  import { carryOut, rehearse, type Shown } from './hold';
   import JobPreview from './JobPreview.svelte';
   import Outside from './Outside.svelte';
-  import { SECRET, isPlanChanged, review, type Outcome, type Plan } from './plan.svelte';
+  import { SECRET, review, summary, type Outcome, type Plan } from './plan.svelte';
 
   const { plan }: { plan: Plan } = $props();
   let force = $state(false);
   let overridden = $state.raw<string[]>([]);
-  let outcome = $state.raw<Outcome>();
+  let shown = $state.raw<Shown>();
+  let written = $state.raw<Outcome>();
+  const outcome = $derived(written ?? shown?.outcome);
   let problem = $state.raw<Refusal['problem']>();
   let phase = $state<'trying' | 'shown' | 'writing' | 'ended'>('trying');
   /** Set by each write that has found another plan, with the number of machines whose plans still held. */
@@ -55,39 +58,33 @@
   $effect(() => {
     let isOver = false;
     void outdated;
-    [phase, outcome, problem] = ['trying', undefined, undefined];
-    const how = { isDry: true, force, overridden };
+    [phase, shown, problem] = ['trying', undefined, undefined];
+    const options = { force, overridden };
     // A request reads which node the page uses. Another node is no reason to begin again.
-    untrack(() => plan.run(how)).then(
-      (tried) => isOver || ([phase, outcome] = ['shown', tried]),
+    untrack(() => rehearse(plan, options)).then(
+      (tried) => isOver || ([phase, shown] = ['shown', tried]),
       (error: unknown) => isOver || ([phase, problem] = ['shown', problemOf(error)]),
     );
     return () => (isOver = true);
   });
 
   async function write() {
-    if (phase !== 'shown' || !many) return;
-    const { run, after, title, isOrder, choice } = plan;
+    if (phase !== 'shown' || !shown || !many) return;
+    const { after, choice } = plan;
     [phase, problem] = ['writing', undefined];
     try {
-      const written = await run({
-        isDry: false,
-        force,
-        overridden,
-        only: new Set(outcome?.done),
-        reviewed: outcome?.effects,
-      });
-      if (written.refused.some(isPlanChanged)) outdated = { done: written.done.length };
-      else if (written.refused.length) [phase, outcome] = ['ended', written];
+      const result = await carryOut(plan, shown);
+      const { done, refused } = result.written;
+      if (result.isOutdated) outdated = { done: done.length };
+      else if (refused.length) [phase, written] = ['ended', result.written];
       else {
+        review.done = summary(plan, shown.outcome, result.written);
         void close();
-        review.done = `${isOrder ? 'Requested' : 'Done'}: ${title}`;
         after?.();
       }
-      if (written.done.length || !written.refused.length) choice?.clear();
+      if (done.length || !(result.isOutdated || refused.length)) choice?.clear();
     } catch (error) {
-      if (isPlanChanged(problemOf(error))) outdated = { done: 0 };
-      else [phase, problem] = ['shown', problemOf(error)];
+      [phase, problem] = ['shown', problemOf(error)];
     }
     live.wrote();
   }
@@ -101,7 +98,7 @@
   {#if phase === 'trying'}<p class="muted" aria-busy="true">Finding out what would change…</p>{/if}
   {#if problem}<Notice tone="failed" text={problem.detail} />{/if}
   {#if outcome}
-    {#if phase === 'ended'}<Notice tone="late" text="{many} done, {outcome.refused.length} refused." />{/if}
+    {#if phase === 'ended'}<Notice tone="late" text="{summary(plan, shown?.outcome ?? outcome, outcome)}." />{/if}
     {#if phase !== 'ended'}<Outside names={outside} />{/if}
     {#if losingOs && phase !== 'ended'}
       <Notice tone="failed">

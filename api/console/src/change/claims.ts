@@ -36,6 +36,7 @@ export function offer(machines: string[], pool: string): Plan {
   }
   return {
     title: `Offer ${whom(machines)} in pool ${pool}`,
+    did: (done) => `Offered ${whom(done)} in pool ${pool}`,
     verb: 'Offer',
     command: command(...words),
     run: erasing(run, () => command(...words, '--reinstall')),
@@ -44,6 +45,7 @@ export function offer(machines: string[], pool: string): Plan {
 
 export const withdraw = (machines: string[]): Plan => ({
   title: `Withdraw ${whom(machines)}`,
+  did: (done) => `Withdrew ${whom(done)}`,
   verb: 'Withdraw',
   command: command('machines', 'withdraw', ...machines),
   async run(how) {
@@ -66,6 +68,7 @@ export function extend(pool: string, holder: string, ttlSecs?: number): Plan {
   const flags = ttlSecs ? ['--ttl', ttlFlag(ttlSecs)] : ['--never'];
   return {
     title: `Extend the claim of ${holder}`,
+    did: () => `Changed when the claim of ${holder} ends`,
     verb: 'Extend',
     command: command('machines', 'extend', '--pool', pool, '--holder', holder, ...flags),
     run: (how) => changeClaim('/claims/extend', { pool, holder, ttl_secs: ttlSecs, never: !ttlSecs }, how),
@@ -76,6 +79,7 @@ export function transfer(holder: string, user: string, keys: string[]): Plan {
   const flags = keys.length ? ['--ssh-key-file', 'keys.pub'] : [];
   return {
     title: `Transfer the claims of ${holder} to ${user}`,
+    did: (done) => `Transferred ${whom(done)} to ${user}`,
     verb: 'Transfer',
     command: command('machines', 'transfer', '--holder', holder, '--to', user, ...flags),
     run: (how) => changeClaim('/claims/transfer', { holder, user, ssh_keys: keys }, how),
@@ -100,6 +104,7 @@ function claimCommand(words: string[], body: Schema['NewClaim']): string {
 
 export const claim = (body: Schema['NewClaim']): Plan => ({
   title: `Claim ${count(body.count ?? 1, 'machine')} for ${body.holder}`,
+  did: (done) => `Claimed ${whom(done)} for ${body.holder}`,
   verb: 'Claim',
   command: claimCommand(['claim'], body),
   takesForce: true,
@@ -117,6 +122,7 @@ export function rebuild(body: Schema['Rebuild'] & { pool: string; machines: stri
   let reviewed: number | undefined;
   return {
     title: `Rebuild ${whom(body.machines)} for ${body.holder}`,
+    did: (done) => `Requested the rebuild of ${whom(done)}`,
     verb: 'Rebuild',
     command: claimCommand(['rebuild', ...body.machines], body),
     takesForce: true,
@@ -132,12 +138,12 @@ export function rebuild(body: Schema['Rebuild'] & { pool: string; machines: stri
     danger: body.power
       ? `The install begins now. ${ERASES} ${UNSAVED}`
       : `The install begins at the next network boot. ${ERASES}`,
-    isOrder: true,
   };
 }
 
 export const release = (machines: string[]): Plan => ({
   title: `Release ${whom(machines)}`,
+  did: (done) => `Began the release of ${whom(done)}`,
   verb: 'Release',
   command: command('machines', 'release', ...machines),
   run: erasing(async (how) => {
@@ -153,5 +159,4 @@ export const release = (machines: string[]): Plan => ({
     return { ...nothing(), done: [...done], effects: plan, notes, warnings, unchanged };
   }),
   danger: RELEASES,
-  isOrder: true,
 });

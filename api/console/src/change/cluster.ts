@@ -14,6 +14,7 @@ function order(path: string, body: object, ...notes: string[]): Plan['run'] {
 
 export const drain = (node: string): Plan => ({
   title: `Drain ${node}`,
+  did: () => `Drained ${node}`,
   verb: 'Drain',
   command: command('cluster', 'drain', node),
   run: async (how) => {
@@ -30,6 +31,7 @@ export const drain = (node: string): Plan => ({
 
 export const endDrain = (node: string): Plan => ({
   title: `End the drain of ${node}`,
+  did: () => `Ended the drain of ${node}`,
   verb: 'End the drain',
   command: command('cluster', 'drain', node, '--end'),
   run: order('end-drain', { node }, `Node \`${node}\` takes work again. Make sure that nobody is about to stop it.`),
@@ -37,6 +39,7 @@ export const endDrain = (node: string): Plan => ({
 
 export const replace = (dead: string, successor: string): Plan => ({
   title: `Replace ${dead} by ${successor}`,
+  did: () => `Replaced ${dead} by ${successor}`,
   verb: 'Replace',
   command: command('cluster', 'replace', dead, successor),
   danger: `Node \`${dead}\` is removed for good. It cannot come back with its data.`,
@@ -45,6 +48,7 @@ export const replace = (dead: string, successor: string): Plan => ({
 
 export const confirmOff = (node: string): Plan => ({
   title: `Confirm that ${node} is off`,
+  did: () => `Confirmed that ${node} is off`,
   verb: 'Confirm',
   command: command('cluster', 'confirm-off', node),
   doubts: [`If node \`${node}\` ever starts with its old data, two clients can get the same address.`],
@@ -53,6 +57,7 @@ export const confirmOff = (node: string): Plan => ({
 
 export const renewCertificate = (node: string): Plan => ({
   title: `Renew the certificate of ${node}`,
+  did: () => `Requested a new certificate for ${node}`,
   verb: 'Renew',
   command: command('cluster', 'renew-certificates', node),
   run: order('renew-certificates', { node }, `Node \`${node}\` gets a new key and certificate.`),
@@ -60,6 +65,7 @@ export const renewCertificate = (node: string): Plan => ({
 
 export const finalize = (): Plan => ({
   title: 'Finish the upgrade',
+  did: () => 'Finished the upgrade',
   verb: 'Finish',
   command: command('cluster', 'finalize'),
   danger: 'This cannot be undone: older versions do not start after it.',
@@ -68,6 +74,7 @@ export const finalize = (): Plan => ({
 
 export const correctTime = (): Plan => ({
   title: "Correct the cluster's time",
+  did: () => "Corrected the cluster's time",
   verb: 'Correct',
   command: command('cluster', 'correct-time'),
   doubts: ['Make sure first that the clocks of the nodes are right.'],
@@ -80,6 +87,7 @@ export const correctTime = (): Plan => ({
 
 export const resume = (): Plan => ({
   title: 'Resume the cluster',
+  did: () => 'Resumed the cluster',
   verb: 'Resume',
   command: command('cluster', 'resume'),
   danger: 'No node of the old cluster may be running. Otherwise both clusters control the power of the same machines.',

@@ -7,35 +7,36 @@ import { bulk, single, type Plan } from './plan.svelte';
 
 export const applyBios = (name: string): Plan => ({
   title: `Apply the BIOS settings of ${name}`,
+  did: () => `Requested the change of the BIOS settings of ${name}`,
   verb: 'Apply',
   command: command('machines', 'bios', 'apply', name),
   run: bulk('bios', [name], {}),
   danger: 'The machine is shut down and powered on.',
-  isOrder: true,
 });
 
 export const applyRaid = (name: string, erase: boolean): Plan => ({
   title: `Apply the RAID volumes of ${name}`,
+  did: () => `Requested the change of the RAID volumes of ${name}`,
   verb: erase ? 'Erase and apply' : 'Apply',
   command: command('machines', 'raid', 'apply', name, ...(erase ? ['--erase'] : [])),
   run: bulk('raid', [name], { erase }),
   danger: erase
     ? 'The data of the deleted volumes, and of the drives that new ones take, is lost. The machine may restart.'
     : 'The machine is powered on, and may restart.',
-  isOrder: true,
 });
 
 export const rotatePassword = (name: string): Plan => ({
   title: `Change the BMC password of ${name}`,
+  did: () => `Requested a new BMC password for ${name}`,
   verb: 'Change',
   command: command('machines', 'bmc', 'rotate-password', name),
   run: bulk('rotate-password', [name], {}),
   danger: 'Other tools that use this account of the BMC can no longer log in.',
-  isOrder: true,
 });
 
 export const updateFirmware = (name: string, update: Schema['FirmwareUpdate']): Plan => ({
   title: `Update ${update.component} of ${name} to ${update.version}`,
+  did: () => `Requested the update of ${update.component} of ${name}`,
   verb: 'Update',
   command: command(
     'machines',
@@ -48,11 +49,11 @@ export const updateFirmware = (name: string, update: Schema['FirmwareUpdate']): 
   ),
   run: bulk('firmware', [name], { update }),
   danger: 'The machine may restart. An update that was sent cannot be cancelled.',
-  isOrder: true,
 });
 
 export const confirmFlashEnded = (name: string): Plan => ({
   title: `Confirm that the update of ${name} has ended`,
+  did: () => `Confirmed that the update of ${name} has ended`,
   verb: 'Confirm',
   command: command('machines', 'power', 'cancel', name, '--flash-ended'),
   run: single(name, { method: 'DELETE', path: path`/machines/${name}/firmware/update` }),

@@ -53,10 +53,10 @@ export function order(body: Schema['NewJob'], isSecure: (param: string) => boole
   }
   return {
     title: `Run ${run} on ${whom(machines)}`,
+    did: (done) => `Started job ${job.id} on ${whom(done)}`,
     verb: machines.length > 1 ? 'Run on' : 'Run',
     command: command(...words),
     run: erasing(submit, () => command(...words, '--reinstall')),
-    isOrder: true,
     after: () => then(job),
   };
 }
@@ -67,6 +67,7 @@ export function exec(body: Schema['NewCommand'], then: (job: Job) => void): Plan
   let job: Job;
   return {
     title: `Run a command on ${whom(machines)}`,
+    did: (done) => `Started job ${job.id} on ${whom(done)}`,
     verb: machines.length > 1 ? 'Run on' : 'Run',
     command: command('exec', ...machines, ...(at_once ? ['--at-once', String(at_once)] : []), '--', ...body.command),
     async run(how) {
@@ -74,29 +75,33 @@ export function exec(body: Schema['NewCommand'], then: (job: Job) => void): Plan
       return { ...nothing(), done: machines, job, effects: effectsOf(job), warnings: job.warnings ?? [] };
     },
     danger: 'The command runs as root.',
-    isOrder: true,
     after: () => then(job),
   };
 }
 
-const DECISIONS: Record<Steering, { verb: string; about: string }> = {
-  approve: { verb: 'Approve', about: 'This says yes to the question.' },
-  retry: { verb: 'Retry', about: 'The step runs again from its beginning.' },
-  skip: { verb: 'Skip', about: 'The next steps begin although this one is not done.' },
-  pause: { verb: 'Pause', about: 'No further step begins. Steps that have begun go on.' },
-  resume: { verb: 'Resume', about: 'Steps begin again. Machines that have failed keep their concurrency slots.' },
-  cancel: { verb: 'Cancel', about: 'What was done already stays done.' },
+const DECISIONS: Record<Steering, { verb: string; past: string; about: string }> = {
+  approve: { verb: 'Approve', past: 'Approved', about: 'This says yes to the question.' },
+  retry: { verb: 'Retry', past: 'Retried', about: 'The step runs again from its beginning.' },
+  skip: { verb: 'Skip', past: 'Skipped', about: 'The next steps begin although this one is not done.' },
+  pause: { verb: 'Pause', past: 'Paused', about: 'No further step begins. Steps that have begun go on.' },
+  resume: {
+    verb: 'Resume',
+    past: 'Resumed',
+    about: 'Steps begin again. Machines that have failed keep their concurrency slots.',
+  },
+  cancel: { verb: 'Cancel', past: 'Cancelled', about: 'What was done already stays done.' },
 };
 
 /** Says something about a job, or about one machine of it. */
 export function steer(job: Job, action: Steering, machine?: string): Plan {
-  const { verb, about } = DECISIONS[action];
+  const { verb, past, about } = DECISIONS[action];
   const start = `/jobs/${job.id}`;
   const fits = machine ? FITS_ONE : FITS;
   const phases = action === 'pause' || action === 'resume' || action === 'cancel' ? undefined : fits[action];
   let meant: JobMachine[] = [];
   return {
     title: `${verb} ${phases ? 'a step of ' : ''}job ${job.id}${machine ? ` for ${machine}` : ''}`,
+    did: () => `${past} ${phases ? 'a step of ' : ''}job ${job.id}${machine ? ` for ${machine}` : ''}`,
     verb: action !== 'cancel' ? verb : machine ? 'Take it out' : 'Cancel the job',
     command: command('jobs', action, String(job.id), ...(machine ? [machine] : [])),
     async run(how) {
@@ -127,6 +132,7 @@ export function steer(job: Job, action: Steering, machine?: string): Plan {
 
 export const remove = (job: Job, after: () => void): Plan => ({
   title: `Delete job ${job.id}`,
+  did: () => `Deleted job ${job.id}`,
   verb: 'Delete',
   command: command('jobs', 'delete', String(job.id)),
   async run(how) {
@@ -151,6 +157,7 @@ const told =
 
 export const enroll = (name: string, take: (invitation: Schema['Invitation']) => void): Plan => ({
   title: `Make the enroll command for ${name}`,
+  did: () => `Made the enroll command for ${name}`,
   verb: 'Make the command',
   command: command('machines', 'enroll', name),
   run: told(
@@ -162,6 +169,7 @@ export const enroll = (name: string, take: (invitation: Schema['Invitation']) =>
 
 export const dismiss = (name: string): Plan => ({
   title: `Dismiss the agent of ${name}`,
+  did: () => `Dismissed the agent of ${name}`,
   verb: 'Dismiss',
   command: command('agent', 'dismiss', name),
   run: told('The credential of its agent is revoked.', { method: 'DELETE', path: path`/machines/${name}/agent` }),

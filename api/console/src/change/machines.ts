@@ -8,11 +8,11 @@ import { bulk, each, erasing, single, type Plan } from './plan.svelte';
 import { withProfile } from './profiles';
 
 export const SWITCHES = {
-  on: { verb: 'Power on', about: '' },
-  off: { verb: 'Power off', about: 'immediately, without a shutdown' },
-  cycle: { verb: 'Power cycle', about: 'off, and on again' },
-  reset: { verb: 'Reset', about: 'as its reset button does' },
-  shutdown: { verb: 'Shut down', about: 'asks the OS, and never cuts the power' },
+  on: { verb: 'Power on', noun: 'power-on', about: '' },
+  off: { verb: 'Power off', noun: 'power-off', about: 'immediately, without a shutdown' },
+  cycle: { verb: 'Power cycle', noun: 'power cycle', about: 'off, and on again' },
+  reset: { verb: 'Reset', noun: 'reset', about: 'as its reset button does' },
+  shutdown: { verb: 'Shut down', noun: 'shutdown', about: 'asks the OS, and never cuts the power' },
 };
 
 export type Switch = keyof typeof SWITCHES;
@@ -83,6 +83,7 @@ export function install(names: string[], { bootenv, reinstall, atOnce, byMedia }
   });
   return {
     title: `Install ${bootenv} on ${whom(names)}`,
+    did: (done) => `Requested the install of ${bootenv} on ${whom(done)}`,
     verb: 'Install',
     command: commandFor(names),
     // With `--reinstall`, the command must not name a machine that is skipped for its OS.
@@ -95,6 +96,7 @@ export function install(names: string[], { bootenv, reinstall, atOnce, byMedia }
 
 export const cancel = (names: string[]): Plan => ({
   title: `Cancel the install of ${whom(names)}`,
+  did: (done) => `Cancelled the install of ${whom(done)}`,
   verb: names.length > 1 ? 'Cancel for' : 'Cancel the install',
   command: oneByOne('cancel', names),
   run: each(names, (name) => ({ method: 'DELETE', path: path`/machines/${name}/install` })),
@@ -104,15 +106,16 @@ export const cancel = (names: string[]): Plan => ({
 
 export const power = (names: string[], action: Switch, atOnce: number): Plan => ({
   title: `${SWITCHES[action].verb} ${whom(names)}`,
+  did: (done) => `Requested a ${SWITCHES[action].noun} of ${whom(done)}`,
   verb: SWITCHES[action].verb,
   command: selecting(`power ${action}`, names, ...pace(names, atOnce)),
   run: bulk('power', names, { action, ...paced(atOnce) }),
   danger: action === 'on' ? undefined : action === 'shutdown' ? 'Everything that runs on it stops.' : UNSAVED,
-  isOrder: true,
 });
 
 export const cancelPower = (names: string[]): Plan => ({
   title: `Cancel the power action of ${whom(names)}`,
+  did: (done) => `Cancelled the power action of ${whom(done)}`,
   verb: names.length > 1 ? 'Cancel for' : 'Cancel the action',
   command: oneByOne('power cancel', names),
   run: each(names, (name) => ({ method: 'DELETE', path: path`/machines/${name}/power` })),
@@ -121,6 +124,7 @@ export const cancelPower = (names: string[]): Plan => ({
 
 export const label = (names: string[], labels: Schema['LabelChanges']): Plan => ({
   title: `Label ${whom(names)}`,
+  did: (done) => `Labelled ${whom(done)}`,
   verb: 'Label',
   command: selecting(
     'label',
@@ -134,6 +138,7 @@ const because = (reason: string) => (reason ? [`--reason=${reason}`] : []);
 
 export const lock = (names: string[], reason: string): Plan => ({
   title: `Lock ${whom(names)}`,
+  did: (done) => `Locked ${whom(done)}`,
   verb: 'Lock',
   command: oneByOne('lock', names, ...because(reason)),
   run: each(names, (name) => ({
@@ -145,6 +150,7 @@ export const lock = (names: string[], reason: string): Plan => ({
 
 export const unlock = (names: string[]): Plan => ({
   title: `Unlock ${whom(names)}`,
+  did: (done) => `Unlocked ${whom(done)}`,
   verb: 'Unlock',
   command: oneByOne('unlock', names),
   run: each(names, (name) => ({ method: 'DELETE', path: path`/machines/${name}/lock` })),
@@ -152,6 +158,7 @@ export const unlock = (names: string[]): Plan => ({
 
 export const startMaintenance = (names: string[], reason: string): Plan => ({
   title: `Start the maintenance of ${whom(names)}`,
+  did: (done) => `Started the maintenance of ${whom(done)}`,
   verb: names.length > 1 ? 'Start for' : 'Start maintenance',
   command: selecting('maintenance start', names, ...because(reason)),
   run: bulk('maintenance', names, { reason }),
@@ -159,6 +166,7 @@ export const startMaintenance = (names: string[], reason: string): Plan => ({
 
 export const endMaintenance = (names: string[]): Plan => ({
   title: `End the maintenance of ${whom(names)}`,
+  did: (done) => `Ended the maintenance of ${whom(done)}`,
   verb: names.length > 1 ? 'End for' : 'End maintenance',
   command: selecting('maintenance end', names),
   run: bulk('maintenance', names, { end: true }),
@@ -166,6 +174,7 @@ export const endMaintenance = (names: string[]): Plan => ({
 
 export const retire = (names: string[], reason: string): Plan => ({
   title: `Retire ${whom(names)}`,
+  did: (done) => `Retired ${whom(done)}`,
   verb: 'Retire',
   command: selecting('retire', names, ...because(reason)),
   run: bulk('retire', names, { reason }),
@@ -173,6 +182,7 @@ export const retire = (names: string[], reason: string): Plan => ({
 
 export const undoRetirement = (names: string[]): Plan => ({
   title: `Undo the retirement of ${whom(names)}`,
+  did: (done) => `Undid the retirement of ${whom(done)}`,
   verb: names.length > 1 ? 'Undo for' : 'Undo retirement',
   command: selecting('retire', names, '--undo'),
   run: bulk('retire', names, { undo: true }),
@@ -180,6 +190,7 @@ export const undoRetirement = (names: string[]): Plan => ({
 
 export const remove = (names: string[]): Plan => ({
   title: `Delete ${whom(names)}`,
+  did: (done) => `Deleted ${whom(done)}`,
   verb: 'Delete',
   command: selecting('delete', names),
   run: bulk('delete', names, {}),
@@ -212,6 +223,8 @@ export function profiled(machines: Profiled[], profile: string, isGiven: boolean
     title: isGiven
       ? `Give the profile ${profile} to ${whom(names)}`
       : `Take the profile ${profile} from ${whom(names)}`,
+    did: (done) =>
+      isGiven ? `Gave the profile ${profile} to ${whom(done)}` : `Took the profile ${profile} from ${whom(done)}`,
     verb: names.length > 1 ? 'Save for' : 'Save',
     command: alike
       .map(([patch, same]) =>
@@ -270,6 +283,7 @@ export function setParams(names: string[] | undefined, values: Fields, secure: s
   };
   return {
     title: `Set params of ${names ? whom(names) : 'the whole site'}`,
+    did: (done) => `Saved the params of ${names ? whom(done) : 'the whole site'}`,
     verb: names && names.length > 1 ? 'Save for' : 'Save',
     // Pasted lines would answer the question for a secret.
     command: lines.join(lines.some((it) => it.endsWith('--ask')) ? ' &&\n' : '\n'),

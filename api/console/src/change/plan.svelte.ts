@@ -3,6 +3,7 @@
 import { Refusal, call, problemOf, type Query, type Request } from '../api/request';
 import type { Schema } from '../api/types';
 import { session } from '../site/session.svelte';
+import { number } from '../site/words';
 
 /** The most objects of one bulk request, and how many single requests run at a time. */
 const PIECE = 256;
@@ -48,6 +49,8 @@ export interface Run {
   only?: Set<string>;
   /** The plan that the review has shown. */
   reviewed?: Effect[];
+  /** A revision from before the review. A write is refused if its objects have changed since. */
+  since?: number;
   /** Whether its requests may erase data. `erasing` turns it on. */
   canErase?: boolean;
 }
@@ -62,6 +65,8 @@ export interface Choice {
 
 export interface Plan {
   title: string;
+  /** Says what has happened, given the keys that were written. What the cluster does later is only requested. */
+  did: (done: string[]) => string;
   /** The word on its button. */
   verb: string;
   command: string;
@@ -74,8 +79,6 @@ export interface Plan {
   danger?: string;
   /** Whether its command takes `--force`. */
   takesForce?: boolean;
-  /** Whether the cluster carries it out later. */
-  isOrder?: boolean;
   choice?: Choice;
   after?: () => void;
 }
@@ -95,14 +98,25 @@ session.onLeave(() => {
 
 export const propose = (plan: Plan) => void (review.plan = { choice: review.choice?.(), ...plan });
 
+/** What a plan has done, and how many of those that it was for it has left out. */
+export function summary({ did }: Plan, shown: Outcome, written: Outcome): string {
+  const leftOut = {
+    skipped: shown.effects?.filter(({ effect }) => effect === 'skipped').length ?? 0,
+    refused: shown.refused.length + written.refused.length,
+    unchanged: shown.unchanged.length + written.unchanged.length,
+  };
+  const others = Object.entries(leftOut).flatMap(([why, many]) => (many ? `${number(many)} ${why}` : []));
+  return [written.done.length ? did(written.done) : 'Nothing was changed', ...others].join('; ');
+}
+
 export const nothing = (): Outcome => ({ changes: [], warnings: [], done: [], unchanged: [], refused: [] });
 
 /** The digest of no plan. Without any digest, nodes would accept every plan. */
 const ERASES_NOTHING = 'none';
 
 /** A dry run accepts the loss of data, in order to show it. A write accepts only what its review has shown. */
-function consentOf({ isDry, reviewed = [] }: Run): Query {
-  if (isDry) return { reinstall: true };
+function consentOf({ isDry, canErase, reviewed = [] }: Run): Query {
+  if (isDry) return { reinstall: canErase || undefined };
   const digests = new Set(reviewed.flatMap(({ digest }) => digest ?? []));
   return { reinstall: showsLoss(reviewed) || undefined, reviewed: [...digests].join() || ERASES_NOTHING };
 }
@@ -115,7 +129,8 @@ export const as = (request: Request, how: Run): Request => ({
     ...request.query,
     force: how.force || undefined,
     override_in_use: how.overridden?.join() || undefined,
-    ...(how.canErase ? consentOf(how) : {}),
+    unchanged_since: how.since,
+    ...consentOf(how),
   },
 });
 
@@ -137,9 +152,6 @@ export function erasing(run: Plan['run'], reinstalling?: (machines: string[]) =>
     };
   };
 }
-
-/** Whether a write was refused because it would no longer erase what its review has shown. */
-export const isPlanChanged = ({ code }: { code?: string }) => code === 'plan_changed';
 
 interface Told {
   warnings?: string[] | null;
@@ -164,12 +176,10 @@ function inPlainWords(error: unknown): never {
 
 /** One write. */
 export const single = (key: string, request: Request, take?: (answer: unknown) => void) => async (how: Run) => {
-  const answer = await call<Told & Partial<Pick<Schema['DryRun'], 'items' | 'hurts' | 'plan'>>>(as(request, how)).catch(
-    inPlainWords,
-  );
+  const answer = await call<Told & Partial<Schema['DryRun']>>(as(request, how)).catch(inPlainWords);
   if (!how.isDry) take?.(answer);
   const changes = (how.isDry && answer.items) || [];
-  const isSame = how.isDry && !changes.length;
+  const isSame = how.isDry && !answer.has_changes;
   const hurts = how.isDry ? answer.hurts : undefined;
   const effects = how.isDry ? answer.plan : undefined;
   return {
@@ -184,12 +194,13 @@ export const single = (key: string, request: Request, take?: (answer: unknown) =
 
 /** One write for each key. One that is refused does not stop the others. */
 export const each = (keys: string[], request: (key: string) => Request | Promise<Request>) => async (how: Run) => {
-  const outcome = nothing();
+  const outcome = { ...nothing(), effects: [] as Effect[] };
   const left = keys.filter((it) => how.only?.has(it) ?? true);
   const work = async () => {
     for (let key = left.shift(); key !== undefined; key = left.shift()) {
       try {
-        const { changes, warnings, done, unchanged } = await single(key, await request(key))(how);
+        const { changes, warnings, done, unchanged, effects = [] } = await single(key, await request(key))(how);
+        outcome.effects.push(...effects);
         outcome.changes.push(...changes);
         outcome.warnings.push(...warnings);
         outcome.done.push(...done);

@@ -7,7 +7,7 @@ import type { Fields, Kind } from '../api/types';
 import { withoutEmpty } from '../change/lines';
 import { replacing } from '../change/machines';
 import { SECRET, single, type Plan, type Run } from '../change/plan.svelte';
-import { command, line, withInput } from '../site/words';
+import { command, count, line, withInput } from '../site/words';
 import { yaml } from './yaml';
 
 const USUAL: Record<string, string[]> = {
@@ -67,7 +67,14 @@ export function save(kind: Kind, object: Fields, before?: Fields, secureParams: 
     const text =
       applying || addCommand(kind, object) || withInput(command(kind.plural, 'create', '-f', '-'), yaml(shown(object)));
     const run = single(key, { method: 'POST', path: `/${kind.plural}`, body: object });
-    return { title: `Create ${kind.one} ${key}`, verb: 'Create', command: text, run, takesForce: true };
+    return {
+      title: `Create ${kind.one} ${key}`,
+      did: () => `Created ${kind.one} ${key}`,
+      verb: 'Create',
+      command: text,
+      run,
+      takesForce: true,
+    };
   }
   const patch = replacing(written(kind, before), object) as Fields;
   const run = single(key, {
@@ -76,7 +83,14 @@ export function save(kind: Kind, object: Fields, before?: Fields, secureParams: 
     body: { ...patch, revision: before.revision },
   });
   const text = applying || command(kind.plural, 'patch', key, '-p', toJson(shown(patch)));
-  return { title: `Change ${kind.one} ${key}`, verb: 'Save', command: text, run, takesForce: true };
+  return {
+    title: `Change ${kind.one} ${key}`,
+    did: () => `Saved ${kind.one} ${key}`,
+    verb: 'Save',
+    command: text,
+    run,
+    takesForce: true,
+  };
 }
 
 /** Creates objects of several kinds: all of them, or none. */
@@ -90,7 +104,14 @@ export function createAll(title: string, objects: Fields[]): Plan {
     if (taken) throw new Error(`The ${taken.kind} \`${taken.key}\` exists already. Choose another name.`);
     return how.isDry ? tried : apply(how);
   };
-  return { title, verb: 'Create', command: text, run, takesForce: true };
+  return {
+    title,
+    did: () => `Created ${count(objects.length, 'object')}`,
+    verb: 'Create',
+    command: text,
+    run,
+    takesForce: true,
+  };
 }
 
 /** Secrets do not belong on a screen. */
@@ -110,6 +131,7 @@ function withoutSecrets(object: Fields, secureParams: string[], isSecureParam: b
 
 export const remove = ({ one, plural }: Kind, key: string): Plan => ({
   title: `Delete ${one} ${key}`,
+  did: () => `Deleted ${one} ${key}`,
   verb: 'Delete',
   command: command(plural, plural === 'content' ? 'remove' : 'delete', key),
   run: single(key, { method: 'DELETE', path: `/${plural}` + path`/${key}` }),
@@ -119,6 +141,7 @@ export const remove = ({ one, plural }: Kind, key: string): Plan => ({
 
 export const undelete = ({ one, plural }: Kind, key: string, withSecrets = false): Plan => ({
   title: `Bring back ${one} ${key}`,
+  did: () => `Brought back ${one} ${key}`,
   verb: 'Bring back',
   command: command('undelete', one, key, ...(withSecrets ? ['--with-secrets'] : [])),
   run: single(key, {
@@ -131,6 +154,7 @@ export const undelete = ({ one, plural }: Kind, key: string, withSecrets = false
 
 export const revert = ({ one, plural }: Kind, key: string, to: number): Plan => ({
   title: `Revert ${one} ${key}`,
+  did: () => `Reverted ${one} ${key}`,
   verb: 'Revert',
   command: command('revert', one, key, '--to', String(to)),
   run: single(key, { method: 'POST', path: `/revert/${plural}` + path`/${key}`, body: { to } }),

@@ -21,7 +21,7 @@
   const RIGHTS_MS = 30_000;
   const NOT_FETCHED = 'This page could not be fetched. Its node is away or was upgraded. Load the page again.';
   const pages = PAGES.filter((it) => !it.reads || session.may('read', it.reads));
-  const hasRights = Boolean(session.account?.rules.length);
+  const hasRights = Boolean(session.permissions.outline);
   const path = $derived(route.parts.join('/'));
   const isSite = $derived(path === '');
   let main = $state<HTMLElement>();

@@ -1,6 +1,6 @@
 <!-- Says whose permission is missing, if it is. -->
 <script lang="ts">
-  import type { Thing, Verb } from '../site/rights';
+  import type { Thing, Verb } from '../site/permissions';
   import { session } from '../site/session.svelte';
 
   const { verb, kind, thing }: { verb: Verb; kind: string; thing?: Thing } = $props();

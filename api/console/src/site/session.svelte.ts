@@ -3,7 +3,7 @@
 import { link } from '../api/link.svelte';
 import { call, credentials, path, pause, problemOf, read } from '../api/request';
 import type { Schema } from '../api/types';
-import { allows, type Rule, type Thing, type Verb } from './rights';
+import { Permissions, type Thing, type Verb } from './permissions';
 import { listen, tell, type Message } from './tabs';
 
 const SESSION_SECS = 12 * 3600;
@@ -18,6 +18,7 @@ export const RETURN_PATH = '/console/sign-on';
 
 class Session {
   account = $state.raw<Schema['Account']>();
+  permissions = $state.raw(new Permissions());
   /** The session has ended by itself. The page stays, so that nothing typed is lost. */
   hasEnded = $state(false);
   /** What the page for signing in says. */
@@ -41,7 +42,7 @@ class Session {
 
   /** Whether the role allows this, for one thing or else for any. */
   may(verb: Verb, kind: string, thing?: Thing): boolean {
-    return allows((this.account?.rules ?? []) as unknown as Rule[], verb, kind, thing);
+    return this.permissions.allow(verb, kind, thing);
   }
 
   /** Whether the cluster takes writes now. */
@@ -105,10 +106,11 @@ class Session {
   /** Learns of changed roles, and renews a session by password that is about to end. */
   async refresh() {
     if (!credentials.token) return;
-    const account = await read('/whoami');
+    const { account, permissions } = await readAccount();
+    if (!credentials.token) return;
+    this.permissions = permissions;
     // Pages read anew when the account changes.
-    const rights = (it?: Schema['Account']) => JSON.stringify([it?.roles, it?.rules]);
-    if (credentials.token && rights(account) !== rights(this.account)) this.account = account;
+    if (account.roles.join() !== this.account?.roles.join()) this.account = account;
     const { user, token } = account;
     const isDue = token?.session === 'password' && Date.parse(token.expires_at) - Date.now() < RENEW_MS;
     if (isDue && !document.hidden) {
@@ -184,19 +186,19 @@ class Session {
   #forget() {
     this.#leave();
     this.#keep('');
-    [this.account, this.hasEnded, this.notice] = [undefined, false, ''];
+    [this.account, this.permissions, this.hasEnded, this.notice] = [undefined, new Permissions(), false, ''];
   }
 
   async #begin(token: string) {
     this.#keep(token);
     // Without a quorum, a node answers only if it is asked for what it knows by itself.
     await link.known;
-    const account = await read('/whoami');
+    const { account, permissions } = await readAccount();
     // Meanwhile another tab may have signed out.
     if (credentials.token !== token) return;
     // After a session has ended by itself, another user can sign in without a sign-out.
     if (account.user !== this.account?.user) this.#leave();
-    [this.account, this.hasEnded, this.notice] = [account, false, ''];
+    [this.account, this.permissions, this.hasEnded, this.notice] = [account, permissions, false, ''];
   }
 
   #leave() {
@@ -208,6 +210,11 @@ class Session {
     if (token) sessionStorage.setItem(TOKEN, token);
     else sessionStorage.removeItem(TOKEN);
   }
+}
+
+async function readAccount() {
+  const [account, { items }] = await Promise.all([read('/whoami'), read('/whoami/permissions')]);
+  return { account, permissions: new Permissions(items) };
 }
 
 function newToken(user: string, headers?: Record<string, string>) {

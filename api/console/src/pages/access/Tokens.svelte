@@ -40,6 +40,7 @@
     const body = { name, ttl_secs: days * 86400, roles: roles.length ? roles : undefined } satisfies Schema['NewToken'];
     propose({
       title: `Create a token for ${user}`,
+      did: () => `Created a token for ${user}`,
       verb: 'Create',
       command: command(
         'tokens',
@@ -62,6 +63,7 @@
   const revoke = ({ id, user }: Schema['TokenInfo']) =>
     propose({
       title: `Revoke a token of ${user}`,
+      did: () => `Revoked a token of ${user}`,
       verb: 'Revoke',
       command: command('tokens', 'revoke', id),
       run: single(id, { method: 'DELETE', path: path`/tokens/${id}` }),

@@ -48,6 +48,7 @@
     const bare = JSON.stringify({ name, roles, password: isRobot ? undefined : SECRET });
     return {
       title: `Create user ${name}`,
+      did: () => `Created user ${name}`,
       verb: 'Create',
       command: roles.length ? added : withInput(command('users', 'create', '-f', '-'), bare),
       run: single(name, { method: 'POST', path: '/users', body: user }),
@@ -56,6 +57,7 @@
 
   const settingPassword = (name: string, body: Fields): Plan => ({
     title: `Set the password of ${name}`,
+    did: () => `Changed the password of ${name}`,
     verb: 'Set the password',
     command: command('users', 'passwd', name, '--password-file', '-'),
     run: single(name, { method: 'PUT', path: path`/users/${name}/password`, body }),

@@ -31,6 +31,7 @@
   const end = () =>
     propose({
       title: `End the lease of ${address}`,
+      did: () => `Ended the lease of ${address}`,
       verb: 'End the lease',
       command: command('leases', 'delete', address),
       run: single(address, { method: 'DELETE', path: path`/leases/${address}` }),

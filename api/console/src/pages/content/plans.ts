@@ -23,6 +23,7 @@ const addContent =
 
 export const installContent = (name: string): Plan => ({
   title: `Add the content pack ${name}`,
+  did: () => `Added the content pack ${name}`,
   verb: 'Add',
   command: command('content', 'install', name),
   run: addContent(name),
@@ -46,6 +47,7 @@ export function addMedium(medium: Fields, file: string, withContent: boolean, re
   const system = medium.system ? ['--as', line(medium.system)] : [];
   return {
     title: `Add the install media ${name}`,
+    did: () => `${replaced ? 'Replaced' : 'Added'} the install media ${name}`,
     verb: replaced ? 'Replace' : 'Add',
     command: command('media', 'import', `./${file}`, ...system, '--name', name, ...(replaced ? ['--replace'] : [])),
     // Content first: the medium is tried with its templates.
@@ -66,6 +68,7 @@ export function discardFiles(paths: string[], media: Schema['Medium'][]): Plan |
   const run = each(unused, (key) => ({ method: 'DELETE', path: path`/artifacts/${key}` }));
   return {
     title: 'Delete the uploaded files',
+    did: () => 'Deleted the uploaded files',
     verb: 'Delete',
     command: unused.map((it) => command('artifacts', 'delete', it)).join('\n'),
     run,
@@ -90,6 +93,7 @@ export function removeMedium(medium: Schema['Medium'], all: Schema['Medium'][]):
   const danger = 'Its files are deleted on all nodes.';
   return {
     title: `Remove the install media ${medium.name}`,
+    did: () => `Removed the install media ${medium.name}`,
     verb: 'Remove',
     command: command('media', 'remove', medium.name),
     run,

@@ -35,6 +35,7 @@ export function forgetMarks(selection: Selection): Plan {
   if (selection.resume_rules) flags.push('--resume-rules');
   return {
     title: `Forget the former MACs and serials of ${selection.machine}`,
+    did: () => `Forgot the former MACs and serials of ${selection.machine}`,
     verb: 'Forget',
     command: command('machines', 'forget-marks', selection.machine, ...flags),
     danger: 'Discovery rules may then install a machine that has one of these MACs and serials.',

@@ -11,6 +11,7 @@ const accepting = (mac: string, body: Schema['Acceptance']) =>
 
 export const accept = (mac: string, name: string): Plan => ({
   title: `Accept ${mac} as ${name}`,
+  did: () => `Accepted ${mac} as ${name}`,
   verb: 'Accept',
   command: command('machines', 'accept', mac, `--name=${name}`),
   run: accepting(mac, { name }),
@@ -28,6 +29,7 @@ export function acceptAll(found: Schema['Discovered'][]): Plan {
   }));
   return {
     title: `Accept ${count(found.length, 'machine')}`,
+    did: (done) => `Accepted ${count(done.length, 'machine')}`,
     verb: 'Accept',
     command: plain.map((it) => accept(it.mac, it.name).command).join('\n'),
     run: async (how) => {
@@ -39,6 +41,7 @@ export function acceptAll(found: Schema['Discovered'][]): Plan {
 
 export const acceptAsKnown = (mac: string, known: string): Plan => ({
   title: `Accept ${mac} as the known machine ${known}`,
+  did: () => `Accepted ${mac} as the known machine ${known}`,
   verb: 'Accept',
   command: command('machines', 'accept', mac, '--same-as', known),
   run: accepting(mac, { same_as: known }),
@@ -47,6 +50,7 @@ export const acceptAsKnown = (mac: string, known: string): Plan => ({
 
 export const ignore = (mac: string): Plan => ({
   title: `Ignore ${mac}`,
+  did: () => `Muster now ignores ${mac}`,
   verb: 'Ignore',
   command: command('machines', 'ignore', mac),
   run: single(mac, { method: 'POST', path: path`/discovered/${mac}/ignore`, body: {} }),
@@ -55,6 +59,7 @@ export const ignore = (mac: string): Plan => ({
 
 export const ignoreAll = (macs: string[]): Plan => ({
   title: `Ignore ${count(macs.length, 'machine')}`,
+  did: (done) => `Muster now ignores ${count(done.length, 'machine')}`,
   verb: 'Ignore',
   command: macs.map((it) => ignore(it).command).join('\n'),
   run: each(macs, (mac) => ({ method: 'POST', path: path`/discovered/${mac}/ignore`, body: {} })),
@@ -63,6 +68,7 @@ export const ignoreAll = (macs: string[]): Plan => ({
 
 export const forget = (mac: string): Plan => ({
   title: `Forget ${mac}`,
+  did: () => `Forgot ${mac}`,
   verb: 'Forget',
   command: command('machines', 'forget', mac),
   run: single(mac, { method: 'DELETE', path: path`/discovered/${mac}` }),

@@ -9,7 +9,7 @@
   import Lacking from '../../parts/Lacking.svelte';
   import Loaded from '../../parts/Loaded.svelte';
   import { query } from '../../site/query.svelte';
-  import type { Thing } from '../../site/rights';
+  import type { Thing } from '../../site/permissions';
   import { to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
 

@@ -4,7 +4,7 @@
   import Notice from '../../parts/Notice.svelte';
   import Said from '../../parts/Said.svelte';
   import type { Machine } from '../../site/machine';
-  import type { Verb } from '../../site/rights';
+  import type { Verb } from '../../site/permissions';
   import { route, to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
   import type { Cause, Remedy } from '../../site/why';

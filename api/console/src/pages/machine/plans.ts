@@ -14,6 +14,7 @@ export function boot(name: string, bootenv: string, restarts: boolean): Plan {
   const plan: Plan = {
     title:
       bootenv === 'hold' ? `Make ${name} wait` : `Boot ${bootenv === 'local' ? 'its own disk' : bootenv} on ${name}`,
+    did: () => `Changed what ${name} boots next`,
     verb: 'Save',
     command: command('machines', 'boot', name, '--bootenv', bootenv),
     run: async (how) => ({ ...(await choose(how)), notes: ['This applies from its next boot.'] }),
@@ -22,15 +23,16 @@ export function boot(name: string, bootenv: string, restarts: boolean): Plan {
   const cycle = single(name, { method: 'POST', path: path`/machines/${name}/power`, body: { action: 'cycle' } });
   return {
     ...plan,
+    did: () => `Changed what ${name} boots next, and requested a power cycle`,
     verb: 'Save and restart',
     command: `${plan.command} &&\n${command('machines', 'power', 'cycle', name)}`,
     run: async (how) => {
       const chosen = await choose(how);
-      const cycled = await cycle(how);
+      // The first write has checked the machine, and has changed it.
+      const cycled = await cycle({ ...how, since: undefined });
       return { ...cycled, changes: [...chosen.changes, ...cycled.changes], warnings: chosen.warnings };
     },
     danger: UNSAVED,
-    isOrder: true,
   };
 }
 
@@ -43,6 +45,7 @@ export function setController(name: string, bmc: Schema['NewBmc'], take: (tried:
   if (bmc.certificate) words.push('--certificate', bmc.certificate);
   return {
     title: `${bmc.certificate ? 'Accept the certificate of' : 'Set'} the BMC of ${name}`,
+    did: () => `Saved the BMC of ${name}`,
     verb: bmc.certificate ? 'Accept' : 'Save and try',
     command: withInput(command('machines', 'bmc', 'set', name, ...words), SECRET),
     // The BMC is tried even if nothing changes.
@@ -52,6 +55,7 @@ export function setController(name: string, bmc: Schema['NewBmc'], take: (tried:
 
 export const forgetController = (name: string): Plan => ({
   title: `Remove the BMC of ${name}`,
+  did: () => `Removed the BMC of ${name}`,
   verb: 'Remove',
   command: command('machines', 'bmc', 'unset', name),
   run: patch(name, { bmc: null }),
@@ -60,6 +64,7 @@ export const forgetController = (name: string): Plan => ({
 
 export const rename = (name: string, newName: string): Plan => ({
   title: `Rename ${name} to ${newName}`,
+  did: () => `Renamed ${name} to ${newName}`,
   verb: 'Rename',
   command: command('machines', 'rename', name, newName),
   run: single(name, { method: 'POST', path: path`/machines/${name}/rename`, body: { name: newName } }),

@@ -11,6 +11,7 @@ export function applySiteFile(text: string): Plan {
   const apply = single(FILE_NAME, { method: 'POST', path: '/apply', body });
   return {
     title: 'Apply the site file',
+    did: () => 'Applied the site file',
     verb: 'Apply',
     command: command('apply', '-f', FILE_NAME),
     run: async (how) => {
