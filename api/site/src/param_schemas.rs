@@ -311,8 +311,9 @@ impl Affected {
         if unfit.is_empty() {
             return Ok(());
         }
-        let detail =
-            unfit.join("\n") + "; change these values first, or repeat the write with force";
-        Err(Problem::invalid("schema", detail).with("params", names))
+        let detail = unfit.join("\n") + "; change these values first";
+        Err(Problem::invalid("schema", detail)
+            .advising(", or repeat the write with force")
+            .with("params", names))
     }
 }

@@ -226,10 +226,12 @@ impl BulkWork<'_> {
                         audit::refusal(app, &caller.access, &problem, &Method::POST, &self.path);
                     }
                     if problem.code == Code::DataLoss {
-                        problem.detail += "; select only the machines that may lose their data";
+                        problem =
+                            problem.advising("; select only the machines that may lose their data");
                     }
                     let why = BulkItem {
                         code: Some(ProblemCode::from(problem.code)),
+                        advice: problem.advice().map(str::to_owned),
                         reason: Some(problem.detail),
                         ..BulkItem::default()
                     };

@@ -250,6 +250,8 @@ answers! {
         pub code?: Option<ProblemCode>,
         /// Why it was not changed, for people.
         pub reason?: Option<String> = "macs: a machine needs at least one MAC",
+        /// The part of `reason` that names a parameter or a flag.
+        pub advice?: Option<String> = ", or repeat the write with force",
         /// In a dry run: what would change.
         pub changes?: Option<Vec<Difference>>,
         /// What an install does to its disk, or why a request skips it.

@@ -188,6 +188,22 @@ impl Problem {
         self.with("reason", reason.as_str())
     }
 
+    /// Ends the detail with words that name a parameter or a flag. A client that has neither leaves them out.
+    #[must_use]
+    pub fn advising(mut self, advice: &str) -> Self {
+        if advice.is_empty() {
+            return self;
+        }
+        self.detail.push_str(advice);
+        let whole = format!("{}{advice}", self.advice().unwrap_or_default());
+        self.with("advice", whole)
+    }
+
+    /// What [`Problem::advising`] has added.
+    pub fn advice(&self) -> Option<&str> {
+        self.more.get("advice").and_then(Value::as_str)
+    }
+
     /// The reason, if the problem has one.
     pub fn reason(&self) -> Option<ProblemReason> {
         self.more.get("reason")?.as_str().map(ProblemReason::from)
@@ -285,6 +301,10 @@ impl From<Rejection> for Problem {
             Rejection::Invalid { field, .. } => {
                 Self::of_field(problem.code, &field, problem.detail)
             }
+            Rejection::Exists { kind, key } => Self::new(
+                problem.code,
+                format!("{kind} `{key}` exists already; change that one instead of creating it"),
+            ),
             Rejection::Stale { current } => {
                 let detail = match current.0 {
                     0 => "the object no longer exists".to_owned(),
@@ -305,7 +325,6 @@ impl From<Rejection> for Problem {
                 Self::new(problem.code, detail)
             }
             Rejection::NotFound { .. }
-            | Rejection::Exists { .. }
             | Rejection::Conflict(_)
             | Rejection::NoMachines(_)
             | Rejection::NoErasableMachines(_)

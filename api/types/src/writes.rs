@@ -178,6 +178,8 @@ answers! {
         pub title: String = "A value is not valid",
         /// For people: what is wrong, and what to do next.
         pub detail: String = DETAIL,
+        /// The part of `detail` that names a parameter or a flag. Leave it out if your users have neither.
+        pub advice?: Option<String> = ", or repeat the write with force",
         /// The field of the body that is wrong.
         pub field?: Option<String> = "macs",
         /// The parameter of the query that is wrong.

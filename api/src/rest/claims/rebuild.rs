@@ -208,8 +208,9 @@ fn check_kept_user_data(
     {
         return Err(Problem::invalid(
             "user_data",
-            "that of the claim is the configuration of its present OS; give new user data, or add --replace",
-        ));
+            "that of the claim is the configuration of its present OS; give new user data",
+        )
+        .advising(", or add --replace"));
     }
     Ok(())
 }

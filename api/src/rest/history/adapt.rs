@@ -159,10 +159,7 @@ fn settle_secret(
         }
         _ => return Ok(()),
     };
-    Err(Problem::invalid(
-        "secret",
-        format!("{why}; give it again, for example with --secret-file"),
-    ))
+    Err(Problem::invalid("secret", why).advising("; give it again, for example with --secret-file"))
 }
 
 /// Keeps the present headers, unless the URL changes. Returns which are gone.

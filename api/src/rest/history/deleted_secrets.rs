@@ -183,7 +183,7 @@ pub(super) fn merge(machine: &mut Machine, secrets: Machine, replaces: bool) -> 
     }
     let warning = |field| {
         format!(
-            "the machine keeps its present `{field}`; to replace that with the one from before its deletion, add --force"
+            "the machine keeps its present `{field}`; only `muster undelete --force` replaces that with the one from before its deletion"
         )
     };
     staying.into_iter().map(warning).collect()

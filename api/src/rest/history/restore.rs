@@ -108,10 +108,10 @@ pub async fn undelete(
     let (newest, versions) = Versions::of(&app, &caller.access.permissions, kind, &key).await?;
     let key = newest.object.key();
     if let Some(lost) = versions.lost().first().filter(|_| !force.force) {
-        let why = format!(
-            "{lost}; a later version of {kind} `{key}` may have been there; to take the last known one, add --force"
+        let why = format!("{lost}; a later version of {kind} `{key}` may have been there");
+        return Err(
+            Problem::new(Code::Conflict, why).advising("; to take the last known one, add --force")
         );
-        return Err(Problem::new(Code::Conflict, why));
     }
     let kept = match &newest.object {
         _ if !with_secrets => None,

@@ -181,7 +181,7 @@ async fn submit(
         trial::try_bootenvs(app, caller, &mut plan, &mut doubts).await?;
         if let Some(why) = trial::refusal(&mut plan, errors) {
             let advice = app.cluster.read(|state| unavailable::advice(state, &plan));
-            return Err(Problem::new(Code::Conflict, why + advice));
+            return Err(Problem::new(Code::Conflict, why).advising(advice));
         }
         warnings.extend(
             app.cluster

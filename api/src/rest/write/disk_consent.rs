@@ -94,12 +94,14 @@ pub fn refusal(
         is_possible &= loss.is_data() || loss.needs_giving_up();
     }
     let reasons = listing::shortened(Vec::from_iter(reasons), TOLD_MAX, " losses");
-    let advice = match is_possible {
-        true => advice(needs_reinstall, &give_up),
-        false => "Nothing overrides a lock".to_owned(),
+    let losses = without_hidden(permissions, state, &reasons.join("; "));
+    let problem = match is_possible {
+        true => Problem::new(Code::DataLoss, losses).advising(&advice(needs_reinstall, &give_up)),
+        false => Problem::new(
+            Code::DataLoss,
+            format!("{losses}. Nothing overrides a lock"),
+        ),
     };
-    let detail = format!("{}. {advice}", reasons.join("; "));
-    let problem = Problem::new(Code::DataLoss, without_hidden(permissions, state, &detail));
     Some(problem.with("machines", Vec::from_iter(machines)))
 }
 
@@ -113,5 +115,5 @@ fn advice(needs_reinstall: bool, give_up: &BTreeSet<&str>) -> String {
         }
         _ => parameters.push("`give_up=SERIAL,SERIAL,…`".to_owned()),
     }
-    format!("To erase that, add {}", parameters.join(" and "))
+    format!(". To erase that, add {}", parameters.join(" and "))
 }

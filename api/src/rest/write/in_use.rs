@@ -250,10 +250,13 @@ pub(super) fn refusal(reasons: Vec<String>, protected: BTreeSet<&str>) -> Proble
         false => names.join(","),
     };
     let detail = format!(
-        "{}. Machines in use are protected; to do it anyway, add `override_in_use={value}`",
+        "{}. Machines in use are protected",
         shortened(reasons).join(". ")
     );
-    Problem::new(Code::Protected, detail).with("machines", names)
+    let advice = format!("; to do it anyway, add `override_in_use={value}`");
+    Problem::new(Code::Protected, detail)
+        .advising(&advice)
+        .with("machines", names)
 }
 
 fn shortened(texts: Vec<String>) -> Vec<String> {

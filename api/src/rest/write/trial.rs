@@ -141,13 +141,12 @@ pub async fn before_write(
                 count => format!(" and {count} others"),
             };
             let detail = format!(
-                "templates would no longer render for machine `{}`{others}: {}: {}; fix this, or repeat the \
-                 write with force",
+                "templates would no longer render for machine `{}`{others}: {}: {}; fix this",
                 first.machine, first.place, first.problem
             );
-            return Err(
-                Problem::new(Code::Unrenderable, detail).with("failures", to_json(&told(failures)))
-            );
+            return Err(Problem::new(Code::Unrenderable, detail)
+                .advising(", or repeat the write with force")
+                .with("failures", to_json(&told(failures))));
         }
     }
     Ok(Some(WriteTrialReport { tried, concerned }))
@@ -238,10 +237,10 @@ pub async fn before_install_with(
         [only] => format!(" {only}; fix this"),
         several => format!("\n  - {}\nfix these", several.join("\n  - ")),
     };
-    let detail = format!(
-        "machine `{machine}` could not boot bootenv `{bootenv}`:{reasons}, or repeat the request with force"
-    );
-    Err(Problem::new(Code::Unrenderable, detail).with("problems", json!(told)))
+    let detail = format!("machine `{machine}` could not boot bootenv `{bootenv}`:{reasons}");
+    Err(Problem::new(Code::Unrenderable, detail)
+        .advising(", or repeat the request with force")
+        .with("problems", json!(told)))
 }
 
 /// Whether a machine boots with the params of its claim.
