@@ -39,6 +39,7 @@ use muster_types::query::Protection;
 use muster_types::{Code, Problem};
 use sha2::Digest as _;
 use trial::WriteTrialReport;
+use unchanged::UnchangedSince;
 use uuid::{Builder, Uuid};
 
 use crate::App;
@@ -61,8 +62,8 @@ pub struct Caller {
     override_in_use: Option<String>,
     /// Which data it may erase.
     pub consent: DiskConsent,
-    /// The revision after which the objects of its writes must not have changed.
-    unchanged_since: Option<Revision>,
+    /// The parameter with this name.
+    unchanged_since: Option<UnchangedSince>,
     /// Whether its uploads may be on only one node or in only one room at first.
     pub accepts_single_copy: bool,
     /// Whether it brings back a version of an object whose static addresses a tenant has set.
@@ -219,8 +220,8 @@ pub fn checked<'a>(
         };
         let disks = state.disk_plan(&command, &access.actor);
         if !state.remembers(request) {
-            if let Some(since) = caller.unchanged_since {
-                if_match = if_match.or(unchanged::check(state, &command, since)?);
+            if let Some(since) = &caller.unchanged_since {
+                if_match = if_match.or(since.check(&permissions, state, &command)?);
             }
             job_values::check(caller, state, &command)?;
             disk_consent::check_other_machines(&permissions, state, &disks)?;
@@ -320,6 +321,9 @@ async fn propose(
     }
     let done = async {
         let outcome = app.cluster.propose(proposal).await.or_problem()?;
+        if let Some(since) = &caller.unchanged_since {
+            since.wrote(outcome.revision);
+        }
         app.cluster.applied(outcome.revision).await;
         Ok::<_, Problem>(outcome)
     };
@@ -363,7 +367,10 @@ impl<S: Send + Sync> FromRequestParts<S> for AuthenticatedCaller {
             key,
             dry_run,
             consent: disk_consent::of_parameters(&protection),
-            unchanged_since: protection.unchanged_since.map(Revision),
+            unchanged_since: protection
+                .unchanged_since
+                .map(Revision)
+                .map(UnchangedSince::new),
             override_in_use: protection.override_in_use,
             restores_tenant_network: false,
             unset_params: BTreeSet::new(),

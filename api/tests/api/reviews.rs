@@ -1,10 +1,11 @@
 //! Writes are held to their dry runs, and none ignores `reviewed` or `unchanged_since`.
 
 use muster_raft::Cluster;
+use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 
 use crate::claims::{claimer, phases, site};
-use crate::common::rack::column;
+use crate::common::rack::{column, mac};
 use crate::common::{Api, RouterAnswer};
 
 async fn plan(api: &Api, path: &str, body: &Value) -> Value {
@@ -178,4 +179,63 @@ async fn a_bulk_request_leaves_the_machine_that_has_changed_since_its_review() {
     let answer = api.post(&path, &body).await.expect(200).json();
     assert_eq!(column(&answer, "outcome"), "refused done");
     assert_eq!(column(&answer, "code"), "plan_changed -");
+}
+
+#[tokio::test]
+async fn an_install_and_a_job_are_refused_if_what_they_use_has_changed() {
+    let api = Api::with_machines(1).await;
+    let used = json!([
+        {"kind": "profile", "name": "web"},
+        {"kind": "task", "name": "hello", "script": "true\n"},
+        {"kind": "workflow", "name": "inner", "steps": [{"task": "hello"}]},
+        {"kind": "workflow", "name": "outer", "steps": [{"install": "deb"}, {"workflow": "inner"}]},
+    ]);
+    api.apply(&used).await.expect(200);
+    api.change("m1", json!({"profiles": ["web"]})).await;
+    let install = json!({"bootenv": "deb"});
+    let job = json!({"run": "outer", "machines": ["m1"]});
+    for (object, named, path, body) in [
+        (
+            "profiles/web",
+            "profile `web`",
+            "machines/m1/install",
+            install,
+        ),
+        ("tasks/hello", "task `hello`", "jobs", job),
+    ] {
+        let path = format!("/api/v1/{path}?unchanged_since={}", api.revision());
+        let change = json!({"description": "changed"});
+        api.patch(&format!("/api/v1/{object}"), &change)
+            .await
+            .expect(200);
+        let (code, detail) = api.post(&path, &body).await.problem(409);
+        assert_eq!(code, "plan_changed", "{object}: {detail}");
+        assert!(detail.starts_with(named), "{detail}");
+    }
+}
+
+#[tokio::test]
+async fn an_apply_that_changes_and_renames_a_machine_does_not_refuse_its_own_write() {
+    let api = Api::new().await;
+    let file = |name: &str| {
+        let labels = json!({"muster/source-id": "netbox-1"});
+        json!([{"kind": "machine", "name": name, "macs": [mac(1)], "labels": labels, "description": name}])
+    };
+    api.apply(&file("m1")).await.expect(200);
+    let path = format!("/api/v1/apply?unchanged_since={}", api.revision());
+    api.post(&path, &file("web1")).await.expect(200);
+    api.get("/api/v1/machines/web1").await.expect(200);
+}
+
+#[tokio::test]
+async fn a_refusal_says_which_of_its_words_name_a_parameter() {
+    let api = Api::with_machines(1).await;
+    api.install("m1").await;
+    api.finish_install("m1", InstallStatus::Done, "").await;
+    let order = json!({"bootenv": "deb"});
+    let answer = api.post("/api/v1/machines/m1/install", &order).await;
+    let problem = answer.expect(409).json();
+    assert_eq!(problem["advice"], ". To erase that, add `reinstall=true`");
+    let detail = problem["detail"].as_str().unwrap();
+    assert!(detail.ends_with(problem["advice"].as_str().unwrap()));
 }

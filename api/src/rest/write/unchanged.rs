@@ -1,43 +1,73 @@
 //! Holds a write to its review: with `unchanged_since`, it is refused if an object that it is about has changed since.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use muster_storage::access::Permissions;
 use muster_storage::command::{ClaimCommand, JobCommand, LifecycleCommand, PowerCommand};
-use muster_storage::model::ObjectKind;
+use muster_storage::model::{BmcChange, ObjectKind, Workflow};
+use muster_storage::state::GLOBAL;
 use muster_storage::{Command, Revision, State};
 use muster_types::{Code, Problem};
+use parking_lot::Mutex;
 use uuid::Uuid;
 
-/// Refuses a command about an object that has changed after this revision.
-///
-/// Returns the revision of the object that the command replaces or deletes. With that as its condition, the cluster
-/// also refuses it after a write that this node has not applied yet.
-pub fn check(
-    state: &State,
-    command: &Command,
+use super::rejected::without_hidden;
+
+/// The revision after which nobody else may have changed the objects of a request.
+#[derive(Clone, Debug)]
+pub struct UnchangedSince {
     since: Revision,
-) -> Result<Option<Revision>, Problem> {
-    let mut subjects = Subjects {
-        state,
-        keys: Vec::new(),
-    };
-    subjects.add(command);
-    let mut read = None;
-    for (kind, key) in subjects.keys {
-        read = state.object(kind, &key).map(|record| record.revision);
-        if read.is_some_and(|revision| revision > since) {
-            let detail = format!(
-                "{} `{key}` has changed since revision {since}, so nothing was done; look at it again",
-                kind.singular()
-            );
-            return Err(Problem::new(Code::PlanChanged, detail));
+    /// The writes of the request itself. An apply may change a machine, and then rename it.
+    own: Arc<Mutex<BTreeSet<Revision>>>,
+}
+
+impl UnchangedSince {
+    pub fn new(since: Revision) -> Self {
+        Self {
+            since,
+            own: Arc::default(),
         }
     }
-    Ok(read.filter(|_| matches!(command, Command::Put { .. } | Command::Delete { .. })))
+
+    /// Notes a write of the request, so that its later writes do not take it for somebody else's.
+    pub fn wrote(&self, revision: Revision) {
+        self.own.lock().insert(revision);
+    }
+
+    /// Refuses a command about an object that somebody else has changed.
+    ///
+    /// Returns the revision of the object that the command replaces or deletes. With that as its condition, the cluster
+    /// also refuses it after a write that this node has not applied yet.
+    pub fn check(
+        &self,
+        permissions: &Permissions,
+        state: &State,
+        command: &Command,
+    ) -> Result<Option<Revision>, Problem> {
+        let mut subjects = Subjects {
+            state,
+            keys: BTreeSet::new(),
+        };
+        subjects.add(command);
+        let mut read = None;
+        for (kind, key) in subjects.keys {
+            read = state.object(kind, &key).map(|record| record.revision);
+            if read.is_some_and(|at| at > self.since && !self.own.lock().contains(&at)) {
+                let changed = format!("{} `{key}` has changed in the meantime", kind.singular());
+                let detail = without_hidden(permissions, state, &changed);
+                let advice = "; make the dry run again, and send a newer `unchanged_since`";
+                return Err(Problem::new(Code::PlanChanged, detail).advising(advice));
+            }
+        }
+        Ok(read.filter(|_| matches!(command, Command::Put { .. } | Command::Delete { .. })))
+    }
 }
 
 /// The objects that a command is about.
 struct Subjects<'a> {
     state: &'a State,
-    keys: Vec<(ObjectKind, String)>,
+    keys: BTreeSet<(ObjectKind, String)>,
 }
 
 impl Subjects<'_> {
@@ -53,7 +83,7 @@ impl Subjects<'_> {
             Command::OrderInstall {
                 machine, bootenv, ..
             } => {
-                self.machines([machine]);
+                self.with_params([machine]);
                 self.object(ObjectKind::Bootenv, bootenv);
             }
             Command::CancelInstall { machine }
@@ -78,21 +108,34 @@ impl Subjects<'_> {
     }
 
     fn add_power(&mut self, command: &PowerCommand) {
-        if let PowerCommand::Order { machine, .. }
-        | PowerCommand::Change { machine, .. }
-        | PowerCommand::Cancel { machine }
-        | PowerCommand::ConfirmFlashEnded { machine } = command
-        {
-            self.machines([machine]);
+        match command {
+            PowerCommand::Change {
+                machine,
+                change: BmcChange::Bios(_) | BmcChange::Raid(_),
+                ..
+            } => self.with_params([machine]),
+            PowerCommand::Change {
+                machine,
+                change: BmcChange::Firmware(update),
+                ..
+            } => {
+                self.machines([machine]);
+                self.object(ObjectKind::Artifact, &update.artifact);
+            }
+            PowerCommand::Order { machine, .. }
+            | PowerCommand::Change { machine, .. }
+            | PowerCommand::Cancel { machine }
+            | PowerCommand::ConfirmFlashEnded { machine } => self.machines([machine]),
+            _ => {}
         }
     }
 
     fn add_job(&mut self, command: &JobCommand) {
         match command {
             JobCommand::Order(order) => {
-                self.machines(&order.machines);
+                self.with_params(&order.machines);
                 self.object(ObjectKind::Task, &order.name);
-                self.object(ObjectKind::Workflow, &order.name);
+                self.workflow(&order.name);
             }
             JobCommand::Steer { machines, .. } => self.machines(machines),
             _ => {}
@@ -108,16 +151,56 @@ impl Subjects<'_> {
             ClaimCommand::Withdraw { machines } | ClaimCommand::Release { machines, .. } => {
                 self.machines(machines);
             }
-            ClaimCommand::Claim(order) => self.object(ObjectKind::MachinePool, &order.pool),
+            ClaimCommand::Claim(order) => {
+                self.object(ObjectKind::MachinePool, &order.pool);
+                if let Some(bootenv) = &order.bootenv {
+                    self.object(ObjectKind::Bootenv, bootenv);
+                }
+            }
             ClaimCommand::Extend { pool, .. } => self.object(ObjectKind::MachinePool, pool),
             ClaimCommand::Transfer { user, .. } => self.object(ObjectKind::User, user),
-            ClaimCommand::Rebuild(order) => self.machines(&order.machines),
+            ClaimCommand::Rebuild(order) => {
+                self.with_params(&order.machines);
+                self.object(ObjectKind::Bootenv, &order.bootenv);
+            }
             _ => {}
         }
     }
 
     fn object(&mut self, kind: ObjectKind, key: &str) {
-        self.keys.push((kind, key.to_owned()));
+        self.keys.insert((kind, key.to_owned()));
+    }
+
+    /// A workflow, with the tasks and workflows that its steps name.
+    fn workflow(&mut self, name: &str) {
+        if !self.keys.insert((ObjectKind::Workflow, name.to_owned())) {
+            return;
+        }
+        let state = self.state;
+        let Some(workflow) = state.get::<Workflow>(name) else {
+            return;
+        };
+        for step in workflow.all_steps() {
+            if let Some(task) = &step.task {
+                self.object(ObjectKind::Task, task);
+            }
+            if let Some(inner) = &step.workflow {
+                self.workflow(inner);
+            }
+        }
+    }
+
+    /// Machines, with the profiles that give them params.
+    fn with_params<'u>(&mut self, uuids: impl IntoIterator<Item = &'u Uuid>) {
+        let state = self.state;
+        let machines = uuids.into_iter();
+        for machine in machines.filter_map(|uuid| state.machine_with_uuid(*uuid)) {
+            self.object(ObjectKind::Machine, &machine.name);
+            for profile in &machine.profiles {
+                self.object(ObjectKind::Profile, profile);
+            }
+        }
+        self.object(ObjectKind::Profile, GLOBAL);
     }
 
     fn machines<'u>(&mut self, uuids: impl IntoIterator<Item = &'u Uuid>) {
