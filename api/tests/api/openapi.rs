@@ -78,6 +78,30 @@ fn every_route_is_described() {
 }
 
 #[test]
+fn each_field_that_is_stored_encrypted_is_marked_as_a_secret() {
+    let document = openapi_document();
+    let schemas = document["components"]["schemas"].as_object().unwrap();
+    let written = schemas.iter().filter(|(name, _)| name.ends_with("Write"));
+    let encrypted = written.flat_map(|(_, schema)| parts(schema)).filter(|it| {
+        let description = it["description"].as_str().unwrap_or_default();
+        description.contains("stored encrypted, and no answer shows")
+    });
+    let encrypted: Vec<_> = encrypted.collect();
+    assert!(encrypted.len() >= 7, "{encrypted:?}");
+    for field in encrypted {
+        let value = field.get("additionalProperties").unwrap_or(field);
+        assert_eq!(value["format"], "password", "{field}");
+    }
+    let field = |schema: &str, name: &str| schemas[schema]["properties"][name].clone();
+    assert_eq!(field("UserWrite", "password")["format"], "password");
+    assert_eq!(field("ParamWrite", "default")["x-secret-if"], "secure");
+    assert_eq!(
+        field("ProfileWrite", "params")["x-secrets"],
+        json!(["user-data"])
+    );
+}
+
+#[test]
 #[ignore = "slow"]
 fn references_resolve_and_examples_fit_their_schemas() {
     let document = openapi_document();

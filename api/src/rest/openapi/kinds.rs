@@ -1,6 +1,7 @@
 //! The schemas of each kind: as it is read, written, patched and applied. All follow from the type of the kind.
 
-use muster_storage::model::{ObjectKind, schema_of};
+use muster_input::secret_field;
+use muster_storage::model::{MachineClaim, ObjectKind, schema_of};
 use muster_types::apply::Expectation;
 use muster_types::bulk::Selector;
 use muster_types::resource::Resource;
@@ -91,7 +92,30 @@ fn written(kind: ObjectKind) -> Value {
     let mut schema = common(kind);
     schema["properties"]["revision"] = json!({"type": "integer", "format": "int64", "examples": [4352],
         "description": "The revision that you read. The write is refused if the object has changed since."});
+    mark_secrets(kind, &mut schema);
     schema
+}
+
+/// Tells forms which values they must neither show nor read as YAML.
+fn mark_secrets(kind: ObjectKind, schema: &mut Value) {
+    let others = [
+        "password",
+        "bmc/properties/password",
+        "headers/additionalProperties",
+        "public_client_secret",
+    ];
+    let mut mark = |place: &str, keyword: &str, value: Value| {
+        if let Some(Value::Object(field)) = schema.pointer_mut(&format!("/properties/{place}")) {
+            field.insert(keyword.to_owned(), value);
+        }
+    };
+    for place in others.into_iter().chain(secret_field(kind)) {
+        mark(place, "format", "password".into());
+    }
+    for place in ["default", "declares/items/properties/default"] {
+        mark(place, "x-secret-if", "secure".into());
+    }
+    mark("params", "x-secrets", json!([MachineClaim::USER_DATA]));
 }
 
 fn patched(kind: ObjectKind) -> Value {
