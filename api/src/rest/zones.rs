@@ -1,5 +1,7 @@
 //! Lists the names in a zone, and compares them with those on its DNS server.
 
+mod records;
+
 use axum::Json;
 use axum::extract::State;
 use muster_storage::Timestamp;
@@ -21,6 +23,7 @@ const LOOKED_AT_MAX: usize = 20_000;
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_ZONE_NAMES, names);
+    handlers.on(&api::SEARCH_ZONE_RECORDS, records::search);
     handlers.on(&api::GET_NAME_HANDOVER, handover);
 }
 
@@ -123,10 +126,7 @@ fn name_after(
 fn shown(owner: &NameOwner, listed: ListedName) -> Vec<ZoneName> {
     let item = |record_type: RecordType, values: Vec<String>| ZoneName {
         name: listed.name.clone(),
-        record_type: to_json(&record_type)
-            .as_str()
-            .unwrap_or_default()
-            .to_owned(),
+        record_type: type_word(record_type),
         values,
         source: owner.source.into(),
         key: owner.key.clone(),
@@ -144,6 +144,11 @@ fn shown(owner: &NameOwner, listed: ListedName) -> Vec<ZoneName> {
             item(RecordType::Aaaa, values6),
         ]
     }
+}
+
+fn type_word(record_type: RecordType) -> String {
+    let word = to_json(&record_type);
+    word.as_str().unwrap_or_default().to_owned()
 }
 
 fn cursor(owner: &NameOwner) -> String {

@@ -96,6 +96,43 @@ async fn names_come_in_pages_with_their_sources_and_reasons() {
 }
 
 #[tokio::test]
+async fn a_search_finds_the_fixed_records_that_its_sender_may_read() {
+    let records = json!([
+        {"name": "WWW", "type": "CNAME", "value": "ntp.lab.example"},
+        {"name": "mail", "value": "10.77.0.90"},
+        {"name": "mail", "type": "AAAA", "value": "2001:db8::9"},
+    ]);
+    let api =
+        site(json!([{"kind": "zone", "name": "other.example", "subnets": [], "records": records}]))
+            .await;
+    let rules = json!([
+        {"verbs": ["read"], "kinds": ["zones"], "names": ["other.example"]},
+        {"verbs": ["read"], "kinds": ["zones"], "fields": ["description"]},
+    ]);
+    let team = api.service_account("team", rules).await;
+    let all = json!([{"verbs": ["read"], "kinds": ["zones"]}]);
+    let all = api.service_account("all", all).await;
+    let (ntp, www, mail) = ("ntp.lab.example", "www.other.example", "mail.other.example");
+    for (user, query, names, has_more) in [
+        (&all, "words=ntp", vec![ntp, www], false),
+        (&all, "words=ntp&limit=1", vec![ntp], true),
+        (&all, "words=Www.Other.Example.", vec![www], false),
+        (&all, "words=ntp%20other", vec![www], false),
+        (&all, "words=10.77.0.9", vec![ntp], false),
+        (&all, "words=10.77.0.", vec![ntp, mail], false),
+        (&all, "words=2001:DB8:0::9", vec![mail], false),
+        (&team, "words=ntp", vec![www], false),
+    ] {
+        let request = format!("GET /search/zones/records?{query}");
+        let found = api.by(user, &request, Value::Null).await.expect(200).json();
+        let items = found["items"].as_array().unwrap().iter();
+        let shown = Vec::from_iter(items.map(|it| it["name"].as_str().unwrap()));
+        assert_eq!(shown, names, "{query}");
+        assert_eq!(found["has_more"], has_more, "{query}");
+    }
+}
+
+#[tokio::test]
 async fn names_that_merge_or_loop_get_a_warning() {
     let api = site(json!([{"kind": "machine", "name": "web.a.org", "macs": [mac(1)]}])).await;
     let zone = |records: Value| json!({"kind": "zone", "name": "other.example", "subnets": [], "records": records});

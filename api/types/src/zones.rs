@@ -12,6 +12,8 @@ endpoints! {
     /// The names in a zone with their sources, and the hosts that have none. You also need `read` on all machines,
     /// reservations and leases.
     pub const LIST_ZONE_NAMES: Endpoint<Page<ZoneName>, (), NamesQuery> = get("/zones/{key}/names", OfKind(Read));
+    /// Search the fixed records of all zones that you may read.
+    pub const SEARCH_ZONE_RECORDS: Endpoint<FoundRecords, (), RecordsQuery> = get("/search/zones/records", OfKind(Read));
     /// Compare a zone with its DNS server: which names Muster would adopt from dhcpd or Kea or hand back, and which
     /// rights its key lacks. This changes nothing, and is only for an administrator.
     pub const GET_NAME_HANDOVER: Endpoint<NameHandover> = get("/zones/{key}/handover", OfKind(Read)).refuses(&[409]);
@@ -24,6 +26,15 @@ queries! {
         pub limit: Option<usize>,
         /// Start after this item: `next` of the previous page.
         pub after: Option<String>,
+    }
+
+    /// Which records.
+    pub struct RecordsQuery {
+        /// Each of these words must be in the whole name or in the value of a record, in any letter case. An IP address
+        /// means only that address.
+        pub words: Option<String> = "ntp",
+        /// Return at most this many items.
+        pub limit: Option<usize>,
     }
 }
 
@@ -59,6 +70,27 @@ answers! {
         pub key: String = "m1",
         /// Why no name is served, or which other host has the same.
         pub note: Option<String> = "it has sent no host name",
+    }
+
+    /// The first fixed records that a search has found.
+    pub struct FoundRecords {
+        /// In the order of the zones, and of the records in each.
+        pub items: Vec<FoundRecord>,
+        /// Whether more records match than `limit` allows.
+        pub has_more: bool,
+    }
+
+    /// A fixed record.
+    pub struct FoundRecord {
+        /// The zone that has it.
+        pub zone: String = "lab.example.org",
+        /// Its whole name.
+        pub name: String = "ntp.lab.example.org",
+        /// Its type.
+        #[serde(rename = "type")]
+        pub record_type: String = "A",
+        /// Its value.
+        pub value: String = ADDRESS,
     }
 
     /// A zone, compared with its DNS server.
