@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::claims::{claimer, site};
+use crate::claims::{KEY, claimer, site};
 use crate::common::Api;
 
 async fn allowed_on(api: &Api, user: &str, kind: &str) -> Option<Value> {
@@ -45,6 +45,62 @@ async fn a_holder_may_install_the_machines_of_its_claim() {
             .is_success()
     );
     assert_eq!(installable().await, json!(["m1"]));
+}
+
+#[tokio::test]
+async fn no_hidden_machine_is_named() {
+    let api = site(2).await;
+    let rules = json!([
+        {"verbs": ["write", "install", "power", "run"], "kinds": ["machines"], "selector": {"rack": "r1"}},
+        {"verbs": ["write"], "kinds": ["pools"]},
+    ]);
+    let team = api.service_account("team", rules).await;
+    let claim = json!({"pool": "ci", "holder": "both", "count": 2});
+    api.post("/api/v1/claims", &claim).await.expect(200);
+    let answer = api.by(&team, "GET /whoami/permissions", Value::Null).await;
+    let text = answer.expect(200).json().to_string();
+    assert!(text.contains("m1") && !text.contains("m2"), "{text}");
+}
+
+#[tokio::test]
+async fn a_write_that_is_limited_to_fields_says_which() {
+    let api = Api::with_machines(2).await;
+    let rules = json!([
+        {"verbs": ["write"], "kinds": ["machines"], "selector": {"rack": "r1"}, "fields": ["params.motd"]},
+    ]);
+    let team = api.service_account("team", rules).await;
+    for (kind, on_some) in [
+        ("machines.params", json!({"write": ["m1"]})),
+        ("machines.labels", json!({})),
+        ("machines.*", json!({})),
+    ] {
+        assert_eq!(
+            allowed_on(&api, &team, kind).await.unwrap(),
+            json!({"kind": kind, "on_all": [], "on_some": on_some})
+        );
+    }
+}
+
+#[tokio::test]
+async fn the_actions_on_a_claim_follow_its_transfer() {
+    let api = site(2).await;
+    let (ana, bob) = (claimer(&api, "ana").await, claimer(&api, "bob").await);
+    let actions = async |user: &str| {
+        let pooled = allowed_on(&api, user, "pooled").await;
+        pooled.unwrap()["on_some"].take()
+    };
+    let on = |held: &[&str]| json!({"offer": [], "withdraw": [], "transfer": [], "release": held, "extend": held, "rebuild": held});
+    let claim = json!({"pool": "ci", "holder": "a"});
+    api.by(&ana, "POST /claims", claim).await.expect(200);
+    assert_eq!(actions(&ana).await, on(&["m1"]));
+    assert_eq!(actions(&bob).await, on(&[]));
+
+    let transfer = json!({"holder": "a", "user": "bob", "ssh_keys": [KEY]});
+    api.post("/api/v1/claims/transfer?override_in_use=m1", &transfer)
+        .await
+        .expect(200);
+    assert_eq!(actions(&ana).await, on(&[]));
+    assert_eq!(actions(&bob).await, on(&["m1"]));
 }
 
 #[tokio::test]

@@ -327,7 +327,9 @@ answers! {
 
     /// The permissions on one kind. A verb that is limited to some fields is listed too.
     pub struct AllowedOn {
-        /// The kind, as in the rules of a role.
+        /// The kind, as in the rules of a role. If `write` is limited to some fields, `KIND.*` says where whole objects
+        /// may be written, and items such as `machines.labels` where a field may. The verbs of `pooled` are `offer`,
+        /// `withdraw`, `release`, `extend`, `rebuild` and `transfer`, and its keys are the names of machines.
         pub kind: String = "machines",
         /// The verbs that are allowed on all things of this kind.
         pub on_all: Vec<String> = ["read"],

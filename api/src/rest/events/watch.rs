@@ -56,6 +56,10 @@ const OF_MACHINES: [&str; 13] = [
     "run",
 ];
 
+/// The kind of the event which says that the roles or the claims of the client's user have changed. It is no change of
+/// the history, so only a watch has it, and only on request.
+const PERMISSIONS: &str = "permissions";
+
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::WATCH, get);
 }
@@ -74,11 +78,12 @@ async fn get(
     )?;
     let selector = selector(&access.permissions, &app, condition, &asked)?;
     let kinds: BTreeSet<&str> = match &asked.kinds {
-        Some(names) => names.split(',').map(event_kind).collect::<Result<_, _>>()?,
+        Some(names) => names.split(',').map(kind_named).collect::<Result<_, _>>()?,
         None if selector.is_empty() => event_kinds().collect(),
         None => OF_MACHINES.into(),
     };
-    let listener = Listener::new(access, kinds.iter().copied());
+    let of_changes = kinds.iter().copied().filter(|kind| *kind != PERMISSIONS);
+    let listener = Listener::new(access, of_changes);
     let permissions = listener.permissions(&app)?;
     events::check_quorum(&app).await?;
     let resumed = events::resumed(&headers)?.or(asked.after);
@@ -109,6 +114,13 @@ async fn get(
     Ok(stream
         .keep_alive(KeepAlive::new().interval(KEEP_ALIVE))
         .into_response())
+}
+
+fn kind_named(name: &str) -> Result<&'static str, Problem> {
+    match name.trim() {
+        PERMISSIONS => Ok(PERMISSIONS),
+        name => event_kind(name),
+    }
 }
 
 fn selector(
@@ -202,6 +214,7 @@ impl Watch {
                 self.permissions = permissions;
                 self.selected.clear();
                 self.select(before).await?;
+                self.tell_of_permissions(follow.position()).await?;
             }
             let shown = changes
                 .iter()
@@ -219,6 +232,20 @@ impl Watch {
                 tokio::time::sleep(IDLE_PAUSE).await;
             }
         }
+    }
+
+    /// No other event says that a machine has come into view or left it, although it has not changed.
+    async fn tell_of_permissions(&self, revision: Revision) -> Option<()> {
+        if self.kinds.contains(PERMISSIONS) {
+            let changed = api::Event {
+                action: EventAction::Updated,
+                revision: revision.0,
+                kind: Some(PERMISSIONS.to_owned()),
+                ..api::Event::default()
+            };
+            self.client.send(events::data(&changed)).await.ok()?;
+        }
+        Some(())
     }
 
     /// Whether machines can leave the watch without being deleted.

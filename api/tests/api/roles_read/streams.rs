@@ -76,6 +76,23 @@ async fn streams_follow_changed_permissions() {
 }
 
 #[tokio::test]
+async fn a_watch_that_asks_for_it_says_when_permissions_change() {
+    let api = Api::with_machines(2).await;
+    let mut stream = User::new(&api, "own", rack("r1"))
+        .await
+        .stream("/watch?kinds=machine,permissions")
+        .await;
+    api.service_account("other", rack("r0")).await;
+    api.change("m1", json!({"description": "changed"})).await;
+    assert_eq!(stream.keys(1).await.0, ["m1"]);
+    api.patch("/api/v1/roles/own", &json!({"rules": rack("r0")}))
+        .await
+        .expect(200);
+    let (_, event) = stream.next().await.unwrap();
+    assert_eq!(event["kind"], "permissions");
+}
+
+#[tokio::test]
 async fn a_watch_says_that_a_machine_has_left_but_not_where_to() {
     let api = Api::with_machines(2).await;
     let mut stream = User::new(&api, "own", rack("r1"))
