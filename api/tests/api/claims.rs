@@ -614,6 +614,22 @@ async fn a_claim_is_extended_and_transferred_and_the_audit_log_says_so() {
 }
 
 #[tokio::test]
+async fn an_extension_warns_if_it_gives_an_endless_claim_an_end() {
+    let api = site(1).await;
+    claim(&api, "a", json!({})).await.expect(200);
+    for (asked, is_warned) in [
+        (json!({"never": true}), false),
+        (json!({"ttl_secs": 3600}), true),
+        (json!({"ttl_secs": 7200}), false),
+        (json!({"never": true}), false),
+    ] {
+        let body = order("a", asked);
+        let answer = api.post("/api/v1/claims/extend", &body).await.expect(200);
+        assert_eq!(answer.text.contains("had none"), is_warned, "{body}");
+    }
+}
+
+#[tokio::test]
 async fn a_withdrawal_revives_no_token_from_before_the_offer() {
     let api = site(1).await;
     let (keyring, now) = (api.cluster.keyring().unwrap(), api.cluster.now());

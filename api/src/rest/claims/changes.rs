@@ -8,7 +8,7 @@ use muster_input::params::ssh_keys;
 use muster_site::visible;
 use muster_storage::Revision;
 use muster_storage::command::ClaimCommand;
-use muster_storage::model::{Feature, MachineClaim};
+use muster_storage::model::{Feature, MachineClaim, Timestamp};
 use muster_types::claims::{Claim, ClaimExtension, ClaimTransfer, NewClaim, PooledMachinePage};
 use muster_types::{Code, Problem};
 use serde_json::json;
@@ -46,14 +46,21 @@ pub(super) async fn extend(
     };
     write(&app, caller.clone(), None, command.into()).await?;
     let mut answer = held(&app, &caller, &holder, Some(pool.as_str()));
-    if let Some((before, after)) = before.zip(caller.read_written(&app, expiry))
-        && after < before
-    {
-        answer.warnings.push(format!(
-            "this shortens the claim, which was to expire at {before}"
-        ));
-    }
+    let after = caller.read_written(&app, expiry);
+    answer.warnings.extend(shortening(before, after));
     Ok(Json(answer))
+}
+
+/// Says so if a claim ends sooner than it was to.
+fn shortening(before: Option<Timestamp>, after: Option<Timestamp>) -> Option<String> {
+    match (before, after?) {
+        (None, _) => Some(
+            "this sets an end for a claim that had none; its machines are released and erased then"
+                .to_owned(),
+        ),
+        (Some(before), after) => (after < before)
+            .then(|| format!("this shortens the claim, which was to expire at {before}")),
+    }
 }
 
 pub(super) async fn transfer(
