@@ -109,6 +109,7 @@ async fn dry_runs_name_the_machines_and_write_nothing() {
     let foreseen = api
         .post("/api/v1/dry-run/claims", &order("b", json!({})))
         .await;
+    assert_eq!(foreseen.json()["plan"][0]["effect"], "keeps_disks");
     assert_eq!(names(foreseen), "m2");
     for (path, body, machine, phase) in [
         ("claims/release", json!({"holder": "a"}), "m1", "releasing"),

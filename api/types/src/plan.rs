@@ -1,8 +1,9 @@
 //! The plan of a destructive request.
 
 words! {
-    /// What a destructive request does to a machine. `new` has no OS or other data that Muster knows of.
-    pub enum PlannedEffect { New = "new", LosesOs = "loses_os", LosesData = "loses_data", Skipped = "skipped" }
+    /// What a destructive request does to a machine. `new` has no OS or other data that Muster knows of. With
+    /// `keeps_disks`, no disk is erased, whatever is on it.
+    pub enum PlannedEffect { New = "new", LosesOs = "loses_os", LosesData = "loses_data", KeepsDisks = "keeps_disks", Skipped = "skipped" }
 }
 
 answers! {

@@ -35,7 +35,9 @@ fn effect_of(state: &State, name: &str, takings: &[&DiskTaking]) -> (PlannedEffe
     let machine = state.get::<Machine>(name).filter(|_| takes_os);
     let (effect, on_disk) = match machine {
         Some(machine) => on_os_disk(state, machine.uuid),
-        None if erases_nothing(takings) => (PlannedEffect::New, "no disk is erased".to_owned()),
+        None if erases_nothing(takings) => {
+            (PlannedEffect::KeepsDisks, "no disk is erased".to_owned())
+        }
         None => (PlannedEffect::New, UNKNOWN.to_owned()),
     };
     let loses_os = effect == PlannedEffect::LosesOs;

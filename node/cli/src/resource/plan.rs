@@ -18,6 +18,7 @@ pub fn tell<'a>(plan: impl IntoIterator<Item = &'a PlannedMachine>) {
         let effect = match &line.effect {
             PlannedEffect::LosesOs => "loses its OS",
             PlannedEffect::LosesData => "loses data",
+            PlannedEffect::KeepsDisks => "keeps its disks",
             other => other.as_str(),
         };
         let disks = match &line.erases {
