@@ -125,3 +125,15 @@ async fn what_has_no_dry_run_is_not_done() {
         .problem(404);
     assert_eq!(api.revision(), before);
 }
+
+#[tokio::test]
+async fn the_dry_run_of_a_dismissal_names_the_agent_and_leaves_it() {
+    let api = Api::with_machines(1).await;
+    crate::liveness::enroll(&api, "m1").await;
+    let before = api.revision();
+    let shown = api.delete("/api/v1/dry-run/machines/m1/agent").await;
+    let shown = shown.expect(200).json();
+    assert_eq!(column(&shown, "kind"), "agent");
+    assert_eq!(column(&shown, "key"), "m1");
+    assert_eq!(api.revision(), before);
+}

@@ -40,9 +40,9 @@ endpoints! {
     /// Which agents a machine has, and the job that it is in.
     pub const GET_AGENT: Endpoint<Agent> = get("/machines/{key}/agent", OfKind(Verb::Read));
     /// Make the command that installs the agent on a running machine. Its token works once, for a day.
-    pub const INVITE_AGENT: Endpoint<Invitation, Nothing> = post("/machines/{key}/agent", OfKind(Verb::Run));
+    pub const INVITE_AGENT: Endpoint<Invitation, Nothing> = post("/machines/{key}/agent", OfKind(Verb::Run)).dry(Dry::Report);
     /// End the credentials of the agents of a machine.
-    pub const DISMISS_AGENT: Endpoint<Done> = delete("/machines/{key}/agent", OfKind(Verb::Run));
+    pub const DISMISS_AGENT: Endpoint<Done> = delete("/machines/{key}/agent", OfKind(Verb::Run)).dry(Dry::Report);
 }
 
 queries! {

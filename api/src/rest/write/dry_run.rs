@@ -13,6 +13,7 @@ use muster_input::{PASSWORD, PASSWORD_HASH};
 use muster_site::prepare::{Digests, Warning};
 use muster_site::{prepare, view, visible};
 use muster_storage::access::Permissions;
+use muster_storage::command::JobCommand;
 use muster_storage::event::{ChangeAction, Subject};
 use muster_storage::model::{Install, Object, Token};
 use muster_storage::state::DryRunState;
@@ -102,7 +103,9 @@ impl DryRun {
     /// Applies a proposal to the copy.
     pub fn apply(&self, app: &App, proposal: Proposal) -> Result<ProposalOutcome, Problem> {
         let mut progress = self.0.lock();
-        progress.unrecorded = unrecorded(&proposal.command);
+        progress.unrecorded = app
+            .cluster
+            .read(|state| unrecorded(state, &proposal.command));
         let copy = progress
             .copy
             .get_or_insert_with(|| app.cluster.read(State::dry_run));
@@ -246,8 +249,18 @@ impl DryRunProgress {
     }
 }
 
-fn unrecorded(command: &Command) -> Option<Difference> {
+fn unrecorded(state: &State, command: &Command) -> Option<Difference> {
+    let name = |machine: &uuid::Uuid| Some(state.machine_with_uuid(*machine)?.name.clone());
     let (kind, key, result) = match command {
+        Command::Job(command) => match &**command {
+            JobCommand::Invite { machine, .. } => {
+                ("invitation", name(machine)?, writes::WriteChange::Created)
+            }
+            JobCommand::Dismiss { machine } => {
+                ("agent", name(machine)?, writes::WriteChange::Deleted)
+            }
+            _ => return None,
+        },
         Command::ForgetSet { set } => ("set", set.to_string(), writes::WriteChange::Deleted),
         Command::AddToken(token) => ("token", token.user.clone(), writes::WriteChange::Created),
         Command::RevokeTokens { user } => ("token", user.clone(), writes::WriteChange::Deleted),
