@@ -8,6 +8,7 @@ mod draft;
 pub mod file;
 mod findings;
 mod kept;
+pub mod macs;
 pub mod merge;
 pub mod options;
 pub mod options6;

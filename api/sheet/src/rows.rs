@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, Ipv6Addr};
 
+use muster_input::macs::{CUT_OFF, is_cut_off};
 use muster_model::{BmcAddress, Mac, real_serial};
 
 use crate::columns::Table;
@@ -17,6 +18,9 @@ const WORDS_FOR_NOTHING: [&str; 3] = ["none", "null", "tbd"];
 
 /// What stands in place of an address that a server chooses. Stacki writes `auto`.
 const CHOSEN: [&str; 2] = ["dhcp", "auto"];
+
+/// What stands between the MACs of one cell.
+const MAC_SEPARATORS: [char; 5] = [',', ';', '|', '\n', '/'];
 
 const AS_TEXT: &str = "format the column as text, and take the values from their source again";
 
@@ -125,7 +129,7 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<SheetEntry>, V
     }
 }
 
-/// Some systems leave out the leading zero of a byte, but a MAC that was cut off looks the same.
+/// Some systems leave out the leading zero of a byte, but a MAC that has lost a digit can look the same.
 fn padding_note(rows: &[(usize, Mac)]) -> Option<String> {
     let ((row, mac), others) = rows.split_first()?;
     let note = format!(
@@ -145,6 +149,13 @@ fn padded_macs(text: &str) -> Vec<Mac> {
     let mut found = macs(text).unwrap_or_default();
     found.retain(|mac| !written.contains(&digits(&mac.to_string())));
     found
+}
+
+/// A space may stand between two MACs, or between the bytes of one.
+fn cut_off_mac(text: &str) -> Option<&str> {
+    text.split(|c: char| c == '!' || MAC_SEPARATORS.contains(&c))
+        .flat_map(|part| part.split_whitespace().chain([part.trim()]))
+        .find(|mac| is_cut_off(mac))
 }
 
 fn item_count(entry: &SheetEntry) -> usize {
@@ -259,6 +270,13 @@ fn take(line: &mut SheetLine, meaning: &Meaning, cell: &Cell) -> Result<(), Stri
             return Err(format!("the spreadsheet has made {text} of it; {AS_TEXT}"));
         }
         _ => {}
+    }
+    if matches!(
+        meaning,
+        Meaning::Mac | Meaning::BmcMac | Meaning::BmcAddress
+    ) && let Some(mac) = cut_off_mac(text)
+    {
+        return Err(format!("{} {CUT_OFF}; copy the MAC again", shown(mac)));
     }
     if matches!(meaning, Meaning::Mac | Meaning::BmcMac) {
         line.padded_macs.extend(padded_macs(text));
@@ -406,7 +424,7 @@ fn is_number(text: &str) -> bool {
 pub fn macs(text: &str) -> Result<Vec<Mac>, String> {
     let mut found = Vec::new();
     for part in text
-        .split([',', ';', '|', '\n', '/'])
+        .split(MAC_SEPARATORS)
         .map(str::trim)
         .filter(|it| !it.is_empty())
     {

@@ -826,13 +826,35 @@ fn a_guessed_column_that_does_not_fit_is_left_out_with_a_note() {
 }
 
 #[test]
-fn a_mac_that_lacks_a_digit_is_read_with_a_note() {
-    let notes = sheet("name,mac\nm1,52-54-00-00-01-0A\nm2,52:54:00:00:01:0\n")
-        .notes
-        .join("\n");
-    assert!(
-        notes.contains("row 3: a MAC has a byte of one digit, and was read as 52:54:00:00:01:00"),
-        "{notes}"
-    );
-    assert!(!notes.contains("more such rows"), "{notes}");
+fn a_mac_that_is_cut_off_is_refused() {
+    for (column, cell) in [
+        ("mac", "52:54:00:bb:00:0"),
+        ("mac", "52-54-00-BB-00-A"),
+        ("mac", "52 54 00 bb 00 0"),
+        ("mac", "52:54:00:bb:00:01 52:54:00:bb:00:0"),
+        ("mac", "52:54:00:bb:00:0!m1"),
+        ("bmc mac", "52:54:00:bb:00:0"),
+        ("bmc", "52:54:00:bb:00:0"),
+    ] {
+        let said = faults(format!("name,{column}\nm1,{cell}\n"));
+        assert!(
+            said.starts_with("row 2: ") && said.contains("is cut off"),
+            "{cell}: {said}"
+        );
+    }
+}
+
+#[test]
+fn a_mac_without_leading_zeros_is_read_with_a_note() {
+    for (cell, mac) in [
+        ("52:54:0:bb:0:0", "52:54:00:bb:00:00"),
+        ("01-52-54-0-bb-0-1", "52:54:00:bb:00:01"),
+        ("3c:ec:ef:12:34:5", "3c:ec:ef:12:34:05"),
+    ] {
+        let text = format!("name,mac\nm1,52-54-00-00-01-0A\nm2,{cell}\n");
+        let notes = sheet(text).notes.join("\n");
+        let note = format!("row 3: a MAC has a byte of one digit, and was read as {mac}");
+        assert!(notes.contains(&note), "{notes}");
+        assert!(!notes.contains("more such rows"), "{notes}");
+    }
 }

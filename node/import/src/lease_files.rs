@@ -12,6 +12,7 @@ use std::path::PathBuf;
 
 use clap::ValueEnum;
 use muster_input::file;
+use muster_input::macs::{CUT_OFF, is_cut_off};
 use muster_model::command::OldLease;
 use muster_model::{Mac, Octets};
 
@@ -198,6 +199,9 @@ fn octets(text: &str) -> Result<Vec<u8>, String> {
 
 /// A hardware address of another length is no MAC. Such a client is known by its identifier.
 fn mac(text: &str) -> Result<Option<Mac>, String> {
+    if is_cut_off(text) {
+        return Err(format!("the MAC {} {CUT_OFF}", quoted(text)));
+    }
     match octets(text) {
         Ok(octets) => Ok(octets.try_into().ok().map(Mac)),
         Err(_) => text

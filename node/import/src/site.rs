@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use muster_content::Catalog;
+use muster_input::macs::{CUT_OFF, is_cut_off};
 use muster_model::state::DryRunState;
 use muster_model::{Mac, Object, ObjectKind, Param, Settings, State, SubnetMode};
 use regex::Regex;
@@ -160,6 +161,10 @@ pub fn plain_name(text: &str) -> String {
 
 /// The MAC of a NIC. If the text is none, the report says so.
 pub fn mac(text: &str, place: &SourcePlace, report: &mut MigrationReport) -> Option<Mac> {
+    if is_cut_off(text) {
+        report.left_out(place, text, format!("This MAC {CUT_OFF}. It is left out."));
+        return None;
+    }
     let mac = text
         .parse::<Mac>()
         .ok()

@@ -198,6 +198,22 @@ fn an_object_that_is_too_large_is_reported() {
 }
 
 #[test]
+fn a_mac_that_is_cut_off_is_reported_and_not_imported() {
+    for (source, text) in SITES {
+        let text = text
+            .replace("2:0:0:0:0:A", "02:00:00:00:00:0a")
+            .replace("02:00:00:00:00:0a", "02:00:00:00:00:0");
+        let (objects, report) = imported(source, &text).unwrap();
+        let objects = json!(objects).to_string();
+        assert!(
+            !objects.contains("02:00:00:00:00:00"),
+            "{source}: {objects}"
+        );
+        assert!(report.contains("is cut off"), "{source}: {report}");
+    }
+}
+
+#[test]
 fn macs_that_each_subnet_repeats_are_reported() {
     let mut text = String::new();
     for number in 10..40 {

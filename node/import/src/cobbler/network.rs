@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use ipnet::{IpNet, Ipv4Net};
+use muster_input::macs::is_cut_off;
 use muster_model::{Mac, is_host_name};
 use serde_json::{Map, Value, json};
 
@@ -156,7 +157,10 @@ fn device(
             link.insert("link".into(), below.into());
         }
         "ethernets" => {
-            if let Ok(mac) = nic.text("mac_address").parse::<Mac>() {
+            let text = nic.text("mac_address");
+            if let Ok(mac) = text.parse::<Mac>()
+                && !is_cut_off(&text)
+            {
                 link.insert("match".into(), json!({"macaddress": mac}));
                 link.insert("set-name".into(), name.as_str().into());
             }

@@ -145,6 +145,10 @@ fn a_damaged_record_is_named_by_its_line_and_hides_no_other() {
             KEA.replace("10.77.0.103", "10.77.0.300"),
             "f:6: `10.77.0.300` is not an IPv4 address",
         ),
+        (
+            format!("lease 10.77.0.9 {{\n  hardware ethernet 52:54:00:bb:00:0;\n}}\n{good}"),
+            "f:2: the MAC `52:54:00:bb:00:0` is cut off",
+        ),
     ] {
         let contents = read_one(&text);
         assert!(
