@@ -20,6 +20,8 @@ const PORT_MIN: u16 = 443;
 pub struct Table {
     pub columns: Vec<(String, Meaning)>,
     pub rows: Vec<GridRow>,
+    /// Those of single columns, which are not read. The other columns can still be checked.
+    pub faults: Vec<SheetFault>,
 }
 
 impl Table {
@@ -117,7 +119,8 @@ pub fn find(
         return Err(vec![SheetFault::of_file(problem)]);
     };
     let header = rows.remove(place);
-    let mut faults = Vec::from_iter(against_titles(rows.drain(..place).as_slice(), &header));
+    let of_titles = against_titles(rows.drain(..place).as_slice(), &header);
+    let mut faults = Vec::new();
     if place > 0 {
         notes.push(format!(
             "row {} names the columns; what is above it was not read",
@@ -173,7 +176,11 @@ pub fn find(
             comments.len()
         ));
     }
-    let mut table = Table { columns, rows };
+    let mut table = Table {
+        columns,
+        rows,
+        faults,
+    };
     table.find_macs(|header| told_for(header).is_some(), notes);
     *guesses = Guesses::of(
         table
@@ -185,17 +192,19 @@ pub fn find(
     table.settle(|header| told_for(header).is_some());
     table.settle_twins(|header| told_for(header).is_some());
     table.settle_ports(|header| told_for(header).is_some());
-    faults.extend(
-        table
-            .doubts()
-            .into_iter()
-            .map(|it| SheetFault::at(header.number, it)),
-    );
-    if faults.is_empty() {
-        Ok(table)
-    } else {
-        Err(faults)
+    let doubts = table.doubts();
+    if of_titles.is_none() && doubts.is_empty() {
+        return Ok(table);
     }
+    // Rows that are read under the wrong headers would have faults that are none.
+    let doubts = doubts
+        .into_iter()
+        .map(|it| SheetFault::at(header.number, it));
+    Err(of_titles
+        .into_iter()
+        .chain(table.faults)
+        .chain(doubts)
+        .collect())
 }
 
 /// What is above the header is not read, so it must not be a machine or a part of the header.

@@ -131,18 +131,36 @@ impl SheetFault {
     }
 }
 
+/// A sheet that cannot be imported.
+#[derive(Debug)]
+pub struct FaultySheet {
+    /// All that is wrong with it.
+    pub faults: Vec<SheetFault>,
+    /// The machines of the rows without a fault, so that a site can add what it has against them.
+    pub others: Vec<SheetEntry>,
+}
+
+impl From<Vec<SheetFault>> for FaultySheet {
+    fn from(faults: Vec<SheetFault>) -> Self {
+        Self {
+            faults,
+            others: Vec::new(),
+        }
+    }
+}
+
 /// Reads a file. `told` says what some columns mean, by their headers. Returns all faults at once.
-pub fn read(bytes: &[u8], told: &BTreeMap<String, String>) -> Result<Sheet, Vec<SheetFault>> {
+pub fn read(bytes: &[u8], told: &BTreeMap<String, String>) -> Result<Sheet, FaultySheet> {
     let mut notes = Vec::new();
     let grid = grid::read(bytes, &mut notes).map_err(|it| vec![it])?;
     if let Some(networks) = networks::read(&grid) {
-        return networks;
+        return networks.map_err(FaultySheet::from);
     }
     let attempt = |told: &BTreeMap<String, String>, guesses: &mut Guesses| {
         let mut notes = notes.clone();
         let table = columns::find(grid.clone(), told, &mut notes, guesses)?;
         let machines = rows::read(&table, &mut notes)?;
-        Ok::<_, Vec<SheetFault>>(Sheet {
+        Ok::<_, FaultySheet>(Sheet {
             columns: table.columns,
             machines,
             networks: Vec::new(),
@@ -152,13 +170,13 @@ pub fn read(bytes: &[u8], told: &BTreeMap<String, String>) -> Result<Sheet, Vec<
         })
     };
     let mut guesses = Guesses::default();
-    attempt(told, &mut guesses).or_else(|faults| {
+    attempt(told, &mut guesses).or_else(|faulty| {
         let reduced = guesses.omissions().into_iter().find_map(|omission| {
             let mut sheet = attempt(&omission.added_to(told), &mut Guesses::default()).ok()?;
-            sheet.notes.insert(0, omission.note(&faults));
+            sheet.notes.insert(0, omission.note(&faulty.faults));
             sheet.left_out = sheet.notes.first().cloned();
             Some(sheet)
         });
-        reduced.ok_or(faults)
+        reduced.ok_or(faulty)
     })
 }

@@ -8,7 +8,9 @@ use muster_model::{BmcAddress, Mac, real_serial};
 
 use crate::columns::Table;
 use crate::grid::{Cell, Form, GridRow};
-use crate::{Meaning, SheetBmc, SheetEntry, SheetFault, bmcs, leaked_passwords, repeats};
+use crate::{
+    FaultySheet, Meaning, SheetBmc, SheetEntry, SheetFault, bmcs, leaked_passwords, repeats,
+};
 
 /// What people write into a cell that has nothing.
 const NOTHING: [&str; 6] = ["", "-", "–", "—", "n/a", "n.a."];
@@ -49,9 +51,14 @@ struct SheetLine {
     padded_macs: Vec<Mac>,
 }
 
-pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<SheetEntry>, Vec<SheetFault>> {
-    let (mut faults, mut entries, mut by_name) =
-        (Vec::new(), Vec::<SheetEntry>::new(), BTreeMap::new());
+pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<SheetEntry>, FaultySheet> {
+    let (mut faults, mut entries, mut by_name) = (
+        table.faults.clone(),
+        Vec::<SheetEntry>::new(),
+        BTreeMap::new(),
+    );
+    // The first rows of the machines that have a fault in any of their rows.
+    let mut spoiled = BTreeSet::new();
     let mut sheet_items = 0;
     let mut left_out = BTreeMap::<&str, Vec<usize>>::new();
     let mut padded_rows = Vec::new();
@@ -105,6 +112,9 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<SheetEntry>, V
                     format!("row {} has the same name, and another serial", entry.row),
                 ));
             }
+            if faults.last().is_some_and(|it| it.row == Some(row.number)) {
+                spoiled.insert(entry.row);
+            }
             join(entry, line, notes);
             check_items(entry, sheet_items).map_err(|fault| vec![fault])?;
         }
@@ -119,14 +129,22 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<SheetEntry>, V
     notes.extend(padding_note(&padded_rows));
     faults.extend(repeats::faults(&entries));
     faults.extend(repeats::share_serials(&mut entries, notes));
-    faults.sort_by_key(|it| it.row);
-    match (faults.is_empty(), entries.is_empty()) {
-        (true, false) => Ok(entries),
-        (true, true) => Err(vec![SheetFault::of_file(
+    if faults.is_empty() && entries.is_empty() {
+        faults.push(SheetFault::of_file(
             "the spreadsheet has a header, but no machines",
-        )]),
-        (false, _) => Err(faults),
+        ));
     }
+    if faults.is_empty() {
+        return Ok(entries);
+    }
+    faults.sort_by_key(|it| it.row);
+    spoiled.extend(faults.iter().filter_map(|it| it.row));
+    // Without one of the columns, no machine is whole.
+    entries.retain(|entry| table.faults.is_empty() && !spoiled.contains(&entry.row));
+    Err(FaultySheet {
+        faults,
+        others: entries,
+    })
 }
 
 /// Some systems leave out the leading zero of a byte, but a MAC that has lost a digit can look the same.

@@ -23,7 +23,7 @@ fn machines(file: impl AsRef<[u8]>) -> Vec<SheetEntry> {
 fn faults(file: impl AsRef<[u8]>) -> String {
     match read(file.as_ref(), &BTreeMap::new()) {
         Ok(sheet) => format!("none: {sheet:?}"),
-        Err(faults) => Vec::from_iter(faults.iter().map(ToString::to_string)).join("\n"),
+        Err(faulty) => Vec::from_iter(faulty.faults.iter().map(ToString::to_string)).join("\n"),
     }
 }
 
@@ -857,4 +857,20 @@ fn a_mac_without_leading_zeros_is_read_with_a_note() {
         assert!(notes.contains(&note), "{notes}");
         assert!(!notes.contains("more such rows"), "{notes}");
     }
+}
+
+#[test]
+fn a_column_that_is_not_understood_hides_no_fault_of_another() {
+    let said = faults("name,mac,Management IP\nm1,52:54:00:00:00:5O,10.77.0.5\n");
+    for part in ["row 1: column `Management IP`", "row 2: column `mac`"] {
+        assert!(said.contains(part), "{part}: {said}");
+    }
+}
+
+#[test]
+fn a_faulty_sheet_gives_the_machines_that_are_whole() {
+    let text =
+        "name,interface,mac\nm1,eth0,\nm1,eth1,52:54:00:00:00:5O\nm2,eth0,52:54:00:00:00:52\n";
+    let others = read(text.as_bytes(), &BTreeMap::new()).unwrap_err().others;
+    assert_eq!(Vec::from_iter(others.iter().map(|it| it.row)), [4]);
 }

@@ -12,7 +12,7 @@ use serde_json::json;
 use crate::endpoint::Needs::{OfKind, Permission};
 use crate::endpoint::{Dry, Endpoint, delete, get, post};
 use crate::query::Paging;
-use crate::values::{ADDRESS, ADDRESS6, Done, MAC, Page, Time};
+use crate::values::{ADDRESS, ADDRESS6, Done, MAC, OpenFields, Page, Time};
 use crate::writes::Told;
 
 endpoints! {
@@ -211,6 +211,10 @@ answers! {
         pub result: RowResult,
         /// The fields that change.
         pub fields: Vec<String> = ["labels.rack"],
+        /// If it changes: these fields before the import, without secrets.
+        pub before?: Option<OpenFields>,
+        /// If it changes: these fields after the import, without secrets.
+        pub after?: Option<OpenFields>,
         /// What the row gives it, or why it was skipped.
         pub detail: String = MAC,
     }

@@ -38,7 +38,12 @@ fn import(desk: &Workstation, text: &str, flags: &str, code: i32, part: &str) ->
 fn a_sheet_is_tried_and_imported_once_and_no_password_shows() {
     let (desk, _site) = site();
     let mut said = import(&desk, RACK, "--dry-run", 0, "3 created");
-    for part in ["bmc.password", "not read", "row 3 names the columns"] {
+    for part in [
+        "bmc.password",
+        "not read",
+        "row 3 names the columns",
+        "muster expected list",
+    ] {
         assert!(said.contains(part), "{part}: {said}");
     }
     said += &import(&desk, RACK, "--dry-run -o json", 0, "bmc.address");
@@ -79,6 +84,33 @@ fn a_sheet_is_tried_and_imported_once_and_no_password_shows() {
     }
     said += &fs::read_to_string(desk.path("lab.log")).unwrap();
     assert!(!said.contains(PASSWORD), "{said}");
+}
+
+#[test]
+fn a_dry_run_shows_the_values_that_change_but_no_password() {
+    let (desk, _site) = site();
+    import(&desk, RACK, "", 0, "3 created");
+    let moved = RACK.replace("r12", "r13");
+    import(&desk, &moved, "--dry-run", 0, "labels.rack: r12 -> r13");
+    let rotated = RACK.replace(PASSWORD, "eight-grey-herons");
+    for flags in ["--dry-run", "--dry-run -o json"] {
+        let said = import(&desk, &rotated, flags, 0, "bmc.password");
+        assert!(!said.contains("herons"), "{said}");
+    }
+}
+
+#[test]
+fn faults_of_the_sheet_and_of_the_site_are_reported_together() {
+    let (desk, _site) = site();
+    import(&desk, "name,mac\nm1,525400000061\n", "", 0, "1 created");
+    let text =
+        "name,mac\nm2,52:54:00:bb:00:0\nm3,525400000061\nm4,525400000064\nm5,525400000064\nm6,\n";
+    let said = import(&desk, text, "", 1, "nothing was imported");
+    for (row, has_fault) in [(2, true), (3, true), (4, false), (5, true), (6, true)] {
+        let is_named = said.contains(&format!("row {row}: "));
+        assert_eq!(is_named, has_fault, "row {row}: {said}");
+    }
+    desk.check("machines get m4", 3, "");
 }
 
 #[test]

@@ -11,7 +11,7 @@ use axum::extract::State;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use muster_input::{Draft, RestoredSecrets};
-use muster_sheet::{Sheet, SheetFault};
+use muster_sheet::{FaultySheet, Sheet, SheetFault};
 use muster_site::prepare;
 use muster_storage::Command;
 use muster_storage::access::Permissions;
@@ -22,6 +22,7 @@ use muster_types::discovery::{
     self as api, Import, Imported, ImportedColumn, ImportedRow, RowResult,
 };
 use muster_types::query::Force;
+use muster_types::values::OpenFields;
 use muster_types::writes::Told;
 use muster_types::{Code, Problem};
 use serde_json::{Value, json};
@@ -31,6 +32,7 @@ use crate::rest::lookup;
 use crate::rest::objects::patch::Patch;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
+use crate::rest::write::dry_run::readable;
 use crate::rest::write::settle::{admitted, settle};
 use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, trial, write};
 use crate::{App, SharedApp};
@@ -126,6 +128,8 @@ fn not_written_again(row: ImportedRow) -> ImportedRow {
     ImportedRow {
         result: RowResult::Skipped,
         fields: Vec::new(),
+        before: None,
+        after: None,
         detail: "an earlier try of this request has imported it, and later changes stay".to_owned(),
         ..row
     }
@@ -167,7 +171,14 @@ async fn plan_that_fits(
     request: &Import,
     force: Force,
 ) -> Result<ImportPlan, Problem> {
-    let sheet = read(request, request.columns.clone()).await?;
+    let sheet = match read(request, request.columns.clone()).await? {
+        Ok(sheet) => sheet,
+        Err(faulty) => {
+            return Err(refusal(
+                all_faults(app, caller, request, faulty, force).await,
+            ));
+        }
+    };
     let (omissions, mut unanswered) = (sheet.guesses.omissions(), Unanswered::new());
     let (faults, problem) = match plan(app, caller, request, sheet, force, &mut unanswered).await {
         Ok(plan) if plan.faults.is_empty() => return Ok(plan),
@@ -184,7 +195,7 @@ async fn plan_that_fits(
         Err(problem) => return Err(problem),
     };
     for omission in omissions {
-        if let Ok(sheet) = read(request, omission.added_to(&request.columns)).await
+        if let Ok(Ok(sheet)) = read(request, omission.added_to(&request.columns)).await
             && let Ok(mut plan) = plan(app, caller, request, sheet, force, &mut unanswered).await
             && plan.faults.is_empty()
         {
@@ -193,6 +204,29 @@ async fn plan_that_fits(
         }
     }
     Err(problem)
+}
+
+/// The faults of a sheet, and what the site has against its other rows, so that one pass can correct them all.
+async fn all_faults(
+    app: &App,
+    caller: &Caller,
+    request: &Import,
+    FaultySheet { mut faults, others }: FaultySheet,
+    force: Force,
+) -> Vec<SheetFault> {
+    // Its passwords may be in the wrong cells, so no BMC is asked.
+    let with_login = others
+        .iter()
+        .filter(|it| it.bmc.password.is_some() || request.bmc_password.is_some());
+    let mut unasked = Unanswered::from_iter(with_login.map(|it| (it.row, String::new())));
+    let sheet = Sheet {
+        machines: others,
+        ..Sheet::default()
+    };
+    if let Ok(plan) = plan(app, caller, request, sheet, force, &mut unasked).await {
+        faults.extend(plan.faults);
+    }
+    faults
 }
 
 async fn plan(
@@ -235,13 +269,15 @@ async fn plan(
     })
 }
 
-async fn read(request: &Import, columns: BTreeMap<String, String>) -> Result<Sheet, Problem> {
+async fn read(
+    request: &Import,
+    columns: BTreeMap<String, String>,
+) -> Result<Result<Sheet, FaultySheet>, Problem> {
     let bytes = STANDARD
         .decode(request.file.trim())
         .map_err(|_| Problem::invalid("file", "is not base64"))?;
     let read = tokio::task::spawn_blocking(move || muster_sheet::read(&bytes, &columns)).await;
-    read.map_err(|_| Problem::invalid("file", "is a damaged workbook; save it again"))?
-        .map_err(refusal)
+    read.map_err(|_| Problem::invalid("file", "is a damaged workbook; save it again"))
 }
 
 fn refusal(mut faults: Vec<SheetFault>) -> Problem {
@@ -319,6 +355,10 @@ async fn step(
                     commands,
                 });
             }
+            (item.before, item.after) = app.cluster.read(|state| {
+                let values = |object: &Object| values_of(permissions, state, object, &item.fields);
+                (values(&known.object), values(&object))
+            });
             commands.push(Command::Expect {
                 kind,
                 key,
@@ -332,6 +372,19 @@ async fn step(
         }
     };
     Ok(ImportWrites { item, commands })
+}
+
+/// These fields of an object, as far as they may be read. For `labels.rack`, it has all of `labels`.
+fn values_of(
+    permissions: &Permissions,
+    state: &muster_storage::State,
+    object: &Object,
+    fields: &[String],
+) -> Option<OpenFields> {
+    let mut shown = readable(permissions, state, object)?;
+    let is_named = |name: &str| fields.iter().any(|it| it.split('.').next() == Some(name));
+    shown.as_object_mut()?.retain(|name, _| is_named(name));
+    Some(OpenFields(shown))
 }
 
 /// Adds a reservation to the step that creates its machine. Its permissions follow from the labels of that machine, so both

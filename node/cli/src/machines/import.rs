@@ -7,10 +7,11 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::Args;
 use muster_client::ApiCall;
-use muster_types::discovery::{IMPORT_MACHINES, Import, Imported, RowResult};
+use muster_types::discovery::{IMPORT_MACHINES, Import, Imported, ImportedRow, RowResult};
 use muster_types::limits::BODY_MAX;
+use muster_types::values::OpenFields;
 
-use crate::output::with_header;
+use crate::output::{plain, with_header};
 use crate::requests::{forced, tell, tell_of_trial};
 use crate::resource::Mode;
 use crate::{CliError, Context, files};
@@ -114,7 +115,7 @@ fn for_people(imported: &Imported) -> String {
             let detail = if it.fields.is_empty() {
                 it.detail.clone()
             } else {
-                it.fields.join(", ")
+                Vec::from_iter(it.fields.iter().map(|field| change(it, field))).join(", ")
             };
             vec![
                 it.row.to_string(),
@@ -138,9 +139,33 @@ fn for_people(imported: &Imported) -> String {
                 .count()
         )
     });
+    let is_expected = |it: &ImportedRow| it.kind == "expected" && it.result != RowResult::Deleted;
+    let hint = match imported.items.iter().any(is_expected) {
+        true => {
+            "A row without a MAC is an expected machine until it is discovered; see `muster expected list`.\n"
+        }
+        false => "",
+    };
     format!(
-        "{}\n{rows}{}\n",
+        "{}\n{rows}{}\n{hint}",
         with_header(&["COLUMN", "READ AS"], columns),
         counts.join(", ")
     )
+}
+
+/// As in `labels.rack: r1 -> r2`. Only the name for a secret, which looks the same before and after.
+fn change(row: &ImportedRow, field: &str) -> String {
+    let value = |side: Option<&OpenFields>| {
+        let Some(OpenFields(side)) = side else {
+            return String::new();
+        };
+        plain(match field.split_once('.') {
+            Some((outer, inner)) => &side[outer][inner],
+            None => &side[field],
+        })
+    };
+    match (value(row.before.as_ref()), value(row.after.as_ref())) {
+        (before, after) if before == after => field.to_owned(),
+        (before, after) => format!("{field}: {before} -> {after}"),
+    }
 }
