@@ -59,6 +59,7 @@ pub fn shown_tenure(tenure: &LeasePeriod) -> PastLease {
         machine: tenure.machine.clone(),
         since: tenure.from.into(),
         until: Some(tenure.to.into()),
+        promised_until: None,
         state: tenure.ended.into(),
     }
 }

@@ -395,6 +395,15 @@ async fn the_record_tells_who_had_an_address_and_when_it_does_not_know() {
         }
     };
     check().await;
+    let running = read(&api, &format!("leases/{address}")).await;
+    assert!(running["promised_until"].is_string(), "{running}");
+    for (time, expiry) in [
+        (times[6].0, &running["promised_until"]),
+        (times[1].0, &Value::Null),
+    ] {
+        let answer = read(&api, &path(time)).await;
+        assert_eq!(&answer["lease"]["promised_until"], expiry, "{answer}");
+    }
     release().await;
     seal(&api, Stream::Leases).await;
     check().await;

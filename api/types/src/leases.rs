@@ -218,7 +218,9 @@ answers! {
         pub state: LeaseState = "released",
         /// When it began.
         pub since: Time,
-        /// When it ended, or will end.
+        /// When it ended. While it is `bound`: its committed end, which is up to an hour after its expiry.
         pub until: Option<Time>,
+        /// While it is `bound`: the expiry that the client was told, unless that is before the time asked for.
+        pub promised_until?: Option<Time>,
     }
 }

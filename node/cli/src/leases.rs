@@ -93,8 +93,12 @@ async fn at(context: &Context, words: Vec<String>) -> Result<(), CliError> {
         None if answer.partial => format!("No client that you may see had {address} at {at}.\n"),
         None => format!("Nobody had {address} at {at}.\n"),
         Some(lease) => {
+            let end = match lease.promised_until {
+                Some(_) => "promised_until",
+                None => "until",
+            };
             let columns = [
-                "mac", "hostname", "machine", "subnet", "since", "until", "state", "client",
+                "mac", "hostname", "machine", "subnet", "since", end, "state", "client",
             ];
             let lease = table(std::slice::from_ref(lease), &columns);
             format!("This client had {address} at {at}:\n{lease}")

@@ -10,7 +10,7 @@ use muster_storage::access::{ADMIN, AccessTarget, Scope};
 use muster_storage::journal::{Body, LeasePeriod, Stream};
 use muster_storage::model::{LeaseState, ObjectKind};
 use muster_storage::{State, Timestamp};
-use muster_types::leases::{PastAddress, When};
+use muster_types::leases::{PastAddress, PastLease, When};
 use muster_types::{Code, Problem};
 
 use crate::SharedApp;
@@ -49,8 +49,20 @@ pub async fn at(
         at: time.into(),
         recorded_since: since.into(),
         partial: !permissions.sees(&AccessTarget::all(Scope::Leases)),
-        lease: tenure.as_ref().map(journal::shown_tenure),
+        lease: tenure.map(|tenure| cluster.read(|state| shown(state, &tenure, time))),
     }))
+}
+
+/// A running lease also has the expiry that its client knows. After that, the client may have renewed it without a write.
+fn shown(state: &State, tenure: &LeasePeriod, time: Timestamp) -> PastLease {
+    let expiry = state
+        .lease(tenure.address)
+        .map(|record| record.object.promised_until)
+        .filter(|expiry| tenure.ended == LeaseState::Bound && time < *expiry);
+    PastLease {
+        promised_until: expiry.map(Into::into),
+        ..journal::shown_tenure(tenure)
+    }
 }
 
 fn past(text: Option<&str>, now: Timestamp) -> Result<Timestamp, String> {
