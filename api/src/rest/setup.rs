@@ -51,7 +51,11 @@ async fn networks(
         .cluster
         .read(|state| Some(state.member(app.cluster.node_id())?.address));
     networks.sort_by_key(|network| Some(network.address.addr().into()) != advertised);
+    let site_keys = app
+        .cluster
+        .read(|state| site_file::site_keys(&access.permissions, state));
     Ok(Json(NodeNetworks {
+        site_keys: site_keys.unwrap_or_default(),
         node: app.cluster.node_name().to_owned(),
         networks: join_all(networks.iter().map(|network| examine(&app, network))).await,
     }))
@@ -119,9 +123,9 @@ async fn make_site_file(
         .permissions
         .require(Verb::Write, &AccessTarget::all(ObjectKind::Subnet))?;
     let answers: SiteAnswers = body.read()?;
-    app.cluster
-        .read(|state| site_file::check_subnet(state, &answers))?;
-    Ok(Json(SiteFile {
-        text: site_file::text(&answers)?,
-    }))
+    let text = app.cluster.read(|state| {
+        site_file::check_subnet(state, &answers)?;
+        site_file::text(&access.permissions, state, &answers)
+    })?;
+    Ok(Json(SiteFile { text }))
 }

@@ -7,6 +7,8 @@ use crate::common::{Api, RouterAnswer};
 
 const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG";
+const SITE_KEY: &str =
+    "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl ana";
 const POOL: &str = "192.0.2.128-192.0.2.191";
 
 fn answers() -> Value {
@@ -22,7 +24,10 @@ async fn site_file(api: &Api, field: &str, value: Value) -> RouterAnswer {
 }
 
 async fn applied(field: &str, value: Value) -> Api {
-    let api = Api::new().await;
+    applied_to(Api::new().await, field, value).await
+}
+
+async fn applied_to(api: Api, field: &str, value: Value) -> Api {
     let revision = api.revision();
     let file = site_file(&api, field, value).await.expect(200).json();
     assert_eq!(api.revision(), revision, "making the file writes nothing");
@@ -61,6 +66,52 @@ async fn the_site_file_applies_in_both_modes() {
             assert_eq!(subnet[field][0].as_str(), expected, "{mode}: {field}");
         }
         assert_eq!(keys(&api).await, json!([KEY]));
+    }
+}
+
+/// A site whose first file has a key, another param and a setting.
+async fn running_site() -> Api {
+    let api = Api::new().await;
+    let params = json!({"ssh_authorized_keys": [SITE_KEY], "motd": "hello"});
+    let objects = json!([
+        {"kind": "profile", "name": "global", "params": params},
+        {"kind": "settings", "tftp_mtu": 1420},
+    ]);
+    api.apply(&objects).await.expect(200);
+    api
+}
+
+#[tokio::test]
+async fn a_second_network_keeps_the_keys_params_and_settings_of_the_site() {
+    for (field, value, expected) in [
+        ("ssh_keys", json!([]), json!([SITE_KEY])),
+        ("ssh_keys", json!([SITE_KEY]), json!([SITE_KEY])),
+        ("ssh_keys", json!([KEY, SITE_KEY]), json!([SITE_KEY, KEY])),
+        ("unknown_bootenv", json!("local"), json!([SITE_KEY, KEY])),
+    ] {
+        let api = running_site().await;
+        let shown = read(&api, "setup/networks").await;
+        assert_eq!(shown["site_keys"], json!([SITE_KEY]));
+        let api = applied_to(api, field, value.clone()).await;
+        assert_eq!(keys(&api).await, expected, "{value}");
+        let global = read(&api, "profiles/global").await;
+        assert_eq!(global["params"]["motd"], "hello", "{value}");
+        let settings = read(&api, "settings/cluster").await;
+        assert_eq!(settings["tftp_mtu"], 1420, "{value}");
+    }
+}
+
+#[tokio::test]
+async fn keys_that_a_user_may_not_read_are_neither_shown_nor_replaced() {
+    let api = running_site().await;
+    let rule = json!({"verbs": ["write"], "kinds": ["subnets"]});
+    let user = api.service_account("network", json!([rule])).await;
+    for (request, body, status) in [
+        ("GET /setup/networks", Value::Null, 200),
+        ("POST /setup/site-file", answers(), 403),
+    ] {
+        let answer = api.by(&user, request, body).await.expect(status);
+        assert!(!answer.text.contains(SITE_KEY), "{}", answer.text);
     }
 }
 

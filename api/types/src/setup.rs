@@ -61,7 +61,7 @@ pub struct SiteAnswers {
     /// In the mode `full`: their DNS servers.
     #[serde(default)]
     pub dns_servers: Vec<Ipv4Addr>,
-    /// The public SSH keys that can log in to installed machines.
+    /// Public SSH keys that can log in to installed machines. They are added to those that the site has.
     #[serde(default)]
     pub ssh_keys: Vec<String>,
     /// Has no effect: machines in use are always protected.
@@ -79,6 +79,8 @@ answers! {
         pub node: String = "n1",
         /// Its networks. The one with its advertised address comes first.
         pub networks: Vec<NodeNetwork>,
+        /// The public SSH keys that the site already gives to all machines, if you may read them.
+        pub site_keys?: Vec<String> = ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG"],
     }
 
     /// A network in which a node has an address.

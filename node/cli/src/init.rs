@@ -92,7 +92,9 @@ async fn probe(context: &Context, options: &InitOptions) -> Result<Vec<NodeNetwo
     let call = ApiCall::to(&LIST_NODE_NETWORKS, &[])
         .with(&query)
         .patience(PROBE_WAIT);
-    let NodeNetworks { node, mut networks } = context.client.ask(call).await?;
+    let NodeNetworks {
+        node, mut networks, ..
+    } = context.client.ask(call).await?;
     if networks.is_empty() {
         if let (None, Some(subnet)) = (&options.interface, status::subnets6(context).await?.first())
         {

@@ -144,7 +144,7 @@ impl AnswerFlags {
         Ok(())
     }
 
-    /// The keys for the file. Those that the site already has are never replaced.
+    /// The keys for the file. They include those of the site, because a node of the last release does not add them.
     fn choose_keys(
         &self,
         prompt: Prompt,
