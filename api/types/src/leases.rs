@@ -163,7 +163,8 @@ answers! {
     pub struct DhcpStory {
         /// What DHCP would answer now.
         pub now: Vec<OpenFields>,
-        /// The requests that nodes have refused or ignored.
+        /// The requests that nodes have refused or ignored. If the cause was in the site, `subnets` names those of the
+        /// client's network, and `resolved` is true once the client would be served.
         pub refusals: Vec<OpenFields>,
         /// The nodes that did not answer.
         pub unheard: Vec<String> = ["n1"],

@@ -138,6 +138,29 @@ fn discover_line(field: &dyn Fn(&str) -> String) -> String {
     )
 }
 
+/// A request that a node has refused. A field that it lacks reads as `-`.
+fn refusal_line(field: &dyn Fn(&str) -> String) -> String {
+    let place = match field("subnets").as_str() {
+        "-" => String::new(),
+        subnets => format!(" in subnet {subnets}"),
+    };
+    let outlook = match field("resolved").as_str() {
+        "-" => "",
+        _ => " (resolved since)",
+    };
+    format!(
+        "{}, {} s ago, {} times: {} for {} from {}{place}: {}; {}{outlook}",
+        field("node"),
+        field("secs_ago"),
+        field("times"),
+        field("type"),
+        field("address"),
+        field("mac"),
+        field("outcome"),
+        field("why")
+    )
+}
+
 /// A title, and below it a table; nothing if there are no items.
 fn section(title: &str, items: &[impl Serialize], columns: &[&str]) -> String {
     match items {
@@ -215,19 +238,7 @@ fn for_people(key: &str, story: &LeaseStory) -> String {
         &story.dhcp6,
         &["subnet6", "address6", "last_seen_here", "why"],
     );
-    text += &lines("Refused lately", &story.dhcp.refusals, |it| {
-        format!(
-            "{}, {} s ago, {} times: {} for {} from {}: {}; {}",
-            it("node"),
-            it("secs_ago"),
-            it("times"),
-            it("type"),
-            it("address"),
-            it("mac"),
-            it("outcome"),
-            it("why")
-        )
-    });
+    text += &lines("Refused lately", &story.dhcp.refusals, refusal_line);
     if let names @ [_, ..] = &story.dhcp.unheard[..] {
         text += &format!("These nodes did not answer: {}.\n", names.join(", "));
     }

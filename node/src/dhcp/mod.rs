@@ -1,7 +1,7 @@
 //! DHCPv4 (RFC 2131): any node answers, and any node finishes what another began.
 //!
 //! [`request`] parses a packet, [`decide`] chooses an action, and [`reply`] encodes the answer. These three are pure.
-//! `service` does the I/O around them, and [`serve`] runs it.
+//! `service` does the I/O around them, and [`DhcpServer`] runs it.
 
 pub mod compare;
 mod conflict;
@@ -212,15 +212,6 @@ impl DhcpServer {
             }
         })
     }
-}
-
-/// Serves DHCP until `shutdown`, as [`DhcpServer::serve`].
-pub async fn serve(
-    cluster: Cluster,
-    options: DhcpServiceOptions,
-    shutdown: CancellationToken,
-) -> Result<(), DhcpServiceError> {
-    DhcpServer::new(cluster, options).serve(shutdown).await
 }
 
 async fn run(

@@ -7,6 +7,7 @@ use std::time::Instant;
 use dhcproto::v4::MessageType;
 use muster_site::dhcp_notes;
 use muster_site::node::About;
+use muster_storage::command::DhcpClient;
 use muster_storage::{Mac, State};
 use muster_types::dhcp::{DhcpNote, DhcpNoteCode};
 use serde::{Deserialize, Serialize};
@@ -35,6 +36,23 @@ pub enum Refused {
     PortTaken(Ipv4Addr),
 }
 
+impl Refused {
+    /// Whether the cause is in the subnets, pools or reservations, so that it lasts until somebody removes it.
+    fn is_of_site(self) -> bool {
+        matches!(
+            self,
+            Self::Silent(
+                Reason::UnknownSubnet
+                    | Reason::Off
+                    | Reason::Ignored
+                    | Reason::NoAddress
+                    | Reason::NoReservation
+                    | Reason::ReservationBlocked
+            )
+        )
+    }
+}
+
 /// The reasons of the two refusals that the API shows as notes, because the client may have got an address.
 const NO_BOOT_FILE: &str = "no_boot_file";
 const PORT_TAKEN: &str = "port_taken";
@@ -59,6 +77,15 @@ pub struct DhcpRefusal {
     pub times: u64,
     /// Seconds since the last time.
     pub secs_ago: u64,
+    /// If the cause was in the site: the subnets of the client's network.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub subnets: Vec<String>,
+    /// Whether that cause is gone, so that the client would now be served.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub resolved: bool,
+    /// The client, from which its node finds the two fields above.
+    #[serde(skip)]
+    pub client: Option<DhcpClient>,
 }
 
 impl DhcpRefusal {
@@ -98,6 +125,8 @@ struct RefusalEntry {
     address: Option<Ipv4Addr>,
     /// Why the client got no boot file. Empty for the other refusals, and once it has asked again.
     no_boot_file: String,
+    /// As in its last request. Only if the cause was in the site.
+    client: Option<DhcpClient>,
     times: u64,
     last: Instant,
 }
@@ -119,7 +148,9 @@ impl Refusals {
             _ if request.ciaddr.is_unspecified() => request.client.requested,
             _ => Some(request.ciaddr),
         };
+        let client = refused.is_of_site().then(|| request.client.clone());
         if let Some(entry) = self.entries.get_mut(&key) {
+            entry.client = client;
             entry.times = entry.times.saturating_add(1);
             entry.address = address;
             entry.last = now;
@@ -137,6 +168,7 @@ impl Refusals {
                 mac: request.client.mac,
                 address,
                 no_boot_file: String::new(),
+                client,
                 times: 1,
                 last: now,
             },
@@ -194,6 +226,9 @@ impl Refusals {
                     address: entry.address,
                     times: entry.times,
                     secs_ago: now.saturating_duration_since(entry.last).as_secs(),
+                    subnets: Vec::new(),
+                    resolved: false,
+                    client: entry.client.clone(),
                 }
             })
             .collect()

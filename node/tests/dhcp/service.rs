@@ -13,10 +13,11 @@ use muster_node::boot::Recorder;
 use muster_node::dhcp::{self, Interfaces};
 use muster_node::spans::Spans;
 use muster_raft::Cluster;
+use muster_site::node::About;
 use muster_site::unknown_machines::{BootStage, Sighting};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Arch, LeaseState, Object};
-use muster_storage::{Actor, Command, Proposal, RequestId, State};
+use muster_storage::{Actor, Command, Mac, Proposal, RequestId, State};
 use nix::sched::{CloneFlags, unshare};
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio_util::sync::CancellationToken;
@@ -80,6 +81,17 @@ fn with_objects(
     client: impl FnOnce(&dyn Fn()),
     until: impl Fn(&State) -> bool + Send + Sync + 'static,
 ) -> Vec<Sighting> {
+    with_server(objects, client, async move |cluster, _| {
+        wait(&cluster, "what the client did", until).await;
+    })
+}
+
+/// The same, with any work `afterwards`, while the service still runs.
+fn with_server(
+    objects: Vec<Object>,
+    client: impl FnOnce(&dyn Fn()),
+    afterwards: impl AsyncFnOnce(Cluster, dhcp::DhcpServer) + Send + 'static,
+) -> Vec<Sighting> {
     unshare(CloneFlags::CLONE_NEWNET).expect("root, to make a network namespace");
     run("ip link set lo up");
     let client_thread = nix::unistd::gettid();
@@ -112,7 +124,8 @@ fn with_objects(
                 recorder: Recorder::start(cluster.clone(), Spans::default(), stop.clone()),
             };
             let recorder = options.recorder.clone();
-            let serving = tokio::spawn(dhcp::serve(cluster.clone(), options, stop.clone()));
+            let server = dhcp::DhcpServer::new(cluster.clone(), options);
+            let serving = tokio::spawn(server.clone().serve(stop.clone()));
             // An address is registered after its interface is served.
             let registered = |state: &State| state.members().any(|it| it.identifiers == [NODE]);
             wait(&cluster, "the interface", registered).await;
@@ -127,7 +140,7 @@ fn with_objects(
                 }
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
-            wait(&cluster, "what the client did", until).await;
+            afterwards(cluster.clone(), server).await;
             stop.cancel();
             serving.await.unwrap().unwrap();
             recorder.unknown_machines()
@@ -250,6 +263,56 @@ fn dhclient_gets_and_gives_back_a_lease() {
             let leases = state.leases_after(None);
             let states: Vec<LeaseState> = leases.map(|record| record.object.state).collect();
             states == [LeaseState::Released]
+        },
+    );
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_refusal_names_its_subnet_and_is_resolved_when_the_pool_is_enlarged() {
+    fn with_pool(pool: &str) -> Object {
+        let mut subnet = subnet();
+        subnet.pools = vec![pool.parse().unwrap()];
+        Object::Subnet(Box::new(subnet))
+    }
+
+    async fn refusal(server: &dhcp::DhcpServer) -> serde_json::Value {
+        let deadline = Instant::now() + Duration::from_secs(30);
+        loop {
+            let mut refusals = server.explain(About::Mac(Mac(MAC)), &[]).await.refusals;
+            if let Some(refusal) = refusals.pop() {
+                return refusal.0;
+            }
+            assert!(Instant::now() < deadline, "waited in vain for a refusal");
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    }
+
+    with_server(
+        vec![with_pool("10.77.0.100-10.77.0.100")],
+        |_| {
+            let socket = client_socket(Ipv4Addr::UNSPECIFIED, 68);
+            let everyone = Ipv4Addr::BROADCAST;
+            let (offer, _) = ask(
+                &socket,
+                &TestPacket::discover(OTHER).broadcast_flag(),
+                everyone,
+            );
+            let select = TestPacket::select(OTHER, offer.address(16)).broadcast_flag();
+            assert_eq!(kind(&ask(&socket, &select, everyone).0), MessageType::Ack);
+            let discover = TestPacket::discover(MAC).bytes();
+            socket
+                .send_to(&discover, SocketAddrV4::new(everyone, 67))
+                .unwrap();
+        },
+        async |cluster, server| {
+            let full = refusal(&server).await;
+            assert_eq!(full["reason"], "no_address", "{full}");
+            assert_eq!(full["subnets"][0], "lab", "{full}");
+            assert!(full["resolved"].is_null(), "{full}");
+            let (object, mode) = (with_pool("10.77.0.100-10.77.0.101"), PutMode::Apply);
+            propose(&cluster, Command::Put { object, mode }).await;
+            assert_eq!(refusal(&server).await["resolved"], true);
         },
     );
 }

@@ -17,6 +17,7 @@ use muster_storage::model::{
 use muster_types::leases::{LeaseChange, LeaseStory};
 use muster_types::values::OpenFields;
 use muster_types::{Code, Problem};
+use serde_json::Value;
 
 use crate::access::Access;
 use crate::rest::lookup;
@@ -83,6 +84,9 @@ pub(super) async fn get(
     let refusals = &mut answer.dhcp.refusals;
     app.cluster
         .read(|state| refusals.retain(|it| visible::leases_of(permissions, state, mac(it))));
+    for refusal in refusals {
+        hide_subnets(permissions, refusal);
+    }
     let heard = std::mem::take(&mut answer.dhcp.notes);
     answer.dhcp.notes = app.cluster.read(|state| {
         let reserved = leases
@@ -95,6 +99,14 @@ pub(super) async fn get(
         dhcp_notes::shown(permissions, state, heard, asked.into_iter().chain(reserved))
     });
     Ok(Json(answer))
+}
+
+/// Takes the subnets that may not be seen out of a refusal.
+fn hide_subnets(permissions: &Permissions, OpenFields(refusal): &mut OpenFields) {
+    let sees = |name: &str| permissions.sees(&AccessTarget::named(ObjectKind::Subnet, name));
+    if let Some(Value::Array(subnets)) = refusal.get_mut("subnets") {
+        subnets.retain(|name| name.as_str().is_some_and(sees));
+    }
 }
 
 /// All leases of a MAC, current and past, including those that are known by a client id. The state is unlocked

@@ -86,15 +86,33 @@ impl DhcpService {
         if kind == QUESTION
             && let Ok(about) = serde_json::from_slice::<About>(body)
         {
-            let told = self.refusals().about(about, Instant::now());
+            let told = self.own_refusals(about);
             self.cluster.gossip(message(ANSWER, number, &told));
         }
         true
     }
 
+    /// The refusals that this node remembers. It tries their clients again, because the site may have changed since.
+    fn own_refusals(&self, about: About) -> Vec<DhcpRefusal> {
+        let mut refusals = self.refusals().about(about, Instant::now());
+        for refusal in &mut refusals {
+            let Some(client) = refusal.client.take() else {
+                continue;
+            };
+            let now = self.would_answer(&client);
+            // With these reasons, a peer or another DHCP server has an address for the client.
+            let is_left_to_others = [Reason::LeftToPeer, Reason::NotForProxy]
+                .into_iter()
+                .any(|reason| now["reason"] == reason.label());
+            refusal.resolved = now["address"].is_string() || is_left_to_others;
+            refusal.subnets = serde_json::from_value(now["subnets"].clone()).unwrap_or_default();
+        }
+        refusals
+    }
+
     /// The refusals that this node and its live peers remember, and the peers that did not answer.
     pub async fn refused(&self, about: About) -> (Vec<(NodeId, DhcpRefusal)>, Vec<NodeId>) {
-        let own = self.refusals().about(about, Instant::now());
+        let own = self.own_refusals(about);
         let mut found: Vec<_> = own.into_iter().map(|it| (self.node, it)).collect();
         let peers = self.live.borrow().clone();
         let mut unheard: BTreeSet<NodeId> = peers.into_iter().map(NodeId).collect();
