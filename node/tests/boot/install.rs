@@ -150,6 +150,28 @@ async fn files_that_have_rendered_are_tried_again_when_their_input_changes() {
 }
 
 #[tokio::test]
+async fn a_template_that_does_not_render_costs_no_attempt() {
+    let template = |contents: &str| json!({"template": {"name": "seed", "contents": contents}});
+    let of_file = json!({"name": "deb", "kernel": "deb/vmlinuz", "installs": true,
+        "files": [{"path": "seed", "template": "seed"}]});
+    let of_arguments = json!({"name": "deb", "kernel": "deb/vmlinuz", "installs": true,
+        "kernel_args": "{% include \"seed\" %}"});
+    for (bootenv, place) in [(of_file, "files.seed"), (of_arguments, "kernel arguments")] {
+        let site = site().await;
+        site.apply(&json!({"bootenv": bootenv}).to_string()).await;
+        order(&site, 1).await;
+        site.apply(&template("{{ no.such }}").to_string()).await;
+        let held = script(&site).await;
+        assert!(held.contains(place) && !held.contains("vmlinuz"), "{held}");
+        assert_eq!(install(&site).attempt, 0, "{place}");
+
+        site.apply(&template("quiet").to_string()).await;
+        assert!(script(&site).await.contains("vmlinuz"), "{place}");
+        assert_eq!(install(&site).attempt, 1, "{place}");
+    }
+}
+
+#[tokio::test]
 async fn a_rule_installs_no_machine_whose_answer_file_is_broken() {
     let site = site().await;
     site.apply(r#"{"template": {"name": "seed", "contents": "{# muster: format=yaml #}a: [1"}}"#)

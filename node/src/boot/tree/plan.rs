@@ -129,7 +129,7 @@ impl Tree {
         let keyring = keyring.as_ref();
         let now = self.cluster.now();
         for _ in 0..ROUNDS {
-            let planned = self.cluster.read(|state| {
+            let (planned, machine) = self.cluster.read(|state| {
                 let at = (now, placement);
                 let work = plan(at, state, (mac, build), nodes, attempt, keyring, heading);
                 // If the client's address is leased to another machine, this step was not this
@@ -139,39 +139,51 @@ impl Tree {
                 let machine = state.machine_with_mac(mac).filter(is_its);
                 (work, machine.map(|machine| machine.uuid))
             });
-            match planned {
-                (Err(Unopened(install)), _) => match fence::open(&self.cluster, &install).await {
-                    Ok(opened) => attempt = opened,
-                    Err(error) => {
-                        nodes.rotate_left(1.min(nodes.len()));
-                        return Task::Hold {
-                            lines: vec![format!(
-                                "the install cannot start without a quorum: {error}"
-                            )],
-                            wait_secs: script::RETRY_SECS,
-                        };
-                    }
+            let work = match planned {
+                Ok(work) => work,
+                Err(Unopened { install, rehearsal }) => match self.rehearse(rehearsal).await {
+                    Some(hold) => PlannedTask::Ready(hold),
+                    None => match fence::open(&self.cluster, &install).await {
+                        Ok(opened) => {
+                            attempt = opened;
+                            continue;
+                        }
+                        Err(error) => {
+                            nodes.rotate_left(1.min(nodes.len()));
+                            return Task::Hold {
+                                lines: vec![format!(
+                                    "the install cannot start without a quorum: {error}"
+                                )],
+                                wait_secs: script::RETRY_SECS,
+                            };
+                        }
+                    },
                 },
-                (Ok(work), machine) => {
-                    let boots = work.boots();
-                    let task = self.task(work).await;
-                    if let Some(machine) = machine {
-                        let step = TimelineStep::Script {
-                            boots,
-                            revision: heading.revision,
-                            attempt: attempt.map(|attempt| attempt.number),
-                            why: wait_reason(&task),
-                        };
-                        self.record(machine, step, client);
-                    }
-                    return task;
-                }
+            };
+            let boots = work.boots();
+            let task = self.task(work).await;
+            if let Some(machine) = machine {
+                let step = TimelineStep::Script {
+                    boots,
+                    revision: heading.revision,
+                    attempt: attempt.map(|attempt| attempt.number),
+                    why: wait_reason(&task),
+                };
+                self.record(machine, step, client);
             }
+            return task;
         }
         Task::Hold {
             lines: vec!["the install request of this machine keeps changing".to_owned()],
             wait_secs: script::RETRY_SECS,
         }
+    }
+
+    /// Renders a task before its attempt is opened, so that a wrong template costs no attempt. Returns the task only if it
+    /// tells the machine to wait.
+    async fn rehearse(&self, work: Option<Box<PlannedTask>>) -> Option<Task> {
+        let task = self.task(*work?).await;
+        matches!(task, Task::Hold { .. }).then_some(task)
     }
 
     fn record_unknown(&self, mac: Mac, address: IpAddr) {
@@ -261,7 +273,11 @@ enum PlannedTask {
 }
 
 /// No attempt is open yet. One has to be opened before the machine gets anything.
-struct Unopened(Box<Install>);
+struct Unopened {
+    install: Box<Install>,
+    /// What the machine would get then. None if opening may end the install, which a wrong template must not delay.
+    rehearsal: Option<Box<PlannedTask>>,
+}
 
 impl PlannedTask {
     /// What the timeline says that the script boots.
@@ -360,8 +376,14 @@ fn plan(
         Ok(medium) => medium,
         Err(reason) => return Ok(hold(&reason)),
     };
-    if let Some(install) = install.filter(|it| !attempt.is_some_and(|attempt| it.admits(attempt))) {
-        return Err(Unopened(Box::new(install.clone())));
+    let unopened = install.filter(|it| !attempt.is_some_and(|attempt| it.admits(attempt)));
+    if let Some(install) = unopened
+        && (install.attempt >= install.attempts || state.lapse_of_install(install, now).is_some())
+    {
+        return Err(Unopened {
+            install: Box::new(install.clone()),
+            rehearsal: None,
+        });
     }
     heading.fitting = medium.map(|medium| Build::fitting(medium, build));
     let files = loaded(state, bootenv, medium, build == Some(Build::Bios));
@@ -408,7 +430,7 @@ fn plan(
             None => job,
         }
     };
-    Ok(PlannedTask::Kernel {
+    let task = PlannedTask::Kernel {
         bootenv: bootenv.name.clone(),
         kernel,
         initrds: files.collect(),
@@ -419,5 +441,12 @@ fn plan(
             .machine
             .zip(nodes.first())
             .and_then(|(machine, node)| Overlay::none(state).files(machine, node, nodes, keyring)),
-    })
+    };
+    match unopened {
+        Some(install) => Err(Unopened {
+            install: Box::new(install.clone()),
+            rehearsal: Some(Box::new(task)),
+        }),
+        None => Ok(task),
+    }
 }
