@@ -42,6 +42,30 @@ async fn revision(api: &Api) -> Value {
 }
 
 #[tokio::test]
+async fn a_rendering_that_hides_secrets_is_not_audited() {
+    let api = Api::with_machines(1).await;
+    api.change("m1", json!({"params": {"secret": "hunter2"}}))
+        .await;
+    let draft = json!({"contents": "{{ params.secret }} http://ana:letmein@mirror/"});
+    api.put("/api/v1/templates/t", &draft).await.expect(201);
+    let reads = async || {
+        let audit = api.get("/api/v1/audit?kind=secret&outcome=done").await;
+        audit.expect(200).json()["items"].as_array().unwrap().len()
+    };
+
+    let hidden = format!("{M1}/render?template=t&hide_secrets=true");
+    for answer in [api.get(&hidden).await, api.post(&hidden, &draft).await] {
+        let text = answer.expect(200).text;
+        assert_eq!(text, "<secure> http://ana:<secure>@mirror/");
+    }
+    assert_eq!(reads().await, 0);
+
+    let shown = api.get(&format!("{M1}/render?template=t")).await;
+    assert_eq!(shown.expect(200).text, "hunter2 http://ana:letmein@mirror/");
+    assert_eq!(reads().await, 1);
+}
+
+#[tokio::test]
 async fn a_secret_is_sealed_wherever_it_stands() {
     let api = Api::new().await;
     let objects = json!([

@@ -100,6 +100,8 @@ queries! {
         pub template: String = "preseed",
         /// Render as if the machine booted this bootenv.
         pub bootenv: Option<String> = "debian",
+        /// `true`: put placeholders where secrets are, also for a user who may read them. The audit log then gets no entry.
+        pub hide_secrets?: bool,
     }
 
     /// Whose boot to explain.

@@ -77,6 +77,7 @@ impl Rendering {
         let query = RenderQuery {
             template: self.template.clone(),
             bootenv: self.bootenv.clone(),
+            hide_secrets: false,
         };
         let response = context.client.send(call.with(&query)).await?;
         let text = response.text().await;

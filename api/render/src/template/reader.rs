@@ -137,19 +137,16 @@ impl RenderJob {
         self
     }
 
-    /// Puts placeholders where the secrets and credentials are that may not be read. Returns the names of the other secrets.
+    /// Puts placeholders where the secrets and credentials are, except for those of the owners for which `is_shown` holds.
+    /// Returns the names of the secrets that are left.
     pub fn hide_secrets(
         &mut self,
-        permissions: &Permissions,
         state: &State,
         machine: &Machine,
+        is_shown: impl Fn(Owner<'_>) -> bool,
     ) -> Vec<String> {
         let params = state.params(Some(machine));
-        let is_allowed = |name: &str| {
-            params
-                .get(name)
-                .is_some_and(|it| may_open(permissions, machine, it.from))
-        };
+        let is_allowed = |name: &str| params.get(name).is_some_and(|it| is_shown(it.from));
         if let Some(Value::Object(plain)) = Arc::make_mut(&mut self.seen.variables).get_mut(PARAMS)
         {
             for (name, value) in plain.iter_mut().filter(|(name, _)| !is_allowed(name)) {

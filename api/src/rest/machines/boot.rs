@@ -94,23 +94,24 @@ async fn render(
     State(app): State<SharedApp>,
     access: Access,
     KeyInPath(key): KeyInPath,
-    Params(RenderQuery { template, bootenv }): Params<RenderQuery>,
+    Params(query): Params<RenderQuery>,
 ) -> Result<Response, Problem> {
     auth::informed_for(&app, &access).await?;
     let permissions = &access.permissions;
     let machine = &app
         .cluster
-        .read(|state| booting(permissions, state, &key, bootenv))?;
+        .read(|state| booting(permissions, state, &key, query.bootenv.clone()))?;
     let (node, nodes) = nodes_of(&app, |state| state.machine_with_uuid(machine.uuid));
+    let template = query.template.as_str();
     let job = |state: &muster_storage::State| {
-        let target = AccessTarget::named(ObjectKind::Template, &template);
+        let target = AccessTarget::named(ObjectKind::Template, template);
         permissions.require(Verb::Read, &AccessTarget::any(ObjectKind::Template))?;
-        if state.template(&template).is_none() || !permissions.sees(&target) {
+        if state.template(template).is_none() || !permissions.sees(&target) {
             return Err(lookup::not_found(
                 permissions,
                 state,
                 ObjectKind::Template,
-                &template,
+                template,
             ));
         }
         permissions.require(Verb::Read, &target.field("contents"))?;
@@ -125,10 +126,10 @@ async fn render(
             state,
             &context,
             &machine.bootenv,
-            &template,
+            template,
         ))
     };
-    rendered(&app, &access, machine, &template, job).await
+    rendered(&app, &access, machine, &query, job).await
 }
 
 /// The text that a machine would get if the template had other contents.
@@ -136,7 +137,7 @@ async fn render_draft(
     State(app): State<SharedApp>,
     access: Access,
     KeyInPath(key): KeyInPath,
-    Params(RenderQuery { template, bootenv }): Params<RenderQuery>,
+    Params(query): Params<RenderQuery>,
     body: Document<DraftContents>,
 ) -> Result<Response, Problem> {
     let DraftContents { contents } = body.read()?;
@@ -144,11 +145,11 @@ async fn render_draft(
     let permissions = &access.permissions;
     let machine = &app
         .cluster
-        .read(|state| booting(permissions, state, &key, bootenv))?;
+        .read(|state| booting(permissions, state, &key, query.bootenv.clone()))?;
     // The draft is compiled with all templates, and its errors can quote them.
     permissions.require(Verb::Read, &AccessTarget::all(ObjectKind::Template))?;
     let (node, nodes) = nodes_of(&app, |state| state.machine_with_uuid(machine.uuid));
-    let name = template.clone();
+    let name = query.template.clone();
     let draft = [Object::Template(Template {
         name,
         contents,
@@ -160,9 +161,9 @@ async fn render_draft(
     }
     let job = |state: &muster_storage::State| {
         let overlay = Overlay::new(state, &draft, &[]).trying_bootenvs();
-        Ok(overlay.template(machine, node, nodes, &template))
+        Ok(overlay.template(machine, node, nodes, &query.template))
     };
-    rendered(&app, &access, machine, &template, job).await
+    rendered(&app, &access, machine, &query, job).await
 }
 
 /// Renders a text with what the user may read. If the template gets secrets, that is recorded first.
@@ -170,13 +171,18 @@ async fn rendered(
     app: &App,
     access: &Access,
     machine: &Machine,
-    name: &str,
+    query: &RenderQuery,
     job: impl FnOnce(&muster_storage::State) -> Result<RenderJob, Problem>,
 ) -> Result<Response, Problem> {
-    let permissions = &access.permissions;
+    let (permissions, name) = (&access.permissions, query.template.as_str());
+    let shows_secrets =
+        !query.hide_secrets && permissions.may(Verb::Secrets, &AccessTarget::machine(machine));
     let (names, mut job) = app.cluster.read(|state| {
         let mut job = job(state)?.for_reader(permissions, state, machine);
-        Ok::<_, Problem>((job.hide_secrets(permissions, state, machine), job))
+        let names = job.hide_secrets(state, machine, |owner| {
+            shows_secrets && template::may_open(permissions, machine, owner)
+        });
+        Ok::<_, Problem>((names, job))
     })?;
     if let Some(act) = secrets::reading(access, machine, "rendered with params", &names) {
         job = job.with_secrets(app.cluster.keyring().or_problem()?);
@@ -204,7 +210,7 @@ async fn rendered(
             problem
         })?;
     // The templates themselves can have credentials.
-    let text = match permissions.may(Verb::Secrets, &AccessTarget::machine(machine)) {
+    let text = match shows_secrets {
         true => text,
         false => hidden_code(&text),
     };
