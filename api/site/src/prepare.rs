@@ -12,6 +12,7 @@ mod dhcp;
 mod digests;
 mod impact;
 mod install_params;
+mod layouts;
 mod newer_params;
 mod param_typos;
 mod ratcheting;

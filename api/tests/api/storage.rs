@@ -75,3 +75,40 @@ async fn the_plan_is_hidden_from_whoever_may_not_read_the_layout() {
         assert_eq!(rendered.expect(200).text.contains("HUSH"), may_see);
     }
 }
+
+#[tokio::test]
+async fn a_layout_that_does_not_fit_is_named_wherever_it_is_set() {
+    let api = site().await;
+    api.report_disks(1, &["HUSH"]).await;
+    let storage = api.get("/api/v1/machines/m1/storage").await.expect(200);
+    assert_eq!(storage.json()["layout_param"], "install-storage");
+    for (size, fits) in [("30G", true), ("2T", false)] {
+        let layout = json!([{"volumes": [{"mount": "/", "size": size}]}]);
+        let patch = json!({"params": {"install-storage": layout}});
+        let bulk = json!({"select": {"keys": ["m1"]}, "patch": patch});
+        let of_machine = api.patch("/api/v1/dry-run/machines/m1", &patch).await;
+        let of_profile = api.patch("/api/v1/dry-run/profiles/rack", &patch).await;
+        let of_many = api.post("/api/v1/dry-run/bulk/machines/patch", &bulk).await;
+        for answer in [of_machine, of_profile, of_many] {
+            let text = answer.expect(200).text;
+            assert_eq!(text.contains("but the volumes need"), !fits, "{text}");
+        }
+        // The machine does not have this profile.
+        let other = json!({"name": "other", "params": {"install-storage": layout}});
+        let unused = api.post("/api/v1/dry-run/profiles", &other).await;
+        assert!(!unused.expect(200).text.contains("refused"));
+    }
+}
+
+#[tokio::test]
+async fn a_warning_does_not_tell_a_layout_that_may_not_be_read() {
+    let api = site().await;
+    api.report_disks(1, &["OTHER"]).await;
+    let rules = json!([{"verbs": ["write"], "kinds": ["machines"]}]);
+    let writer = api.service_account("narrow", rules).await;
+    let patch = json!({"description": "new"});
+    let of_admin = api.patch("/api/v1/dry-run/machines/m1", &patch).await;
+    assert!(of_admin.expect(200).text.contains("HUSH"));
+    let of_writer = api.by(&writer, "PATCH /dry-run/machines/m1", patch).await;
+    assert!(!of_writer.expect(200).text.contains("HUSH"));
+}

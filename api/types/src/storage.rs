@@ -20,6 +20,8 @@ answers! {
     pub struct MachineStorage {
         /// Name of the machine.
         pub machine: String = "m1",
+        /// The param that sets its layout. Absent if no content pack of the site declares one.
+        pub layout_param?: Option<String> = "install-storage",
         /// The disks, each followed by what is built on it, in the order of `lsblk`.
         pub devices: Vec<StorageDevice>,
         /// Why the install would be refused.

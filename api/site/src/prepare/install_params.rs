@@ -50,7 +50,7 @@ const ZONE_AREAS: [&str; 11] = [
 ];
 
 /// The value of a param in an object, with its field.
-fn value_of<'a>(object: &'a Object, name: &str) -> Option<(String, &'a Value)> {
+pub(super) fn value_of<'a>(object: &'a Object, name: &str) -> Option<(String, &'a Value)> {
     match object {
         Object::Param(param) if param.name == name => {
             Some(("default".to_owned(), param.default.as_ref()?))

@@ -15,7 +15,7 @@ use muster_types::fields;
 
 use super::param_typos::ParamTypos;
 use super::size::too_large;
-use super::{bootenv, dhcp, install_params, newer_params, ratcheting, records, steps};
+use super::{bootenv, dhcp, install_params, layouts, newer_params, ratcheting, records, steps};
 use crate::{view, visible};
 
 /// How many warnings one answer includes.
@@ -153,6 +153,7 @@ fn of_each<'a>(
         texts.extend(stops_webhooks(permissions, state, object));
         texts.extend(differs_in_case(permissions, state, object));
         texts.extend(typos.of_object(object));
+        texts.extend(layouts::warnings(permissions, state, object));
         let conflicts = state.address_conflicts(object).into_iter();
         texts.extend(conflicts.map(|conflict| visible::address_conflict(permissions, &conflict)));
         if let Object::Machine(machine) = object

@@ -45,7 +45,10 @@ async fn storage(
         let name = state.install_param("install-passphrase");
         let has_passphrase = params.get(name).is_some_and(|found| is_passphrase(&keyring, name, found));
         let bootenv = install.as_ref().map(|install| install.bootenv);
-        Ok(Json(view::storage(state, machine, bootenv, has_passphrase, app.cluster.now())))
+        Ok(Json(MachineStorage {
+            layout_param: state.layout_param().map(str::to_owned),
+            ..view::storage(state, machine, bootenv, has_passphrase, app.cluster.now())
+        }))
     })
 }
 
