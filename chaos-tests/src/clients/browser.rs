@@ -14,13 +14,15 @@ use crate::clients::fleet::racks::Racks;
 use crate::faults::network::{self, NetworkFault};
 use crate::lab::cluster::LabCluster;
 use crate::lab::ipv6;
-use crate::lab::node::LabNode;
+use crate::lab::node::{self, LabNode};
 
 /// How long a cluster may take to recover.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs the script of this name to its end. It gets the console of the first node.
-pub fn run(cluster: &LabCluster, script: &str) -> Result<()> {
+///
+/// `parts` are the files of `day/` that the script `day` runs, without their ending.
+pub fn run(cluster: &LabCluster, script: &str, parts: &[&str]) -> Result<()> {
     let console = crate::project::file("api/console");
     let desk = cluster.lab().host("desk", Some([10, 77, 0, 3].into()))?;
     // Chromium ends its requests when the host gets an address.
@@ -32,6 +34,7 @@ pub fn run(cluster: &LabCluster, script: &str) -> Result<()> {
         .current_dir(&console)
         .env("CONSOLE_URL", format!("https://{}:8092", first.address()))
         .env("CONSOLE_DATA_DIR", first.data_dir())
+        .env("CONSOLE_CHAPTERS", parts.join(","))
         .env("NODE_EXTRA_CA_CERTS", first.data_dir().join("ca.pem"))
         .env("TMPDIR", cluster.lab().dir())
         .stdin(Stdio::piped())
@@ -65,6 +68,18 @@ pub fn run(cluster: &LabCluster, script: &str) -> Result<()> {
     Ok(())
 }
 
+/// The names of all parts of the script `day`, in alphabetical order.
+pub fn day_parts() -> Result<Vec<String>> {
+    let folder = crate::project::file("api/console/browser/day");
+    let mut parts = Vec::new();
+    for file in std::fs::read_dir(folder).context("listing the parts of the day")? {
+        let name = file?.file_name().to_string_lossy().into_owned();
+        parts.extend(name.strip_suffix(".ts").map(str::to_owned));
+    }
+    parts.sort();
+    Ok(parts)
+}
+
 struct Wishes<'a> {
     cluster: &'a LabCluster,
     racks: Option<Racks>,
@@ -87,6 +102,12 @@ impl Wishes<'_> {
                 self.racks()?.install(client)?;
             }
             ["kill", name] => drop(self.node(name)?.kill()?),
+            ["stop", name] => {
+                let status = self.node(name)?.stop(TIMEOUT)?;
+                ensure!(status.success(), "{name} has ended with {status}");
+            }
+            // The node runs the present version from its next start on.
+            ["upgrade", name] => self.node(name)?.set_binary(&node::binary()?),
             ["pause", name] => self.node(name)?.freeze()?,
             ["cut", name] => self.cuts.push(network::cut(self.node(name)?.host())?),
             ["heal"] => {

@@ -3,12 +3,13 @@
 mod rolling;
 mod versions;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::{Context, Result};
 use muster_chaos::lab::cluster::LabCluster;
 use muster_chaos::lab::{node, run, wait_until};
+use muster_chaos::project;
 
 use crate::TIMEOUT;
 
@@ -22,7 +23,7 @@ pub struct Binaries {
 
 impl Binaries {
     pub fn both() -> Result<Self> {
-        let script = Path::new("../deploy/build/previous.sh");
+        let script = project::file("deploy/build/previous.sh");
         let old = run(Command::new(script).arg("--kept")).context("finding the last release")?;
         Ok(Self {
             old: old.trim().into(),
