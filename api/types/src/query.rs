@@ -166,7 +166,7 @@ queries! {
         /// plan. If the request has any other plan, it is refused.
         pub reviewed: Option<String> = "3f9a1c0b7d2e",
         /// A revision from before your dry run. If an object that the request is about has changed since, it is refused.
-        pub unchanged_since: Option<u64> = 4352,
+        pub unchanged_since: Option<u64>,
     }
 
     /// Which page of a list.
