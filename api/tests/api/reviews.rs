@@ -239,3 +239,37 @@ async fn a_refusal_says_which_of_its_words_name_a_parameter() {
     let detail = problem["detail"].as_str().unwrap();
     assert!(detail.ends_with(problem["advice"].as_str().unwrap()));
 }
+
+#[tokio::test]
+async fn a_claim_that_has_got_another_user_since_its_review_is_left_alone() {
+    let api = site(1).await;
+    let ana = claimer(&api, "ana").await;
+    claimer(&api, "bob").await;
+    let order = json!({"pool": "ci", "holder": "a"});
+    api.by(&ana, "POST /claims", order).await.expect(200);
+    let reviewed = api.revision();
+    let transfer = json!({"holder": "a", "user": "bob"});
+    let path = "/api/v1/claims/transfer?override_in_use=m1";
+    api.post(path, &transfer).await.expect(200);
+    for (action, body) in [
+        (
+            "extend",
+            json!({"pool": "ci", "holder": "a", "ttl_secs": 3600}),
+        ),
+        ("transfer", json!({"holder": "a", "user": "ana"})),
+        ("rebuild", json!({"holder": "a", "bootenv": "deb"})),
+    ] {
+        let path = format!("/api/v1/claims/{action}?override_in_use=m1&unchanged_since={reviewed}");
+        let (code, detail) = api.post(&path, &body).await.problem(409);
+        assert_eq!(code, "plan_changed", "{action}: {detail}");
+    }
+}
+
+#[tokio::test]
+async fn an_agent_that_has_enrolled_since_the_review_is_not_dismissed() {
+    let api = Api::with_machines(1).await;
+    let reviewed = api.revision();
+    crate::liveness::enroll(&api, "m1").await;
+    let stale = format!("/api/v1/machines/m1/agent?unchanged_since={reviewed}");
+    assert_eq!(api.delete(&stale).await.problem(409).0, "plan_changed");
+}

@@ -48,16 +48,24 @@ impl UnchangedSince {
         let mut subjects = Subjects {
             state,
             keys: BTreeSet::new(),
+            records: Vec::new(),
         };
         subjects.add(command);
+        let is_newer = |at: Revision| at > self.since && !self.own.lock().contains(&at);
+        let refusal = |subject: &str| {
+            let changed = format!("{subject} has changed in the meantime");
+            let detail = without_hidden(permissions, state, &changed);
+            let advice = "; make the dry run again, and send a newer `unchanged_since`";
+            Problem::new(Code::PlanChanged, detail).advising(advice)
+        };
+        if let Some((subject, _)) = subjects.records.iter().find(|(_, at)| is_newer(*at)) {
+            return Err(refusal(subject));
+        }
         let mut read = None;
         for (kind, key) in subjects.keys {
             read = state.object(kind, &key).map(|record| record.revision);
-            if read.is_some_and(|at| at > self.since && !self.own.lock().contains(&at)) {
-                let changed = format!("{} `{key}` has changed in the meantime", kind.singular());
-                let detail = without_hidden(permissions, state, &changed);
-                let advice = "; make the dry run again, and send a newer `unchanged_since`";
-                return Err(Problem::new(Code::PlanChanged, detail).advising(advice));
+            if read.is_some_and(is_newer) {
+                return Err(refusal(&format!("{} `{key}`", kind.singular())));
             }
         }
         Ok(read.filter(|_| matches!(command, Command::Put { .. } | Command::Delete { .. })))
@@ -68,6 +76,8 @@ impl UnchangedSince {
 struct Subjects<'a> {
     state: &'a State,
     keys: BTreeSet<(ObjectKind, String)>,
+    /// What is no object, with the revision that has made it.
+    records: Vec<(&'static str, Revision)>,
 }
 
 impl Subjects<'_> {
@@ -138,6 +148,10 @@ impl Subjects<'_> {
                 self.workflow(&order.name);
             }
             JobCommand::Steer { machines, .. } => self.machines(machines),
+            JobCommand::Invite { machine, .. } | JobCommand::Dismiss { machine } => {
+                self.machines([machine]);
+                self.agents(*machine);
+            }
             _ => {}
         }
     }
@@ -157,13 +171,39 @@ impl Subjects<'_> {
                     self.object(ObjectKind::Bootenv, bootenv);
                 }
             }
-            ClaimCommand::Extend { pool, .. } => self.object(ObjectKind::MachinePool, pool),
-            ClaimCommand::Transfer { user, .. } => self.object(ObjectKind::User, user),
+            ClaimCommand::Extend { holder, pool, .. } => {
+                self.object(ObjectKind::MachinePool, pool);
+                self.claim(holder, pool);
+            }
+            ClaimCommand::Transfer { holder, user, .. } => {
+                self.object(ObjectKind::User, user);
+                let state = self.state;
+                for pooled in state.held_by(holder) {
+                    self.claim(holder, &pooled.pool);
+                }
+            }
             ClaimCommand::Rebuild(order) => {
                 self.with_params(&order.machines);
                 self.object(ObjectKind::Bootenv, &order.bootenv);
+                self.claim(&order.holder, &order.pool);
             }
             _ => {}
+        }
+    }
+
+    /// The id of a claim is the revision at which it got its present user.
+    fn claim(&mut self, holder: &str, pool: &str) {
+        if let Some(claim) = self.state.claim(holder, pool) {
+            let revision = claim.inputs_changed.unwrap_or(claim.id).max(claim.id);
+            self.records.push(("the claim", revision));
+        }
+    }
+
+    fn agents(&mut self, machine: Uuid) {
+        if let Some(agents) = self.state.agents_of(machine) {
+            for credential in [agents.os, agents.memory].into_iter().flatten() {
+                self.records.push(("the agent", credential.revision));
+            }
         }
     }
 
