@@ -238,8 +238,11 @@ async fn a_stored_unencrypted_password_may_stay_and_is_hidden_from_readers() {
         mode: PutMode::Create,
     })
     .await;
-    let problems = api.get(MACHINE).await.json()["problems"].to_string();
+    // Whether the value fits would tell something of the password.
+    assert_eq!(api.get(MACHINE).await.json()["problems"], json!([]));
+    let patched = api.patch(MACHINE, &params(json!({"Cores": "Off"}))).await;
+    let (_, refusal) = patched.problem(422);
     for (word, is_shown) in [("UserPass", true), ("Enabled", true), ("hush", false)] {
-        assert_eq!(problems.contains(word), is_shown, "{word}: {problems}");
+        assert_eq!(refusal.contains(word), is_shown, "{word}: {refusal}");
     }
 }

@@ -77,7 +77,8 @@ async fn every_route_refuses_a_user_without_permissions() {
             "DELETE /dry-run/tokens/it 404",
             "GET /tokens 200",
             "DELETE /tokens/it 404",
-            "GET /whoami 200"
+            "GET /whoami 200",
+            "GET /whoami/permissions 200"
         ]
     );
     for (method, path) in [

@@ -188,10 +188,11 @@ async fn an_install_and_a_job_are_refused_if_what_they_use_has_changed() {
         {"kind": "profile", "name": "web"},
         {"kind": "task", "name": "hello", "script": "true\n"},
         {"kind": "workflow", "name": "inner", "steps": [{"task": "hello"}]},
-        {"kind": "workflow", "name": "outer", "steps": [{"install": "deb"}, {"workflow": "inner"}]},
+        {"kind": "workflow", "name": "outer", "steps": [{"workflow": "inner"}]},
     ]);
     api.apply(&used).await.expect(200);
     api.change("m1", json!({"profiles": ["web"]})).await;
+    crate::liveness::enroll(&api, "m1").await;
     let install = json!({"bootenv": "deb"});
     let job = json!({"run": "outer", "machines": ["m1"]});
     for (object, named, path, body) in [

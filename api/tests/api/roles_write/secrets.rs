@@ -225,7 +225,7 @@ async fn with_old(kind: &str, fields: &Value) -> (Api, String) {
     let object = serde_json::from_value(json!({kind: fields})).unwrap();
     let mode = PutMode::Apply;
     api.propose(Command::Put { object, mode }).await;
-    let rules = json!([rule("write", &["*"])]);
+    let rules = json!([rule("write", &["*", "workflows"])]);
     let writer = api.service_account("ci", rules).await;
     (api, writer)
 }
