@@ -35,6 +35,12 @@ export interface JsonSchema {
   default?: unknown;
   examples?: unknown[];
   format?: string;
+  maxLength?: number;
+  writeOnly?: boolean;
+  /** It is a secret if this field beside it is true. */
+  'x-secret-if'?: string;
+  /** The params that are secrets without being declared so. */
+  'x-secrets'?: string[];
   required?: string[];
   properties?: Record<string, JsonSchema>;
   additionalProperties?: JsonSchema | boolean;

@@ -1,6 +1,8 @@
 <!-- The one control of a field that has no parts. -->
 <script lang="ts">
+  import SecretInput from '../parts/SecretInput.svelte';
   import { choicesOf, textOf, type Field } from './form';
+  import { SECRET } from './secrets';
   import { choiceWord } from './words';
 
   /** A browser is slow with thousands of suggestions. Typing finds the others. */
@@ -15,19 +17,25 @@
     offered?: string[];
     isWrong: boolean;
     isReadOnly?: boolean;
+    /** Whether its stored secret is to be removed. */
+    isRemoved?: boolean;
   }
 
-  const { id, field, text, onchange, describedBy, offered, isWrong, isReadOnly }: Props = $props();
+  const { id, field, text, onchange, describedBy, offered, isWrong, isReadOnly, isRemoved }: Props = $props();
   const { schema, control, isSecret } = $derived(field);
-  const byDefault = $derived(isSecret ? '' : textOf(control, schema.default));
-  const common = $derived({
+  const byDefault = $derived(textOf(control, schema.default));
+  const named = $derived({
     id,
-    value: text,
     'aria-required': field.isRequired,
     'aria-invalid': isWrong,
     'aria-describedby': describedBy,
+  });
+  const common = $derived({
+    ...named,
+    value: text,
     oninput: (event: { currentTarget: { value: string } }) => onchange(event.currentTarget.value),
   });
+  const fate = $derived(isReadOnly ? 'hidden' : isRemoved ? 'to be removed' : 'unchanged');
   const typed = $derived({
     readonly: isReadOnly,
     spellcheck: false,
@@ -41,7 +49,15 @@
   );
 </script>
 
-{#if control === 'choice'}
+{#if isSecret}
+  <SecretInput
+    {...named}
+    bind:value={() => text, onchange}
+    hasLines={['text', 'lines', 'yaml'].includes(control)}
+    readonly={isReadOnly || isRemoved}
+    placeholder={field.value === SECRET ? fate : undefined}
+  />
+{:else if control === 'choice'}
   <select {...common} disabled={isReadOnly}>
     <option value="">{schema.default == null ? 'Not set' : `Default (${choiceWord(schema.default)})`}</option>
     {#each choicesOf(schema) ?? [] as choice (choice)}<option value={String(choice)}>
@@ -52,9 +68,9 @@
   <input
     {...common}
     {...typed}
-    type={isSecret ? 'password' : 'text'}
+    type="text"
     list={suggested && `${id}-offers`}
-    autocomplete={isSecret ? 'new-password' : 'off'}
+    autocomplete="off"
     autocapitalize="off"
   />
   {#if suggested}

@@ -3,12 +3,13 @@
   import type { Snippet } from 'svelte';
   import Said from '../parts/Said.svelte';
   import Control from './Control.svelte';
-  import { faultsBeside, faultsIn, type Fault } from './faults';
+  import { faultsBeside, faultsIn, isWithin, type Fault } from './faults';
   import Faults from './Faults.svelte';
-  import { choicesOf, essence, exampleOf, textIn, type Field, type Texts } from './form';
+  import { choicesOf, essence, exampleOf, removalId, textIn, type Field, type Texts } from './form';
   import type { Offers } from './offers';
   import { partsOf } from './parts';
   import Parts from './Parts.svelte';
+  import { SECRET } from './secrets';
   import Ticks from './Ticks.svelte';
 
   interface Props {
@@ -31,15 +32,22 @@
   const offered = $derived(
     (field.isParam ? undefined : offers?.(field.name)) ?? choicesOf(essence(schema).items ?? {})?.map(String),
   );
-  const ticks = $derived(!shape && control === 'lines' ? offered : undefined);
+  const ticks = $derived(!shape && !field.isSecret && control === 'lines' ? offered : undefined);
   const chosen = $derived(text.split('\n').filter(Boolean));
   const isGroup = $derived(Boolean(shape || ticks));
   const about = $derived(schema.description?.replace(/\s+/g, ' ') ?? '');
   const how = $derived(isGroup ? '' : control === 'lines' ? 'One on each line.' : control === 'yaml' ? 'As YAML.' : '');
   const example = $derived(isGroup || offered || isReadOnly ? '' : exampleOf(field));
   const meaning = $derived(schema['x-enum-descriptions']?.[schema.enum?.indexOf(text || schema.default) ?? -1]);
+  const isRemoved = $derived(Boolean(texts[removalId(field)]));
+  // A param is removed as a whole, by its row.
+  const isRemovable = $derived(
+    field.value === SECRET && !field.isRequired && !schema.writeOnly && !shape && !isWithin(field.path, 'params'),
+  );
   const describedBy = $derived(`${id}-faults ${id}-about`);
 </script>
+
+{#snippet title()}<strong>{field.label}</strong>{#if field.isParam}&nbsp;<code>{field.name}</code>{/if}{/snippet}
 
 <div
   class={['field', { compact: isCompact, broad: isGroup, parted: shape }]}
@@ -51,11 +59,9 @@
 >
   <div>
     {#if isGroup}
-      <strong id="{id}-label">{field.label}</strong>
+      <span id="{id}-label">{@render title()}</span>
     {:else}
-      <label for={id}>
-        <strong>{field.label}</strong>{#if field.isParam}&nbsp;<code>{field.name}</code>{/if}
-      </label>
+      <label for={id}>{@render title()}</label>
     {/if}
     {#if field.isRequired && !isReadOnly}<span class="muted">required</span>{/if}
     <p class="muted" id="{id}-about">
@@ -78,9 +84,15 @@
         {describedBy}
         {offered}
         {isReadOnly}
+        {isRemoved}
         isWrong={own.length > 0}
         onchange={(typed) => (texts[field.id] = typed)}
       />
+      {#if isRemovable && !isReadOnly && !text}
+        <button type="button" class="quiet" onclick={() => (texts[removalId(field)] = isRemoved ? undefined : 'yes')}>
+          {isRemoved ? 'Keep' : 'Remove'}<span class="unseen">: {field.label}</span>
+        </button>
+      {/if}
     {/if}
     {#if meaning}<p class="muted"><Said text={meaning} /></p>{/if}
     <Faults id="{id}-faults" faults={own} />

@@ -5,24 +5,26 @@
   import { isMap } from '../api/fields';
   import { problemOf, readAll } from '../api/request';
   import type { Fields, Kind, Schema } from '../api/types';
-  import { replacing } from '../change/machines';
   import { propose } from '../change/plan.svelte';
   import Notice from '../parts/Notice.svelte';
+  import Said from '../parts/Said.svelte';
   import { pageOf } from '../site/pages';
   import { query } from '../site/query.svelte';
   import { route, to } from '../site/route.svelte';
   import { session } from '../site/session.svelte';
-  import { line } from '../site/words';
+  import { line, some } from '../site/words';
   import Editor from './Editor.svelte';
   import { findFaults, type Fault } from './faults';
   import FieldInput from './FieldInput.svelte';
   import type { Texts } from './form';
+  import Meanwhile from './Meanwhile.svelte';
+  import { merge } from './merge';
   import Mistakes from './Mistakes.svelte';
   import { DRY, fieldNames, save, usualFields, written } from './objects';
   import { offersFor } from './offers';
   import { schemaOfParams } from './params';
-  import { changedFields, changedValues, shapedField } from './parts';
-  import { labelOf } from './words';
+  import { changedFields, changedValues, fieldsOf } from './parts';
+  import { SECRET, masked, maskedAs, unmasked } from './secrets';
   import { parse, yaml } from './yaml';
 
   /** A form with so few fields shows them all. So do the settings, where people look for what can be set. */
@@ -38,14 +40,14 @@
   }
 
   const { kind, stored, mayWrite, canWrite }: Props = $props();
-  const schema = $derived(schemas[kind.plural] ?? {});
+  const given = $derived(schemas[kind.plural] ?? {});
   /** The version that is being edited. */
   let base = $state.raw(untrack(() => stored));
   let draft = $state.raw<Fields>(untrack(() => written(kind, stored ?? {})));
   // A link can fill in a new object, as the map does for a reservation.
-  const given = untrack(() => (stored ? {} : { ...route.query }));
-  let texts = $state<Texts>({ ...given });
-  /** The YAML, while that is shown. */
+  const linked = untrack(() => (stored ? {} : { ...route.query }));
+  let texts = $state<Texts>({ ...linked });
+  /** The YAML, while that is shown. Its secrets stay in `draft`. */
   let source = $state<string>();
   let faults = $state.raw<Fault[]>([]);
   let isChecking = $state(false);
@@ -54,36 +56,39 @@
 
   const offers = offersFor(untrack(() => kind.plural));
   const declared = query(
-    () => !!schema.properties?.params && session.may('read', 'params') && (() => readAll<Schema['Param']>('/params')),
+    () => !!given.properties?.params && session.may('read', 'params') && (() => readAll<Schema['Param']>('/params')),
     { on: ['param', 'content'] },
   );
-  const params = $derived(declared.value?.items ?? []);
+  const schema = $derived.by(() => {
+    const params = given.properties?.params && {
+      ...given.properties.params,
+      ...schemaOfParams(declared.value?.items ?? []),
+    };
+    return params ? { ...given, properties: { ...given.properties, params } } : given;
+  });
 
-  function fieldNamed(name: string) {
-    const own = schema.properties?.[name] ?? {};
-    const field = shapedField(name, name === 'params' ? { ...own, ...schemaOfParams(params) } : own, draft[name]);
-    return { ...field, isRequired: !base && schema.required?.includes(name) };
-  }
-
-  const text = (object: Fields) => (Object.keys(object).length ? yaml(object) : '');
+  const text = (object: Fields) => (Object.keys(object).length ? yaml(masked(object, schema)) : '');
   const isSettings = $derived(kind.plural === 'settings');
   // The settings have only one name, so it is no field of their form.
-  const fields = $derived(
-    fieldNames(kind)
-      .filter((it) => !isSettings || it !== kind.key)
-      .map(fieldNamed),
-  );
+  const names = $derived(fieldNames(kind).filter((it) => !isSettings || it !== kind.key));
+  const fields = $derived.by(() => {
+    // Answers leave these out, although they are stored.
+    const unsaid = names.filter((it) => base && schema.properties?.[it]?.writeOnly).map((it) => [it, SECRET] as const);
+    const required = base ? [] : schema.required;
+    return fieldsOf(names, { ...schema, required }, { ...Object.fromEntries(unsaid), ...draft }, texts);
+  });
   const usual = $derived(
     fields.length <= SHORT_FORM || isSettings
       ? fieldNames(kind)
-      : [...(schema.required ?? []), ...usualFields(kind.plural), ...Object.keys({ ...draft, ...given })],
+      : [...(schema.required ?? []), ...usualFields(kind.plural), ...Object.keys({ ...draft, ...linked })],
   );
   const isChanged = $derived(
-    changedFields(fields, texts).length > 0 || (source ?? text(draft)) !== text(written(kind, base ?? {})),
+    changedFields(fields, texts).length > 0 ||
+      yaml(draft) !== yaml(written(kind, base ?? {})) ||
+      (source !== undefined && source !== text(draft)),
   );
   const isOutdated = $derived(stored?.revision !== base?.revision);
-
-  const theirs = $derived(Object.keys(replacing(written(kind, base ?? {}), written(kind, stored ?? {})) as Fields));
+  const onTop = (mine: Fields) => merge(written(kind, base ?? {}), mine, written(kind, stored ?? {}));
 
   const unreadable = $derived(faults.find((it) => !it.path)?.text ?? '');
 
@@ -92,8 +97,8 @@
     if (isOutdated && !isChanged) untrack(() => begin(stored));
   });
 
-  function begin(version?: Fields) {
-    [base, draft, texts, faults] = [version, written(kind, version ?? {}), {}, []];
+  function begin(version?: Fields, object = version) {
+    [base, draft, texts, faults] = [version, written(kind, object ?? {}), {}, []];
     if (source !== undefined) source = text(draft);
     round++;
   }
@@ -102,12 +107,11 @@
   function collect(): { object?: Fields; faults: Fault[] } {
     if (source === undefined) {
       const { values, faults } = changedValues(fields, texts);
-      const given = Object.entries({ ...draft, ...values }).filter(([, value]) => value !== undefined);
-      return { object: Object.fromEntries(given), faults };
+      const present = Object.entries({ ...draft, ...values }).filter(([, value]) => value !== undefined);
+      return { object: Object.fromEntries(present), faults };
     }
     try {
-      const properties = { ...schema.properties, params: schemaOfParams(params) };
-      const object = parse(source, { properties }) ?? {};
+      const object = unmasked(parse(source, schema) ?? {}, draft);
       if (!isMap(object)) throw new Error('Write one object, as lines of `field: value`.');
       return { object, faults: [] };
     } catch (error) {
@@ -115,28 +119,44 @@
     }
   }
 
-  function show(asYaml: boolean) {
+  /** What was typed, if a form can hold all of it. Otherwise the faults say why not. */
+  function whole(): Fields | undefined {
     const { object, faults: unread } = collect();
     const unknown = Object.keys(object ?? {}).filter((it) => !(it in (schema.properties ?? {})));
     faults = [...unread, ...unknown.map((path) => ({ path, text: `A ${kind.one} has no such field.` }))];
-    if (object && !faults.length) [draft, texts, source] = [object, {}, asYaml ? text(object) : undefined];
+    return faults.length ? undefined : object;
+  }
+
+  function show(asYaml: boolean) {
+    const object = whole();
+    if (object) [draft, texts, source] = [object, {}, asYaml ? text(object) : undefined];
+  }
+
+  function putOnTop() {
+    const mine = whole();
+    if (mine) begin(stored, onTop(mine).merged);
   }
 
   async function submit(event: Event) {
     event.preventDefault();
     if (isChecking) return;
     const { object, faults: unread } = collect();
-    const secure = params.filter((it) => it.secure).map((it) => it.name);
-    const planOf = (fields: Fields) => save(kind, fields, base, secure);
+    // Nodes know more secrets than schemas can name, such as the passwords among BIOS settings.
+    let told: unknown;
+    const trial = async (tried: Fields) => {
+      const outcome = await save(kind, tried, base).run(DRY);
+      told = outcome.changes.find((it) => it.kind === kind.one)?.after;
+      return outcome;
+    };
     isChecking = true;
-    faults = object ? await findFaults(object, (tried) => planOf(tried).run(DRY), unread) : unread;
+    faults = object ? await findFaults(object, trial, unread, kind.key) : unread;
     isChecking = false;
     if (!object || faults.length) return;
     const after = () => {
       begin(base);
       if (!base) route.go(to(pageOf(kind.plural, line(object[kind.key]))));
     };
-    propose({ ...planOf(object), after });
+    propose({ ...save(kind, object, base, maskedAs(masked(object, schema), told)), after });
   }
 </script>
 
@@ -180,16 +200,21 @@
         mistake={{ detail: unreadable, line: Number(/line (\d+)/.exec(unreadable)?.[1]) }}
       />
     {/key}
+    {#if mayWrite && source.includes(SECRET)}
+      <p class="muted"><code>{SECRET}</code> keeps a secret that is stored, or that you have typed in the form.</p>
+    {/if}
   {/if}
   <Mistakes {faults} fields={source === undefined ? fields : []} />
-  {#if isOutdated && isChanged}
+  {#if base && isOutdated && isChanged}
+    {const clashes = $derived(onTop(collect().object ?? draft).clashes.map((it) => `\`${it}\``))}
     <div {@attach (it) => it.scrollIntoView({ block: 'nearest' })}>
       <Notice tone="late">
-        Somebody has changed {theirs.length ? theirs.map(labelOf).join(', ') : `this ${kind.one}`} since you began.
+        <Meanwhile {kind} key={line(stored?.[kind.key])} since={Number(base.revision)} />
+        {#if clashes.length}
+          <p><Said text="You have changed {some(clashes)} too. There, your changes would replace theirs." /></p>
+        {/if}
         <button type="button" class="quiet" onclick={() => begin(stored)}>Take their version</button>
-        <button type="button" class="quiet" onclick={() => (base = { ...base, revision: stored?.revision })}>
-          Put my changes on top
-        </button>
+        <button type="button" class="quiet" onclick={putOnTop}>Put my changes on top</button>
       </Notice>
     </div>
   {/if}

@@ -12,8 +12,8 @@
 
   /** A group with so few fields shows them all. */
   const SHORT_GROUP = 5;
-  /** Longer groups show these at once, beside those that are required or have a value. */
-  const USUAL = ['task', 'approve', 'vendor', 'model', 'serial'];
+  /** Longer groups show these at once, beside those that are required, are secrets or have a value. */
+  const USUAL = ['task', 'approve', 'vendor', 'model', 'serial', 'selector', 'user'];
 
   interface Props {
     field: Field;
@@ -27,6 +27,7 @@
   const id = $props.id();
   const parts = $derived(partsOf(field, texts).toSorted((one, other) => rank(one) - rank(other)));
   const keys = $derived(keysOf(field, texts));
+  const hasRows = $derived(field.shape !== 'params');
   let host = $state<HTMLElement>();
   let wanted = $state('');
 
@@ -35,7 +36,11 @@
   }
 
   const isUsual = (part: Field) =>
-    parts.length <= SHORT_GROUP || part.isRequired || USUAL.includes(part.name) || part.original !== '';
+    parts.length <= SHORT_GROUP ||
+    part.isRequired ||
+    part.isSecret ||
+    USUAL.includes(part.name) ||
+    part.original !== '';
 
   /** Faults name rows by their positions, so they do not hold for another order. */
   function arrange(order: string[]) {
@@ -52,7 +57,7 @@
 
   async function add() {
     const name = wanted.trim();
-    if (field.shape !== 'params') addRow(field, texts);
+    if (hasRows) addRow(field, texts);
     else if (name && !keys.includes(name)) setKeys(field, texts, [...keys, name]);
     else return;
     wanted = '';
@@ -89,16 +94,16 @@
 {:else}
   <div class="stack" bind:this={host}>
     {#each parts as part, at (part.id)}
-      {const own = $derived(part.shape ? faultsBeside(faultsIn(faults, part.path), partsOf(part, texts)) : [])}
+      {const own = $derived(hasRows ? faultsBeside(faultsIn(faults, part.path), partsOf(part, texts)) : [])}
       <div
         class={['part', { pair: field.shape === 'pairs' || field.shape === 'pools', boxed: field.shape === 'rows' }]}
-        role={part.shape && 'group'}
-        aria-label={part.shape && part.label}
-        aria-describedby={part.shape && `${id}-${at}`}
+        role={hasRows ? 'group' : undefined}
+        aria-label={hasRows ? part.label : undefined}
+        aria-describedby={hasRows ? `${id}-${at}` : undefined}
         data-wrong={own.length ? '' : undefined}
       >
         <div class="fields">
-          {#if part.shape}
+          {#if hasRows}
             <Parts field={part} bind:texts bind:faults {offers} {isReadOnly} />
           {:else}
             <FieldInput field={part} bind:texts bind:faults {isReadOnly} isCompact />

@@ -32,9 +32,9 @@ export const faultsBeside = (faults: Fault[], fields: { path: string }[]) =>
 const topOf = (path: string) => path.split(/[.[]/, 1)[0] ?? '';
 
 /** What a refusal says of fields. The review tells everything else. */
-function faultsOf({ code, field, detail, problems }: Problem, name: unknown): Fault[] {
-  if (code === 'exists' && detail.includes(`\`${String(name)}\` exists`))
-    return [{ path: 'name', text: 'This name is taken.' }];
+function faultsOf({ code, field, detail, problems }: Problem, object: Fields, key: string): Fault[] {
+  if (code === 'exists' && detail.includes(`\`${String(object[key])}\` exists`))
+    return [{ path: key, text: `This ${key} is taken.` }];
   if (code !== 'invalid') return [];
   const listed = (problems ?? []).filter((it) => typeof it === 'object');
   return (listed.length ? listed : [{ field, detail }]).flatMap((it) => {
@@ -45,13 +45,13 @@ function faultsOf({ code, field, detail, problems }: Problem, name: unknown): Fa
   });
 }
 
-async function refusalsOf(trial: Trial, object: Fields): Promise<Fault[]> {
+async function refusalsOf(trial: Trial, object: Fields, key: string): Promise<Fault[]> {
   try {
     const { refused } = await trial(object);
-    return refused.flatMap(({ reason, code }) => faultsOf({ detail: reason, code } as Problem, object.name));
+    return refused.flatMap(({ reason, code }) => faultsOf({ detail: reason, code } as Problem, object, key));
   } catch (error) {
     const { problem } = error as { problem?: Problem };
-    return problem ? faultsOf(problem, object.name) : [];
+    return problem ? faultsOf(problem, object, key) : [];
   }
 }
 
@@ -80,13 +80,16 @@ function inWhole(path: string, object: Fields, faults: Fault[]): string {
   });
 }
 
-/** The `known` faults of an object, and all that nodes find in its fields. */
-export async function findFaults(object: Fields, trial: Trial, known: Fault[] = []): Promise<Fault[]> {
+/** The `known` faults of an object, and all that nodes find in its fields. The field `key` names the object. */
+export async function findFaults(object: Fields, trial: Trial, known: Fault[] = [], key = 'name'): Promise<Fault[]> {
   const faults = [...known];
   const dropped = new Set<string>();
   for (let round = 0; round < ROUNDS_MAX; round++) {
     const tried = without(object, faults, dropped);
-    const found = (await refusalsOf(trial, tried)).map((it) => ({ ...it, path: inWhole(it.path, object, faults) }));
+    const found = (await refusalsOf(trial, tried, key)).map((it) => ({
+      ...it,
+      path: inWhole(it.path, object, faults),
+    }));
     // That something is left out may be the cause of a later refusal.
     const isOwn = ({ path }: Fault) => round === 0 || topOf(path) in tried;
     const isKnown = ({ path }: Fault) => faults.some((it) => isWithin(it.path, path) || isWithin(path, it.path));

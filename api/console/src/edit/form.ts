@@ -2,6 +2,8 @@
 
 import { numberSpelled } from '../api/json';
 import type { JsonSchema } from '../api/types';
+import { withLineEnds } from './line-ends';
+import { SECRET, asSecret, isSecret, isText } from './secrets';
 import { labelOf } from './words';
 import { parse, yaml } from './yaml';
 
@@ -93,15 +95,34 @@ export interface Field {
 /** The texts of a form that differ from the original ones, by the ids of their fields. */
 export type Texts = Record<string, string | undefined>;
 
-/** A field with one control. */
-export function fieldOf(name: string, schema: JsonSchema, value: unknown): Field {
-  // JSON Schema cannot say that a text has several lines.
-  const control = ['contents', 'script', 'readme', 'ca', 'chain', 'private_key'].includes(name)
-    ? 'text'
-    : controlOf(schema, value);
-  const original = textOf(control, value);
-  return { name, id: name, path: name, label: labelOf(name), schema, control, value, original };
+/** JSON Schema cannot say that a text has several lines. */
+const WITH_LINES = ['contents', 'script', 'readme', 'ca', 'chain', 'private_key', 'user-data'];
+
+/** A field with one control. That of a stored secret is empty. */
+export function fieldOf(name: string, given: JsonSchema, value: unknown): Field {
+  const schema = value === SECRET ? asSecret(given) : given;
+  const shown = value === SECRET ? undefined : value;
+  const isSecretText = isSecret(schema) && isText(schema) && typeof (shown ?? '') === 'string';
+  const control =
+    WITH_LINES.includes(name) && typeof (shown ?? '') === 'string'
+      ? 'text'
+      : controlOf(isSecretText ? { type: 'string', examples: schema.examples } : schema, shown);
+  const original = textOf(control, shown);
+  return {
+    name,
+    id: name,
+    path: name,
+    label: labelOf(name),
+    schema,
+    control,
+    value,
+    original,
+    isSecret: isSecret(schema),
+  };
 }
+
+/** An empty field keeps a stored secret, so the wish to remove it has a text of its own. */
+export const removalId = ({ id }: Field) => `${id}!`;
 
 /** An example for a field that shows neither a value nor a default. It stands outside, so that it looks like neither. */
 export function exampleOf({ control, schema, original, isSecret }: Field): string {
@@ -113,7 +134,9 @@ export const textIn = (texts: Texts, field: Field) =>
   (Object.hasOwn(texts, field.id) ? texts[field.id] : undefined) ?? field.original;
 
 /** The value of a field with one control. Throws if its text cannot be read. */
-export function typedValue({ name, control, schema }: Field, text: string): unknown {
+export function typedValue({ name, control, schema, original, isSecret }: Field, text: string): unknown {
+  if (isSecret && (control === 'word' || control === 'text')) return text || undefined;
+  if (control === 'text') return valueOf(control, schema, withLineEnds(original, text));
   // None of these has a space or a comma, so people may also write them side by side.
   const isWords = name === 'macs' || schema.items?.format === 'ipv4';
   try {

@@ -1,13 +1,15 @@
 // The plans for objects of any kind.
 
 import schemas from 'virtual:schemas';
+import { isMap } from '../api/fields';
 import { toJson } from '../api/json';
 import { path } from '../api/request';
 import type { Fields, Kind } from '../api/types';
 import { withoutEmpty } from '../change/lines';
 import { replacing } from '../change/machines';
-import { SECRET, single, type Plan, type Run } from '../change/plan.svelte';
+import { single, type Plan, type Run } from '../change/plan.svelte';
 import { command, count, line, withInput } from '../site/words';
+import { masked, maskedAs } from './secrets';
 import { yaml } from './yaml';
 
 const USUAL: Record<string, string[]> = {
@@ -16,6 +18,7 @@ const USUAL: Record<string, string[]> = {
   expected: ['labels', 'profiles'],
   machines: ['bootenv', 'labels', 'profiles', 'params'],
   media: ['files'],
+  params: ['secure', 'schema', 'default'],
   profiles: ['params'],
   reservations: ['machine', 'mac'],
   roles: ['rules'],
@@ -57,15 +60,25 @@ function addCommand({ plural }: Kind, object: Fields): string | undefined {
   return isPlain ? command('machines', 'add', line(name), '--mac', line(macs[0])) : undefined;
 }
 
-/** Creates an object, or changes the version `before` unless somebody has changed it since. */
-export function save(kind: Kind, object: Fields, before?: Fields, secureParams: string[] = []): Plan {
+/** Null for a whole map would also remove the entries that this user has not seen. */
+function patchOf(kind: Kind, before: Fields, object: Fields): Fields {
+  const { properties = {} } = schemas[kind.plural] ?? {};
+  const maps = Object.keys(before).filter((it) => isMap(before[it]) && properties[it]?.additionalProperties);
+  return replacing(before, { ...Object.fromEntries(maps.map((it) => [it, {}])), ...object }) as Fields;
+}
+
+/**
+ * Creates an object, or changes the version `before` unless somebody has changed it since.
+ * `shown` is the object without its secrets, for the command line.
+ */
+export function save(kind: Kind, object: Fields, before?: Fields, shown = masked(object, schemas[kind.plural])): Plan {
   const key = line((before ?? object)[kind.key]);
-  const shown = (fields: Fields) => withoutSecrets(fields, secureParams, object.secure === true);
   const applying =
-    APPLIED.includes(kind.plural) && withInput(command('apply', '-f', '-'), yaml({ kind: kind.one, ...object }));
+    APPLIED.includes(kind.plural) &&
+    withInput(command('apply', '-f', '-'), yaml({ kind: kind.one, ...(shown as Fields) }));
   if (!before) {
     const text =
-      applying || addCommand(kind, object) || withInput(command(kind.plural, 'create', '-f', '-'), yaml(shown(object)));
+      applying || addCommand(kind, object) || withInput(command(kind.plural, 'create', '-f', '-'), yaml(shown));
     const run = single(key, { method: 'POST', path: `/${kind.plural}`, body: object });
     return {
       title: `Create ${kind.one} ${key}`,
@@ -76,13 +89,13 @@ export function save(kind: Kind, object: Fields, before?: Fields, secureParams: 
       takesForce: true,
     };
   }
-  const patch = replacing(written(kind, before), object) as Fields;
+  const patch = patchOf(kind, written(kind, before), object);
   const run = single(key, {
     method: 'PATCH',
     path: `/${kind.plural}` + path`/${key}`,
     body: { ...patch, revision: before.revision },
   });
-  const text = applying || command(kind.plural, 'patch', key, '-p', toJson(shown(patch)));
+  const text = applying || command(kind.plural, 'patch', key, '-p', toJson(maskedAs(patch, shown)));
   return {
     title: `Change ${kind.one} ${key}`,
     did: () => `Saved ${kind.one} ${key}`,
@@ -111,21 +124,6 @@ export function createAll(title: string, objects: Fields[]): Plan {
     command: text,
     run,
     takesForce: true,
-  };
-}
-
-/** Secrets do not belong on a screen. */
-function withoutSecrets(object: Fields, secureParams: string[], isSecureParam: boolean): Fields {
-  const hide = (fields: Fields, names: string[]) =>
-    Object.fromEntries(
-      Object.entries(fields).map(([name, value]) => [name, value && names.includes(name) ? SECRET : value]),
-    );
-  const params = object.params ? { params: hide(object.params as Fields, secureParams) } : {};
-  const bmc = object.bmc ? { bmc: hide(object.bmc as Fields, ['password']) } : {};
-  return {
-    ...hide(object, ['secret', 'tsig_secret', 'private_key', 'password', ...(isSecureParam ? ['default'] : [])]),
-    ...params,
-    ...bmc,
   };
 }
 

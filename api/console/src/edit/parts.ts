@@ -3,14 +3,15 @@
 import { isMap } from '../api/fields';
 import type { Fields, JsonSchema } from '../api/types';
 import type { Fault } from './faults';
-import { essence, fieldOf, textIn, typedValue, type Field, type Shape, type Texts } from './form';
+import { essence, fieldOf, removalId, textIn, typedValue, type Field, type Shape, type Texts } from './form';
+import { SECRET, isSecret, isText, schemaAt } from './secrets';
 import { rowWord, spelled } from './words';
 
 const WORD = { type: 'string' };
 const POOL: JsonSchema = { type: 'object', properties: { first: WORD, last: WORD }, required: ['first'] };
 const PAIR: JsonSchema = { type: 'object', properties: { name: WORD, value: WORD }, required: ['name'] };
 
-const isText = (it: unknown) => typeof it === 'string';
+const isString = (it: unknown) => typeof it === 'string';
 
 /** Nothing for a value that does not fit its schema. It then stays YAML, so that none of it is lost. */
 function shapeOf(name: string, schema: JsonSchema, value: unknown): Shape | undefined {
@@ -18,27 +19,43 @@ function shapeOf(name: string, schema: JsonSchema, value: unknown): Shape | unde
   const list = value ?? [];
   const map = value ?? {};
   if (types.join() === 'array' && Array.isArray(list)) {
-    if (name === 'pools' && list.every(isText)) return 'pools';
+    if (name === 'pools' && list.every(isString)) return 'pools';
     if (schema.items?.properties && list.every(isMap)) return 'rows';
   }
   if (types.join() === 'object' && isMap(map)) {
     const entry = schema.additionalProperties;
     if (schema.properties) return name === 'params' ? 'params' : 'group';
-    if (isMap(entry) && entry.type === 'string' && Object.values(map).every(isText)) return 'pairs';
+    if (isMap(entry) && entry.type === 'string' && Object.values(map).every(isString)) return 'pairs';
   }
 }
 
+/** A secret such as a login has a field for each part, so that none is read as YAML. */
+const shapeOfSecret = ({ schema, value }: Field): Shape | undefined =>
+  schema.properties && !isText(schema) && (value == null || value === SECRET || isMap(value)) ? 'group' : undefined;
+
 /** A field of an object, with parts where it can have them. */
 export function shapedField(name: string, schema: JsonSchema, value: unknown): Field {
-  const isSecret = ['secret', 'tsig_secret', 'password'].includes(name);
-  return { ...fieldOf(name, schema, value), shape: shapeOf(name, essence(schema), value), isSecret };
+  const field = fieldOf(name, schema, value);
+  return { ...field, shape: field.isSecret ? shapeOfSecret(field) : shapeOf(name, essence(schema), value) };
 }
 
-/** The field of a param. The format `password` marks a secure one. */
 export function paramField(name: string, schema: JsonSchema, value: unknown): Field {
-  const isSecret = schema.format === 'password';
-  const path = `params.${name}`;
-  return { ...fieldOf(name, schema, value), path, label: spelled(name), isSecret, isParam: true };
+  const field = fieldOf(name, schema, value);
+  const shape = field.isSecret ? shapeOfSecret(field) : undefined;
+  return { ...field, path: `params.${name}`, label: spelled(name), shape, isParam: true };
+}
+
+/** Some fields of an object, or of its field `outer`. */
+export function fieldsOf(names: string[], schema: JsonSchema, values: Fields, texts: Texts, outer?: Field): Field[] {
+  const known = new Map(Object.entries(values));
+  const make = outer?.shape === 'params' ? paramField : shapedField;
+  const beside = (name: string) => valueIn(fieldNamed(name), texts, []);
+  const fieldNamed = (name: string): Field => ({
+    ...make(name, schemaAt(schema, name, beside), known.get(name)),
+    ...(outer && { id: `${outer.id}.${name}`, path: `${outer.path}.${name}` }),
+    isRequired: schema.required?.includes(name),
+  });
+  return names.map(fieldNamed);
 }
 
 /** The rows that a field had when the form was opened. */
@@ -69,8 +86,15 @@ export function setKeys(field: Field, texts: Texts, keys: string[]) {
 export const addRow = (field: Field, texts: Texts) =>
   setKeys(field, texts, [...keysOf(field, texts), crypto.randomUUID()]);
 
+function schemaOfRow({ shape, schema }: Field): JsonSchema {
+  const { items = {}, additionalProperties: value } = essence(schema);
+  if (shape !== 'pairs') return shape === 'pools' ? POOL : items;
+  const hasSecrets = typeof value === 'object' && isSecret(value);
+  return hasSecrets ? { ...PAIR, properties: { name: WORD, value }, required: ['name', 'value'] } : PAIR;
+}
+
 function rowOf(field: Field, texts: Texts, key: string, at: number, value: unknown): Field {
-  const schema = field.shape === 'pools' ? POOL : field.shape === 'pairs' ? PAIR : (essence(field.schema).items ?? {});
+  const schema = schemaOfRow(field);
   const id = `${field.id}[${key}]`;
   const name = texts[`${id}.name`]?.trim() ?? (value as Fields | undefined)?.name;
   const path = field.shape === 'pairs' && name ? `${field.path}.${String(name)}` : `${field.path}[${at}]`;
@@ -85,19 +109,16 @@ export function partsOf(field: Field, texts: Texts): Field[] {
     const rows = rowsOf(field);
     return keys.map((key, at) => rowOf(field, texts, key, at, rows[Number(key)]));
   }
-  const { properties = {}, required = [] } = essence(field.schema);
-  const values = new Map(Object.entries(field.value ?? {}));
-  const make = field.shape === 'params' ? paramField : shapedField;
-  return keys.map((name) => ({
-    ...make(name, properties[name] ?? {}, values.get(name)),
-    id: `${field.id}.${name}`,
-    path: `${field.path}.${name}`,
-    isRequired: required.includes(name),
-  }));
+  // A stored secret is kept or replaced as a whole.
+  const isKept = field.value === SECRET && !keys.some((name) => texts[`${field.id}.${name}`]);
+  const values = isKept ? Object.fromEntries(keys.map((name) => [name, SECRET])) : mapIn(field);
+  return fieldsOf(keys, essence(field.schema), values, texts, field);
 }
 
+const mapIn = ({ value }: Field) => (isMap(value) ? value : {});
+
 export function isChanged(field: Field, texts: Texts): boolean {
-  if (!field.shape) return textIn(texts, field) !== field.original;
+  if (!field.shape) return textIn(texts, field) !== field.original || Boolean(texts[removalId(field)]);
   const hasOtherParts = keysOf(field, texts).join() !== originalKeys(field).join();
   return hasOtherParts || partsOf(field, texts).some((it) => isChanged(it, texts));
 }
@@ -146,7 +167,7 @@ const withoutEmptyEnd = (rows: Fields[]) => rows.slice(0, rows.findLastIndex((it
 /** What a group has beyond its schema. A newer node may know more fields than this page. */
 function unknownTo(field: Field): Fields {
   const known = originalKeys(field);
-  return Object.fromEntries(Object.entries(field.value ?? {}).filter(([name]) => !known.includes(name)));
+  return Object.fromEntries(Object.entries(mapIn(field)).filter(([name]) => !known.includes(name)));
 }
 
 export const changedFields = (fields: Field[], texts: Texts) => fields.filter((it) => isChanged(it, texts));

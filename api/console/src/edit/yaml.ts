@@ -1,6 +1,7 @@
 import { isMap, isScalar, isSeq, parseDocument, stringify, type ScalarTag } from 'yaml';
 import { Exact, numberSpelled } from '../api/json';
 import type { JsonSchema } from '../api/types';
+import { asSecret, isSecret, schemaAt } from './secrets';
 
 const EXACT: ScalarTag = {
   tag: 'exact',
@@ -24,29 +25,39 @@ function fittedNumber(value: number, typed: string, schemas: JsonSchema[]): unkn
   return takesNumber && !takesText && !isRounded ? value : typed;
 }
 
-/** Reads the numbers below a node as the command line does. */
+/** Reads the numbers below a node as the command line does. Refuses a secret of which YAML would drop a part. */
 function fit(node: unknown, given: unknown[]) {
   const known = given.filter((it) => it && typeof it === 'object') as JsonSchema[];
   const schemas = known.flatMap((it) => [it, ...(it.anyOf ?? [])]);
-  if (isScalar(node) && typeof node.value === 'number') {
+  if (isScalar(node) && node.type === 'PLAIN' && (node.comment || node.anchor || node.tag) && schemas.some(isSecret)) {
+    throw new Error('Put each secret in quotes, because YAML gives `#`, `&` and `!` a meaning');
+  } else if (isScalar(node) && typeof node.value === 'number') {
     node.value = fittedNumber(node.value, node.source ?? '', schemas);
   } else if (isSeq(node)) {
-    const inner = schemas.map((it) => it.items);
+    const inner = schemas.map((it) => (isSecret(it) ? asSecret(it.items ?? {}) : it.items));
     for (const item of node.items) fit(item, inner);
   } else if (isMap(node)) {
     for (const { key, value } of node.items) {
       if (isScalar(key) && typeof key.value === 'number') key.value = key.source;
-      const inner = schemas.map((it) => it.properties?.[String(key)] ?? it.additionalProperties);
+      const inner = schemas.map((it) => schemaAt(it, String(key), (name) => node.get(name)));
       fit(value, inner);
     }
   }
 }
 
+/** What follows a colon quotes the text, which may be a secret. */
+const reasonOf = ({ message }: Error) => message.split(/:|\\| at line /, 1)[0]?.trim();
+
 /** Reads YAML, and rounds no integer. */
 export function parse(text: string, schema: JsonSchema = {}): unknown {
   const document = parseDocument(text, { merge: true });
-  const [error] = document.errors;
-  if (error) throw new Error(error.message.split('\n', 1)[0]?.replace(/:$/, ''));
+  const error = document.errors[0] ?? document.warnings.find((it) => it.code === 'TAG_RESOLVE_FAILED');
+  const [place] = error?.linePos ?? [];
+  if (error) throw new Error(`${reasonOf(error)}${place ? ` at line ${place.line}, column ${place.col}` : ''}`);
   fit(document.contents, [schema]);
-  return document.toJS();
+  try {
+    return document.toJS();
+  } catch (error) {
+    throw new Error(reasonOf(error as Error), { cause: error });
+  }
 }

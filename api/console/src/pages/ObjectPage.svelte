@@ -4,14 +4,15 @@
   import type { Fields, Kind, Schema } from '../api/types';
   import { propose } from '../change/plan.svelte';
   import RunDialog from '../change/RunDialog.svelte';
+  import BringBack from '../edit/BringBack.svelte';
   import CopyDialog from '../edit/CopyDialog.svelte';
   import History from '../edit/History.svelte';
   import ObjectEditor from '../edit/ObjectEditor.svelte';
-  import { remove, undelete } from '../edit/objects';
+  import { remove } from '../edit/objects';
+  import Stored from '../edit/Stored.svelte';
   import TemplateEditor from '../edit/TemplateEditor.svelte';
   import Heading from '../parts/Heading.svelte';
   import Lacking from '../parts/Lacking.svelte';
-  import Loaded from '../parts/Loaded.svelte';
   import Notice from '../parts/Notice.svelte';
   import Tabs from '../parts/Tabs.svelte';
   import { query } from '../site/query.svelte';
@@ -31,18 +32,10 @@
   const thing = $derived(key ? { name: key } : undefined);
   const owner = $derived(stored.value?.owned_by);
   const mayWrite = $derived(session.may('write', kind.plural, thing) && !owner);
-  const canWrite = $derived(mayWrite && session.isWritable);
+  const canWrite = $derived(mayWrite && session.isWritable && (!key || !!stored.value));
   const list = $derived(to(['objects', kind.plural]));
   const mayCopy = $derived(COPIED.includes(kind.plural) && session.offers('write', kind.plural));
   const mayRun = $derived(['tasks', 'workflows'].includes(kind.plural) && session.offers('run', 'machines'));
-  const isGone = $derived(stored.problem?.status === 404);
-  const past = query(
-    () =>
-      isGone &&
-      key &&
-      mayWrite &&
-      (() => call<Schema['History']>({ path: `/history/${kind.plural}` + path`/${key}`, query: { limit: 1 } })),
-  );
   let dialog = $state<'copy' | 'run'>();
   const onclose = () => (dialog = undefined);
 </script>
@@ -50,12 +43,7 @@
 <Heading title={key ?? `New ${kind.one}`} above={[titleOf(kind.plural), list]}>
   {#if stored.value && mayRun}<button onclick={() => (dialog = 'run')}>Run…</button>{/if}
   {#if stored.value && mayCopy}<button onclick={() => (dialog = 'copy')}>Copy…</button>{/if}
-  {#if key && canWrite && past.value?.items.length}
-    <button onclick={() => propose(undelete(kind, key))}>Bring back…</button>
-    {#if kind.plural === 'machines' && session.may('secrets', 'machines')}
-      <button onclick={() => propose(undelete(kind, key, true))}>Bring back with secrets…</button>
-    {/if}
-  {/if}
+  {#if key && stored.problem?.status === 404}<BringBack {kind} {key} />{/if}
   {#if key && stored.value && !owner && session.offers('delete', kind.plural, thing) && !['settings', 'media'].includes(kind.plural)}
     <button onclick={() => propose({ ...remove(kind, key), after: () => route.go(list) })}>Delete…</button>
   {/if}
@@ -63,7 +51,7 @@
 <Lacking verb="write" kind={kind.plural} {thing} />
 
 {#if key}
-  <Loaded answer={stored}>
+  <Stored one={kind.one} answer={stored}>
     {#snippet children(value)}
       {#if owner}<Notice
           tone="off"
@@ -81,7 +69,7 @@
         <History {kind} {key} {canWrite} />
       {/if}
     {/snippet}
-  </Loaded>
+  </Stored>
 {:else if mayWrite}
   <ObjectEditor {kind} {mayWrite} {canWrite} />
 {/if}

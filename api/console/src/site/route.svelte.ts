@@ -31,7 +31,7 @@ const present = () => ({
 
 class Route {
   #now = $state.raw(present());
-  #isUnsaved = () => false;
+  #isUnsaved = $state.raw<() => boolean>(() => false);
 
   constructor() {
     addEventListener('popstate', () => {
@@ -61,6 +61,10 @@ class Route {
     return this.#now.state;
   }
 
+  get isUnsaved() {
+    return this.#isUnsaved();
+  }
+
   /** Asks before the page is left while it has something unsaved, until the returned function is called. */
   guard(isUnsaved: () => boolean): () => void {
     this.#isUnsaved = isUnsaved;
@@ -71,14 +75,19 @@ class Route {
 
   /** Goes to a page, after a question if that would lose something. */
   leave(url: string) {
-    if (this.#mayLeave()) this.go(url);
+    if (this.#mayLeave()) this.#push(url, null);
   }
 
   #mayLeave() {
     return !this.#isUnsaved() || confirm('Leave this page? What you have typed is not saved.');
   }
 
+  /** As `leave`, but other parameters for this page need no question. */
   go(url: string, state: unknown = null) {
+    if (new URL(url, location.href).pathname === location.pathname || this.#mayLeave()) this.#push(url, state);
+  }
+
+  #push(url: string, state: unknown) {
     history.pushState(state, '', url);
     this.#now = present();
   }

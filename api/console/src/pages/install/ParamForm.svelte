@@ -13,6 +13,7 @@
   import { DRY } from '../../edit/objects';
   import { schemaOfParam } from '../../edit/params';
   import { changedFields, changedValues, paramField } from '../../edit/parts';
+  import { SECRET } from '../../edit/secrets';
   import Loaded from '../../parts/Loaded.svelte';
   import Said from '../../parts/Said.svelte';
   import { query } from '../../site/query.svelte';
@@ -53,16 +54,19 @@
   let faults = $state.raw<Fault[]>([]);
 
   const valueOf = (name: string) => values.value?.items.find((it) => it.name === name);
-  const secure = $derived(declared.value?.items.filter((it) => it.secure).map((it) => it.name) ?? []);
   const fields = $derived(
-    (declared.value?.items ?? []).map((it) =>
+    (declared.value?.items ?? []).map((param) => {
+      const value = valueOf(param.name)?.value;
       // Several machines may have different values.
-      paramField(it.name, schemaOfParam(it), it.secure || names.length > 1 ? undefined : valueOf(it.name)?.value),
-    ),
+      return paramField(param.name, schemaOfParam(param), names.length > 1 && value !== SECRET ? undefined : value);
+    }),
   );
+  const secure = $derived(fields.filter((it) => it.isSecret).map((it) => it.name));
   const changed = $derived(changedFields(fields, texts));
   // What somebody has typed stays in sight, because it would be saved.
-  const shown = $derived(fields.filter((field) => showsAll || !used || used.has(field.name) || field.id in texts));
+  const shown = $derived(
+    fields.filter((field) => showsAll || !used || used.has(field.name) || field.id in texts || changed.includes(field)),
+  );
   const layout = $derived(fields.find((field) => field.name === 'install-layout'));
   const isRaid = $derived(((layout && textIn(texts, layout)) || valueOf('install-layout')?.value) === 'raid1');
   /** The site's own templates often cannot do without the params that the site declares. */
@@ -102,18 +106,25 @@
     ].flat();
   }
 
-  const forMachines = (values: Fields) => sparing(names, (others) => setParams(others, values, secure));
+  const forMachines = (values: Fields, hidden = secure) =>
+    sparing(names, (others) => setParams(others, values, hidden));
 
   async function submit(event: Event) {
     event.preventDefault();
     const typed = changedValues(fields, texts);
+    // Nodes know more secrets than schemas can name, such as the passwords among BIOS settings.
+    const hidden = [...secure];
     // A value fits its param for all machines or for none.
-    const trial = ({ params = {} }: Fields) =>
-      setParams(isForSite ? undefined : [first], params as Fields, secure).run(DRY);
+    const trial = async ({ params = {} }: Fields) => {
+      const outcome = await setParams(isForSite ? undefined : [first], params as Fields, secure).run(DRY);
+      const told = outcome.changes.flatMap(({ after }) => Object.entries(after?.params ?? {}));
+      hidden.push(...told.filter(([, value]) => line(value).includes(SECRET)).map(([name]) => name));
+      return outcome;
+    };
     faults = await findFaults({ params: typed.values }, trial, typed.faults);
     if (faults.length) return;
     propose({
-      ...(isForSite ? setParams(undefined, typed.values, secure) : forMachines(typed.values)),
+      ...(isForSite ? setParams(undefined, typed.values, hidden) : forMachines(typed.values, hidden)),
       doubts: Object.entries(typed.values).flatMap(doubtsAbout),
       after: () => (texts = {}),
     });
@@ -129,15 +140,15 @@
           {names.length > 1 ? `${first} has ${line(value.value).slice(0, 60)}` : 'Set'}
           <Said text=" by {value.from}." />
         {/if}
-        {#if value && session.isWritable && (names.length > 1 || secure.includes(field.name))}
+        {#if value?.from.startsWith('machine ') && session.isWritable && (names.length > 1 || field.isSecret)}
           <button type="button" class="quiet" onclick={() => propose(forMachines({ [field.name]: undefined }))}>
             Unset…
           </button>
-          {#if secure.includes(field.name)}
-            <button type="button" class="quiet" onclick={() => propose(forMachines({ [field.name]: '' }))}>
-              Set it empty…
-            </button>
-          {/if}
+        {/if}
+        {#if value && session.isWritable && field.isSecret}
+          <button type="button" class="quiet" onclick={() => propose(forMachines({ [field.name]: '' }))}>
+            Set it empty…
+          </button>
         {/if}
       {/snippet}
     </FieldInput>

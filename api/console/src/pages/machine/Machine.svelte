@@ -4,14 +4,15 @@
   import type { Fields } from '../../api/types';
   import MachineActions from '../../change/MachineActions.svelte';
   import { propose } from '../../change/plan.svelte';
+  import BringBack from '../../edit/BringBack.svelte';
   import History from '../../edit/History.svelte';
   import ObjectEditor from '../../edit/ObjectEditor.svelte';
   import { remove } from '../../edit/objects';
+  import Stored from '../../edit/Stored.svelte';
   import Ago from '../../parts/Ago.svelte';
   import Heading from '../../parts/Heading.svelte';
   import HealthState from '../../parts/HealthState.svelte';
   import Lacking from '../../parts/Lacking.svelte';
-  import Loaded from '../../parts/Loaded.svelte';
   import MachineState from '../../parts/MachineState.svelte';
   import Notice from '../../parts/Notice.svelte';
   import PowerState from '../../parts/PowerState.svelte';
@@ -57,12 +58,13 @@
   const kind = kinds.find((it) => it.plural === 'machines');
   const tab = $derived(TABS.find((it) => it === route.query.tab) ?? 'summary');
   const isOverview = $derived(tab === 'summary' || tab === 'boot');
-  const listed = $derived(live.machines?.find((it) => it.name === name));
   const on = (): string[] => [uuid || 'machine', 'bootenv', 'profile', 'param', 'template', 'medium'];
   // The UUID finds the machine after a rename, and the name finds one that was deleted and added again.
   const key = (): string => (live.machines?.some((known) => known.uuid === uuid) ? uuid : name);
   const stored = query(() => () => read('/machines/{key}', { $: key() }), { on });
   const uuid = $derived(stored.value?.uuid ?? '');
+  const present = $derived(stored.value?.name ?? name);
+  const listed = $derived(live.machines?.find((it) => it.name === present));
   const timeline = query(() => uuid && (() => read('/machines/{key}/timeline', { $: uuid })), { on });
   const machine = $derived<Machine | undefined>(
     stored.value && {
@@ -93,7 +95,8 @@
   let isRenaming = $state(false);
 
   $effect(() => {
-    if (stored.value && stored.value.name !== name) route.replace(to(['machines', stored.value.name], route.query));
+    // The page of the new name begins anew.
+    if (present !== name && !route.isUnsaved) route.replace(to(['machines', present], route.query));
   });
 </script>
 
@@ -108,7 +111,7 @@
   {/if}
 {/snippet}
 
-<Heading title={stored.value?.name ?? name} above={['Machines', to(['machines'])]}>
+<Heading title={present} above={['Machines', to(['machines'])]}>
   {#snippet beside()}
     {#if machine}<span role="status" aria-label="State"><MachineState {machine} /></span>{/if}
     {#if isFaulty(health)}
@@ -119,19 +122,21 @@
     {#if machine?.bmc}<span role="status" aria-label="Power"><PowerState power={machine.power} /></span>{/if}
   {/snippet}
   {#if machine}<MachineActions machines={[machine]} {more} />{/if}
-  {#if stored.problem?.status === 404 && session.offers('write', 'machines')}
+  {#if stored.problem?.status === 404 && route.isUnsaved && kind}
+    <BringBack {kind} key={name} />
+  {:else if stored.problem?.status === 404 && session.offers('write', 'machines')}
     <a class="button" href={to(['objects', 'machines', name])}>Look for a deleted machine</a>
   {/if}
 </Heading>
 
-{#if isRenaming}<RenameDialog {name} onclose={() => (isRenaming = false)} />{/if}
+{#if isRenaming}<RenameDialog name={present} onclose={() => (isRenaming = false)} />{/if}
 
 {#if machine && wanted !== undefined}<BootDialog {machine} {wanted} onclose={() => (wanted = undefined)} />{/if}
 
-<Loaded answer={stored}>
+<Stored one="machine" answer={stored}>
   {#snippet children(value)}
     {const mayWrite = $derived(session.may('write', 'machines', value) && !value.locked)}
-    {const canWrite = $derived(mayWrite && session.offers('write', 'machines', value))}
+    {const canWrite = $derived(mayWrite && session.isWritable && !!stored.value)}
     <Lacking verb="write" kind="machines" thing={value} />
     {#if value.locked}
       <Notice tone="off">
@@ -188,7 +193,7 @@
       {/if}
     {/if}
   {/snippet}
-</Loaded>
+</Stored>
 
 <style>
   [role='status'] {
