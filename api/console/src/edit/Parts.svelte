@@ -32,7 +32,7 @@
   let wanted = $state('');
 
   function rank({ name, isRequired }: Field) {
-    return field.shape !== 'group' ? 0 : ['name', 'verbs'].includes(name) ? 0 : isRequired ? 1 : 2;
+    return field.shape !== 'group' ? 0 : ['name', 'verbs', 'address', 'user'].includes(name) ? 0 : isRequired ? 1 : 2;
   }
 
   const isUsual = (part: Field) =>

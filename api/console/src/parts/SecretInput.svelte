@@ -104,5 +104,6 @@
     right: 0;
     width: var(--control);
     height: var(--control);
+    background: none;
   }
 </style>

@@ -184,7 +184,7 @@
       <History {kind} key={value.name} {canWrite} />
     {:else if tab === 'edit' && kind}
       <ObjectEditor {kind} stored={value as Fields} {mayWrite} {canWrite} />
-      {#if session.offers('delete', 'machines', value) && !value.locked}
+      {#if machine && session.offers('delete', 'machines', value) && !value.locked}
         <p>
           <button onclick={() => propose({ ...remove(kind, value.name), after: () => route.go(to(['machines'])) })}>
             Delete this machine…
