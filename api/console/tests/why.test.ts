@@ -56,6 +56,15 @@ test('a refusal is the cause until the machine comes further', () => {
   for (const [name, whom, refusals, causes] of cases) expect(told(whom, [card({ refusals })]), name).toEqual(causes);
 });
 
+test('a refusal names its subnet, and is no failure once its cause is gone', () => {
+  const full = { ...refused('no_address', 10), subnets: ['lab'] };
+  const gone = { ...full, resolved: true, at: full.at + 5000 };
+  const cause = (...refusals: Card['refusals']) => causesOf(ordered(), [card({ refusals })], undefined, START)[0];
+  expect(cause(full)).toMatchObject({ tone: 'failed', title: 'It got no address in subnet lab', subnet: 'lab' });
+  expect(cause(gone, refused('no_identifier', 20))).toMatchObject({ tone: 'late', title: 'It has to ask again' });
+  expect(cause(gone, full)?.tone).toBe('failed');
+});
+
 test('any card can be refused, but a spare one of a running system is no cause', () => {
   const leased = card({ leases: [{ state: 'bound', bound_at: at(-50) }] });
   const cards = [leased, card({ mac: 'b', refusals: [refused('unknown_subnet', 10)] })];

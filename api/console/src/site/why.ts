@@ -40,6 +40,10 @@ export interface Refused {
   why: string;
   times: number;
   secs_ago: number;
+  /** Those of the client's network, if the cause was in the site. */
+  subnets?: string[];
+  /** Whether that cause is gone. */
+  resolved?: boolean;
 }
 
 /** What DHCP would answer now. */
@@ -91,6 +95,8 @@ export interface Cause {
   /** What the node says. */
   text: string;
   remedy?: Remedy;
+  /** The subnet in which to remove it. */
+  subnet?: string;
   /** The request, if one was refused. */
   request?: { mac: string; node: string; at: number };
 }
@@ -150,11 +156,22 @@ function refusal(machine: Machine, cards: Card[], now: number): Cause | undefine
     .flatMap(({ mac, refusals }) => refusals.filter(matters).map((it) => ({ ...it, mac })))
     .sort((one, other) => rank(one) - rank(other) || other.at - one.at);
   if (!latest) return undefined;
-  const { mac, node, at, reason, why } = latest;
-  const remedy = reason === 'unknown_subnet' ? 'subnet' : OF_SITE.includes(reason) ? 'addresses' : undefined;
-  const title = reason === 'foreign_server' ? 'It chose another DHCP server' : 'It got no address';
-  return { tone: 'failed', title, text: why, remedy, request: { mac, node, at } };
+  const { mac, node, at } = latest;
+  return { ...causeOf(latest), request: { mac, node, at } };
 }
+
+function causeOf({ reason, why, subnets, resolved }: Refused): Cause {
+  if (resolved) {
+    const text = `it got no address${within(subnets)}, but would get one now. Restart it if it has given up`;
+    return { tone: 'late', title: 'It has to ask again', text };
+  }
+  if (reason === 'foreign_server') return { tone: 'failed', title: 'It chose another DHCP server', text: why };
+  const remedy = reason === 'unknown_subnet' ? 'subnet' : OF_SITE.includes(reason) ? 'addresses' : undefined;
+  return { tone: 'failed', title: `It got no address${within(subnets)}`, text: why, remedy, subnet: subnets?.[0] };
+}
+
+/** As in ` in subnet lab`. */
+export const within = (subnets: string[] = []) => (subnets.length ? ` in subnet ${subnets.join(' or ')}` : '');
 
 /** Whether Muster has offered an address for an install, and nothing has followed. A proxy answer offers none. */
 function hasOpenOffer(machine: Machine): boolean {
@@ -162,8 +179,8 @@ function hasOpenOffer(machine: Machine): boolean {
   return isOpen(machine) && steps.length > 0 && steps.every((step) => step.fact === 'offered' && !step.proxy);
 }
 
-/** A node that is not in the network of a client always says so. What another node says tells more. */
-const rank = ({ reason }: Refused) => Number(reason === 'no_identifier');
+/** A node that is not in the network of a client always says so. What another node says tells more, above all a cause that lasts. */
+const rank = ({ reason, resolved }: Refused) => (reason === 'no_identifier' ? 2 : resolved ? 1 : 0);
 
 /** Nobody knows in which network a machine will ask. So this holds only if it would get nothing in any. */
 function foreseenSilence(machine: Machine, cards: Card[]): Cause | undefined {
@@ -174,7 +191,9 @@ function foreseenSilence(machine: Machine, cards: Card[]): Cause | undefined {
   if (!answers.every((it) => OF_SITE.includes(it.reason ?? ''))) return undefined;
   if (answers6.some((answer) => answer.address6)) return undefined;
   const remedy = answers.length ? 'addresses' : 'subnets6';
-  return { tone: 'late', title: 'It would get no address', text: first.why ?? '', remedy };
+  const subnets = answers[0]?.subnets;
+  const title = `It would get no address${within(subnets)}`;
+  return { tone: 'late', title, text: first.why ?? '', remedy, subnet: subnets?.[0] };
 }
 
 function ofPlan(machine: Machine, plan: Plan): Cause[] {

@@ -2,7 +2,7 @@
 <script lang="ts">
   import Ago from '../../parts/Ago.svelte';
   import Said from '../../parts/Said.svelte';
-  import type { Card, Foreseen, Refused } from '../../site/why';
+  import { within, type Card, type Foreseen, type Refused } from '../../site/why';
   import { count } from '../../site/words';
 
   const { cards }: { cards: Card[] } = $props();
@@ -21,9 +21,10 @@
         {#each refusals as it, at (at)}
           <li>
             {it.node}
-            {it.outcome === 'nak' ? 'refused' : 'did not answer'} its {it.type.toUpperCase()}
+            {it.outcome === 'nak' ? 'refused' : 'did not answer'} its {it.type.toUpperCase()}{within(it.subnets)}
             <span class="muted">({count(it.times, 'time')}, last <Ago time={it.at} />).</span>
             <Said text="{it.why}." />
+            {#if it.resolved}<strong>This cause is gone.</strong>{/if}
           </li>
         {/each}
         {#each now as it, at (at)}

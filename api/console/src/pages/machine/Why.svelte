@@ -31,12 +31,14 @@
     params: { title: 'See its params', href: route.with({ tab: 'params' }), verb: 'read', kind: 'machines' },
     files: { title: 'See its files', href: route.with({ tab: 'files' }), verb: 'render', kind: 'machines' },
   });
+  const toSubnet = (name: string) =>
+    ({ title: `See subnet ${name}`, href: to(['objects', 'subnets', name]), verb: 'read', kind: 'subnets' }) as const;
 </script>
 
 {#if causes.length}
   <section class="stack" aria-label="Why {machine.name} does not boot">
-    {#each causes as { tone, title, text, remedy, request }, at (at)}
-      {const link = $derived(remedy && links[remedy])}
+    {#each causes as { tone, title, text, remedy, subnet, request }, at (at)}
+      {const link = $derived(remedy === 'addresses' && subnet ? toSubnet(subnet) : remedy && links[remedy])}
       <Notice {tone}>
         <strong>{title}.</strong>
         <Said text="{text}." />
