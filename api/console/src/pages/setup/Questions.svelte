@@ -26,7 +26,7 @@
     },
   ];
 
-  const { network }: { network: Schema['NodeNetwork'] } = $props();
+  const { network, siteKeys }: { network: Schema['NodeNetwork']; siteKeys: string[] } = $props();
   const form = $state(untrack(() => formOf(network.suggested)));
   let chosenBootenv = $state<string>();
   const unknown_bootenv = $derived(unknownBootenvOf(network, form.mode, chosenBootenv));
@@ -110,10 +110,17 @@
   {/if}
   <section class="stack">
     <h2>Installed machines</h2>
+    {#if siteKeys.length}
+      <p id="keys">The site has these SSH keys, and keeps them:</p>
+      <ul class="list mono" aria-labelledby="keys">
+        {#each siteKeys as key, at (at)}<li>{key}</li>{/each}
+      </ul>
+    {/if}
     <label class="field">
-      <span>SSH public keys</span>
+      <span>{siteKeys.length ? 'More SSH public keys' : 'SSH public keys'}</span>
       <span class="muted">
-        One on each line, as in <code>~/.ssh/id_ed25519.pub</code>. An install needs a key or a password.
+        One on each line, as in <code>~/.ssh/id_ed25519.pub</code>.
+        {siteKeys.length ? 'They apply to the machines of all networks.' : 'An install needs a key or a password.'}
       </span>
       <textarea rows="3" bind:value={form.ssh_keys} aria-invalid={isWrong('ssh_keys')} spellcheck="false"></textarea>
     </label>
@@ -135,6 +142,9 @@
 {/if}
 
 <style>
+  li {
+    overflow-wrap: anywhere;
+  }
   [aria-invalid='true'] {
     border-color: var(--failed);
   }

@@ -39,7 +39,7 @@
 {#if probed}
   {#await probed}
     <p class="muted" aria-busy="true">Looking for networks and their DHCP servers. This takes a few seconds…</p>
-  {:then { node, networks }}
+  {:then { node, networks, site_keys = [] }}
     {const network = $derived(networks[chosen])}
     <div class="sections narrow">
       <section class="stack">
@@ -67,7 +67,7 @@
           </a>.
         </Notice>
       {:else if network}
-        {#key network}<Questions {network} />{/key}
+        {#key network}<Questions {network} siteKeys={site_keys} />{/key}
       {/if}
     </div>
   {:catch error}
