@@ -1,6 +1,7 @@
 <!-- Who has an address, and who had it. -->
 <script lang="ts">
   import { path, read } from '../../api/request';
+  import type { Schema } from '../../api/types';
   import { propose, single } from '../../change/plan.svelte';
   import Ago from '../../parts/Ago.svelte';
   import Loaded from '../../parts/Loaded.svelte';
@@ -26,6 +27,12 @@
 
   function ask(text: string) {
     if (!text || Date.parse(text) > 0) route.replace(route.with({ at: text && new Date(text).toISOString() }));
+  }
+
+  /** The `until` of a running lease is later than the expiry that its client knows. */
+  function periodOf({ state, since, until, promised_until }: Schema['PastLease']): string {
+    if (state !== 'bound' && until) return `from ${exact(since)} to ${exact(until)}`;
+    return `since ${exact(since)}${promised_until ? `; the lease expires ${exact(promised_until)}` : ''}`;
   }
 
   const end = () =>
@@ -122,9 +129,7 @@
         <Loaded answer={past}>
           {#snippet children({ lease: then, partial })}
             <p role="status">
-              {#if then}{@render client(then)} from {exact(then.since)}{then.until
-                  ? ` to ${exact(then.until)}`
-                  : ''}{:else}Nobody{partial ? ' that you may see' : ''}.{/if}
+              {#if then}{@render client(then)} {periodOf(then)}{:else}Nobody{partial ? ' that you may see' : ''}.{/if}
             </p>
           {/snippet}
         </Loaded>
