@@ -6,7 +6,9 @@
   import Said from '../../parts/Said.svelte';
   import Status from '../../parts/Status.svelte';
   import Table from '../../parts/Table.svelte';
-  import { capital, groupBy, number } from '../../site/words';
+  import { to } from '../../site/route.svelte';
+  import { capital, count, groupBy, number } from '../../site/words';
+  import { changesOf } from './sheet';
 
   const PAGE = 200;
   /** The results, those first that a person should see. */
@@ -17,6 +19,7 @@
   const rows = $derived(imported.items.toSorted((one, other) => rank(one) - rank(other)));
   const wordOf = ({ result }: Schema['ImportedRow']) => (isDone || result === 'unchanged' ? result : `to be ${result}`);
   const counts = $derived(groupBy(rows, wordOf).map(([word, same]) => `${number(same.length)} ${word}`));
+  const expected = $derived(rows.filter(({ kind, result }) => kind === 'expected' && result !== 'deleted').length);
   let most = $state(PAGE);
 </script>
 
@@ -37,16 +40,23 @@
 <section class="stack">
   <h2>{isDone ? 'What has changed' : 'What would change'}</h2>
   <p role="status">{counts.join(', ') || 'The spreadsheet has no rows.'}</p>
+  {#if expected}
+    <Notice tone="off">
+      {count(expected, 'row')} with a serial and no MAC: until discovery finds such a machine, it is not in Machines, but
+      in
+      {#if isDone}<a href={to(['objects', 'expected'])}>Expected machines</a>{:else}Expected machines{/if}.
+    </Notice>
+  {/if}
   <Table label="Rows" columns={['Row', 'Result', 'Kind', 'Name', 'Details']}>
     {#each rows.slice(0, most) as item, at (at)}
-      {const { row, result, kind, key, fields, detail } = $derived(item)}
+      {const { row, result, kind, key, detail } = $derived(item)}
       <tr>
         <td class="muted">{row}</td>
         <td class="nowrap"><Status tone={TONES[result]}>{capital(wordOf(item))}</Status></td>
         <td>{kind}</td>
         <td class="nowrap">{key}</td>
         <td class="long">
-          {fields.join(', ')}
+          {#each changesOf(item) as change (change)}<div>{change}</div>{/each}
           {#if result === 'skipped'}<Said text={detail} />{:else}<span class="muted">{detail}</span>{/if}
         </td>
       </tr>

@@ -112,10 +112,14 @@
                   <input type="password" bind:value={said.password} autocomplete="new-password" />
                 </label>
               </div>
-              <p class="muted">Both are for the rows that have none.</p>
+              <p class="muted">
+                Both are for the rows that have none, as <code>--bmc-user</code> and <code>--bmc-password-file</code> are.
+              </p>
               <label class="choice">
                 <input type="checkbox" bind:checked={said.acceptsCertificates} />
-                Accept the certificates of BMCs that have no accepted one
+                <span>
+                  Accept the certificates of BMCs that have no accepted one (<code>--accept-certificate</code>)
+                </span>
               </label>
             {/if}
           </div>
