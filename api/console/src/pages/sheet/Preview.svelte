@@ -47,15 +47,15 @@
       {#if isDone}<a href={to(['objects', 'expected'])}>Expected machines</a>{:else}Expected machines{/if}.
     </Notice>
   {/if}
-  <Table label="Rows" columns={['Row', 'Result', 'Kind', 'Name', 'Details']}>
+  <Table label="Rows" columns={['Row', 'Result', 'Kind', 'Name', 'Details']} wide={['Row', 'Kind']}>
     {#each rows.slice(0, most) as item, at (at)}
       {const { row, result, kind, key, detail } = $derived(item)}
       <tr>
-        <td class="muted">{row}</td>
+        <td class="muted wide">{row}</td>
         <td class="nowrap"><Status tone={TONES[result]}>{capital(wordOf(item))}</Status></td>
-        <td>{kind}</td>
+        <td class="wide">{kind}</td>
         <td class="nowrap">{key}</td>
-        <td class="long">
+        <td class="details">
           {#each changesOf(item) as change (change)}<div>{change}</div>{/each}
           {#if result === 'skipped'}<Said text={detail} />{:else}<span class="muted">{detail}</span>{/if}
         </td>
@@ -66,6 +66,10 @@
 </section>
 
 <style>
+  .details {
+    min-width: 6rem;
+    overflow-wrap: anywhere;
+  }
   ul {
     padding: 0;
   }
