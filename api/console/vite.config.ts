@@ -3,27 +3,13 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { svelte } from '@sveltejs/vite-plugin-svelte';
 import { defineConfig, type Plugin } from 'vite';
+import { kindsIn } from './src/api/kinds.ts';
 
 const OUT = 'dist/site';
 
-interface OpenApi {
-  paths: Record<string, { get?: { operationId: string }; post?: object }>;
-  components: { schemas: Record<string, { description?: string; required?: string[] }> };
-}
-
 /** Takes the kinds of objects and their schemas from the OpenAPI document. So a new kind needs no code here. */
 function kinds(): Plugin {
-  const { paths, components } = JSON.parse(readFileSync('../../docs/reference/openapi.json', 'utf8')) as OpenApi;
-  const found = Object.entries(paths).flatMap(([path, { get }]) => {
-    const [, plural] = /^\/api\/v1\/history\/(\w+)\//.exec(path) ?? [];
-    const one = get?.operationId.replace('get_history_of_', '');
-    if (!plural || !one) return [];
-    const name = one.replace(/^./, (letter) => letter.toUpperCase());
-    const schema = components.schemas[`${name}Write`];
-    // An apply needs only the kind and the key of an object.
-    const key = components.schemas[`${name}Apply`]?.required?.find((it) => it !== 'kind');
-    return [{ kind: { one, plural, key, isCreated: paths[`/api/v1/${plural}`]?.post !== undefined }, schema }];
-  });
+  const found = kindsIn(readFileSync('../../docs/reference/openapi.json', 'utf8'));
   const modules: Record<string, unknown> = {
     'virtual:kinds': found.map((it) => it.kind),
     'virtual:schemas': Object.fromEntries(found.map((it) => [it.kind.plural, it.schema])),

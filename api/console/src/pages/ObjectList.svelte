@@ -67,6 +67,7 @@
   });
   /** The kinds whose names are not nouns. */
   const NOUNS: Record<string, [string, string]> = {
+    content: ['content pack', 'content packs'],
     expected: ['expected machine', 'expected machines'],
     subnet6: ['IPv6 subnet', 'IPv6 subnets'],
   };
