@@ -100,7 +100,11 @@ test.each([
   ['description=ist*', 'n2'],
   ['Rack=r1', 'n1'],
   ['rack=r1,r2', 'n1 n2'],
+  ['rack=r1, r2', 'n1 n2'],
+  ['rack = r1 , r2 west', 'n1'],
+  ['rack=r1, name=n2', ''],
   ['rack!=r1,r2', 'n3'],
+  ['rack!=r1, r2', 'n3'],
   ['rack="r1,r2"', 'n3'],
   ['rack=r1,name=n1', 'n1'],
 ])('what people paste, such as %s, finds %s', (text, names) => {
@@ -111,6 +115,7 @@ test.each([
 test.each([
   ['n1, n99', '1 of 2 listed'],
   ['rack=r1,r2', 'rack is r1 or r2'],
+  ['rack=r1, r2', 'rack is r1 or r2'],
   ['is:bogus', 'there is no state “bogus”'],
 ])('the search %s says: %s', (text, meaning) => {
   expect(termsOf(text, RACKS).map((it) => it.meaning)).toEqual([meaning]);

@@ -109,7 +109,7 @@ const WORD = /(?:[^\s,;"]|"[^"]*"?)+/g;
 /** Whether a word asks for a label or a state. */
 const isCondition = (word: string) => /=|^is:/i.test(word);
 
-/** The words of a search. Quotes hold several together, and stay. `rack=r1,r2` is one word. */
+/** The words of a search. Quotes hold several together, and stay. `rack=r1, r2` is one word. */
 export function wordsOf(text: string): string[] {
   const plain = text
     .normalize()
@@ -118,7 +118,7 @@ export function wordsOf(text: string): string[] {
   const words: string[] = [];
   let end = 0;
   for (const { 0: word, index } of plain.matchAll(WORD)) {
-    const isFurtherValue = plain.slice(end, index) === ',' && words.at(-1)?.includes('=') && !isCondition(word);
+    const isFurtherValue = plain.slice(end, index).trim() === ',' && words.at(-1)?.includes('=') && !isCondition(word);
     words.push(isFurtherValue ? `${words.pop()},${word}` : word);
     end = index + word.length;
   }
