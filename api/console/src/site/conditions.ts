@@ -35,10 +35,15 @@ function testOf(field: string, word: string): string {
   return `${field}~${quoted(digits ? `^.*${[...digits].join(':?')}` : expressionOf(word))}`;
 }
 
+/** The words that a node is asked for. */
+export const wordsToAsk = (text: string) =>
+  wordsOf(text.slice(0, LETTERS_MAX))
+    .map((word) => word.replaceAll('"', ''))
+    .filter(Boolean);
+
 /** Each word must be in one of the fields. Empty if there is no word. */
 export function conditionOf(text: string, fields: string[]): string {
-  const unquoted = wordsOf(text.slice(0, LETTERS_MAX)).map((it) => it.replaceAll('"', ''));
-  const words = unquoted.filter(Boolean);
+  const words = wordsToAsk(text);
   const phrase = words.splice(WORDS_MAX - 1).join(' ');
   const anyField = (word: string) => `(${fields.map((field) => testOf(field, word)).join(' or ')})`;
   return [...words, phrase].filter(Boolean).map(anyField).join(' and ');

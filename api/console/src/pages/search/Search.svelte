@@ -14,7 +14,7 @@
   import { session } from '../../site/session.svelte';
   import { typed } from '../../site/typed.svelte';
   import { count, line, some } from '../../site/words';
-  import { discoveredOf, groupOf, inOrder, machinesOf, pagesOf, sources, type Group } from './hits';
+  import { discoveredOf, inOrder, machinesOf, pagesOf, sources, type Group } from './hits';
 
   interface Reply {
     text: string;
@@ -24,13 +24,14 @@
   }
 
   const { pages, onclose }: { pages: Page[]; onclose: () => void } = $props();
-  const plurals = sources();
+  const searched = sources();
   let wantsHardware = $state(false);
   const site = detailed(undefined, () => wantsHardware);
   const waiting = query(() => session.may('read', 'machines') && (() => readAll<Schema['Discovered']>('/discovered')));
   let value = $state('');
   const text = $derived(wordsOf(value).some((it) => it.replaceAll('"', '')) ? value.trim() : '');
   const asked = typed(() => text);
+  /** By the title of their source. */
   let replies = $state.raw<Record<string, Reply>>({});
   /** The text at which Enter was pressed. */
   let entered = $state('');
@@ -45,19 +46,18 @@
 
   $effect(() => {
     const [question, signal] = [asked.text, getAbortSignal()];
-    for (const plural of question ? plurals : []) {
-      const keep = (group: Group, trouble?: string) => {
-        if (!signal.aborted) replies = { ...replies, [plural]: { text: question, group, trouble } };
+    for (const { title, find } of question ? searched : []) {
+      const keep = (found: Omit<Group, 'title'>, trouble?: string) => {
+        if (!signal.aborted) replies = { ...replies, [title]: { text: question, group: { title, ...found }, trouble } };
       };
-      const fail = (error: unknown) => keep({ title: titleOf(plural), hits: [] }, problemOf(error).detail);
-      untrack(() => groupOf(plural, question, signal)).then(keep, fail);
+      untrack(() => find(question, signal)).then(keep, (error: unknown) => keep({ hits: [] }, problemOf(error).detail));
     }
   });
 
-  const answered = $derived(plurals.flatMap((it) => (replies[it]?.text === text ? replies[it] : [])));
+  const answered = $derived(searched.flatMap(({ title }) => (replies[title]?.text === text ? replies[title] : [])));
   const failed = $derived(answered.filter((it) => it.trouble));
-  const isSearching = $derived(!!text && (answered.length < plurals.length || site.isReading || !site.machines));
-  const leases = $derived(replies.leases?.text === text ? replies.leases.group.hits : undefined);
+  const isSearching = $derived(!!text && (answered.length < searched.length || site.isReading || !site.machines));
+  const leases = $derived(answered.find(({ group }) => group.title === titleOf('leases'))?.group.hits);
   const machines = $derived(machinesOf(text ? (site.machines ?? []) : [], text, leases?.map((it) => it.machine) ?? []));
   // An address without a lease has a page too, with its past.
   const addresses = $derived.by((): Group => {
@@ -109,7 +109,7 @@
     />
     <p class="muted" role="status" aria-busy={isSearching || undefined}>
       {#if !text}
-        Finds machines, leases and objects, also by host name, OS, network or description.
+        Finds machines, leases, DNS records and objects, also by host name, OS, network or description.
       {:else if isSearching}
         Searching…
       {:else if hits.length}
@@ -140,6 +140,7 @@
                 <a href={group.more} onclick={onclose}>Show all {group.title.toLowerCase()} that match</a>
               </li>{/if}
           </ul>
+          {#if group.isCut}<p class="muted cut">There are more. Type more of the name or the value.</p>{/if}
         </section>
       {/each}
     </div>
@@ -166,6 +167,9 @@
     border-radius: 4px;
     text-decoration: none;
     outline-offset: -2px;
+  }
+  .cut {
+    padding-inline: 0.5rem;
   }
   a:hover,
   a:focus {

@@ -2,8 +2,9 @@
 
 import kinds from 'virtual:kinds';
 import schemas from 'virtual:schemas';
+import { call } from '../../api/request';
 import type { Fields, Schema } from '../../api/types';
-import { LEASE_FIELDS, searchedFields } from '../../site/conditions';
+import { LEASE_FIELDS, searchedFields, wordsToAsk } from '../../site/conditions';
 import { filtered, serialOf, type Detailed } from '../../site/filter';
 import { joined } from '../../site/hardware';
 import { pageOf, titleOf, type Page } from '../../site/pages';
@@ -29,13 +30,36 @@ export interface Group {
   hits: Hit[];
   /** The list of all, if there are more. */
   more?: string;
+  /** Whether there are more, which no list shows together. */
+  isCut?: boolean;
 }
 
-/** The kinds that a node searches. The page has the machines already. */
-export const sources = () =>
-  ['leases', ...kinds.map((it) => it.plural)].filter((it) => it !== 'machines' && session.may('read', it));
+/** Something that a node searches. */
+export interface Source {
+  title: string;
+  find: (text: string, signal: AbortSignal) => Promise<Omit<Group, 'title'>>;
+}
 
-export async function groupOf(plural: string, text: string, signal: AbortSignal): Promise<Group> {
+/** The page has the machines already. */
+export function sources(): Source[] {
+  const lists = ['leases', ...kinds.map((kind) => kind.plural)]
+    .filter((plural) => plural !== 'machines' && session.may('read', plural))
+    .map((plural): Source => ({ title: titleOf(plural), find: (text, signal) => findIn(plural, text, signal) }));
+  return session.may('read', 'zones') ? [...lists, { title: 'DNS records', find: findRecords }] : lists;
+}
+
+async function findRecords(text: string, signal: AbortSignal) {
+  const query = { words: wordsToAsk(text).join(' '), limit: HITS_MAX };
+  const { items, has_more } = await call<Schema['FoundRecords']>({ path: '/search/zones/records', query, signal });
+  const hits = items.map(({ zone, name, type, value }) => ({
+    name,
+    details: [type, value],
+    link: to(pageOf('zones', zone)),
+  }));
+  return { hits, isCut: has_more };
+}
+
+async function findIn(plural: string, text: string, signal: AbortSignal) {
   const kind = kinds.find((it) => it.plural === plural);
   const fields = kind ? searchedFields(kind.key, schemas[plural]) : LEASE_FIELDS;
   const { items, isWhole } = await search<Fields>({ plural, fields, text }, HITS_MAX, signal);
@@ -48,7 +72,7 @@ export async function groupOf(plural: string, text: string, signal: AbortSignal)
     return { name, details: [...details, state], link, machine: state === 'bound' ? machine : undefined };
   };
   const more = isWhole ? undefined : to(kind ? ['objects', plural] : ['leases'], { q: text });
-  return { title: titleOf(plural), hits: items.map(hitOf), more };
+  return { hits: items.map(hitOf), more };
 }
 
 const isNamed = (text: string) => (it: { name: string }) => it.name.toLowerCase() === text.toLowerCase();
