@@ -235,6 +235,9 @@
   }
   @media (max-width: 48rem) {
     /* The search and the buttons share their lines. */
+    .tools {
+      align-items: center;
+    }
     .search,
     .search > :global(.row) {
       display: contents;
