@@ -32,7 +32,7 @@ const NORMAL = {
   edit: '/console/machines/r2-m03?tab=edit',
   agent: '/console/machines/r2-m03?tab=jobs',
   install: '/console/install?machine=r3-m07&bootenv=debian-13',
-  template: '/console/objects/templates/lab-install%2Fanswers',
+  template: '/console/objects/templates/lab-install%2Fanswers?machine=r2-m03',
   objects: '/console/objects/params',
   audit: '/console/audit',
   access: '/console/access',

@@ -1,7 +1,7 @@
 <!-- The text of a template, beside what a chosen machine would get of it. -->
 <script lang="ts">
   import { onMount, untrack } from 'svelte';
-  import { call, path, read } from '../api/request';
+  import { read, type Refusal } from '../api/request';
   import type { Kind, Schema } from '../api/types';
   import { propose } from '../change/plan.svelte';
   import Lacking from '../parts/Lacking.svelte';
@@ -31,7 +31,7 @@
   const isChanged = $derived(plain(text) !== plain(base.contents));
   const isOutdated = $derived(stored.revision !== base.revision);
   const name = $derived(stored.name);
-  const typed = $derived(route.query.machine?.trim() ?? live.machines?.[0]?.name ?? '');
+  const typed = $derived(route.query.machine?.trim() ?? '');
   const machine = $derived(live.machines?.find((it) => it.name === typed)?.name);
   const bootenv = $derived(route.query.bootenv ?? '');
   const bootenvs = query(() => session.may('read', 'bootenvs') && (() => read('/bootenvs')), { on: ['bootenv'] });
@@ -52,16 +52,8 @@
     round++;
   }
 
-  const isDraft = $derived(plain(settled) !== plain(stored.contents));
-  const rendered = query(
-    () => {
-      const draft = isDraft ? { method: 'POST', body: { contents: settled } satisfies Schema['DraftContents'] } : {};
-      const request = { path: path`/machines/${machine ?? ''}/render`, query: { template: name, bootenv }, ...draft };
-      return !!machine && session.may('render', 'machines') && (() => call<string>(request));
-    },
-    { on: ['template', 'param', 'profile'], keeps: true },
-  );
-  const problem = $derived(rendered.problem);
+  const draft = $derived(plain(settled) === plain(stored.contents) ? undefined : settled);
+  let problem = $state.raw<Refusal['problem']>();
 
   function review() {
     const contents = text;
@@ -98,10 +90,11 @@
       <h2 class="grow nowrap">Preview for</h2>
       <input
         aria-label="Machine"
+        placeholder="Name of a machine"
         list={id}
         value={typed}
         autocomplete="off"
-        oninput={(event) => route.replace(route.with({ machine: event.currentTarget.value || ' ' }))}
+        oninput={(event) => route.replace(route.with({ machine: event.currentTarget.value }))}
       />
       <datalist {id}>
         {#each (live.machines ?? []).filter((it) => it.name.includes(typed)).slice(0, 20) as it (it.uuid)}<option
@@ -117,13 +110,22 @@
         {#each bootenvs.value?.items ?? [] as it (it.name)}<option value={it.name}>With {it.name}</option>{/each}
       </select>
     </div>
-    <Lacking verb="render" kind="machines" />
-    {#if !machine}
+    {#if machine}
+      {#key machine}
+        <Rendered
+          label="What {machine} would get"
+          {machine}
+          template={name}
+          {bootenv}
+          {draft}
+          on={() => ['template', 'param', 'profile']}
+          onproblem={(found) => (problem = found)}
+        />
+      {/key}
+    {:else if session.may('render', 'machines')}
       <p class="muted">Type the name of a machine to see what it would get.</p>
-    {:else if problem}
-      <Notice tone="failed" text={problem.detail} />
-    {:else if rendered.value !== undefined}
-      <Rendered label="What {machine} would get" text={rendered.value} />
+    {:else}
+      <Lacking verb="render" kind="machines" />
     {/if}
   </section>
 </div>
