@@ -19,6 +19,12 @@ export function size(bytes: number): string {
   return `${value.toFixed(step && value < 10 ? 1 : 0)} ${['B', 'kB', 'MB', 'GB', 'TB'][step]}`;
 }
 
+/** A size in the units of layouts and of `lsblk`, in which `30G` is 30 GiB. */
+export function binarySize(mebibytes: number): string {
+  const step = Math.min(Math.floor(Math.log2(Math.max(mebibytes, 1)) / 10), 2);
+  return `${Number((mebibytes / 1024 ** step).toFixed(1))} ${['MiB', 'GiB', 'TiB'][step]}`;
+}
+
 export function duration(ms: number): string {
   const secs = Math.max(0, Math.round(ms / 1000));
   if (secs < 90) return `${secs} s`;

@@ -7,7 +7,8 @@
   import Said from '../../parts/Said.svelte';
   import Table from '../../parts/Table.svelte';
   import { query } from '../../site/query.svelte';
-  import { size } from '../../site/words';
+  import { binarySize } from '../../site/words';
+  import Layout from './Layout.svelte';
 
   type SingleDisk = {
     serial: string;
@@ -32,14 +33,15 @@
     partly_written: 'May be partly written',
     unknown: 'May have data of an earlier install',
   };
-  const MEBIBYTE = 2 ** 20;
 
-  const { name, on }: { name: string; on: () => string[] } = $props();
-  const storage = query(() => name && (() => read('/machines/{key}/storage', { $: name })), { on: () => on() });
+  const { name, on, canWrite }: { name: string; on: () => string[]; canWrite: boolean } = $props();
+  // Reading `name` itself would begin anew with each change of the machine, and close the dialog of the layout.
+  const machine = $derived(name);
+  const storage = query(() => machine && (() => read('/machines/{key}/storage', { $: machine })), { on: () => on() });
   // A search of its own, because a role may hide the field.
   const search = () =>
     readAll<{ disks?: SingleDisk[] }>('/search/machines', { where: `name=${JSON.stringify(name)}`, fields: 'disks' });
-  const found = query(() => name && search, { on: () => on() });
+  const found = query(() => machine && search, { on: () => on() });
   const disks = $derived(found.value?.items[0]?.disks);
 </script>
 
@@ -62,9 +64,13 @@
 {/if}
 
 <Loaded answer={storage}>
-  {#snippet children({ devices, problems, notes })}
+  {#snippet children({ devices, problems, notes, layout_param })}
     <section class="stack">
       <h2>Disks at the next install</h2>
+      {#if layout_param}
+        {const known = $derived(devices.filter((it) => it.depth === 0 && it.size_mib != null))}
+        <Layout {name} param={layout_param} disks={known} {on} {canWrite} />
+      {/if}
       {#each problems as problem, at (at)}<Notice tone="failed" text="An install would be refused: {problem}" />{/each}
       {#if devices.length}
         <Table label="Storage layout" columns={['Device', 'Type', 'Size', 'File system', 'Mount', 'Install', 'Disk']}>
@@ -74,7 +80,7 @@
                 <span style:padding-left="{device.depth}rem">{device.depth ? '└ ' : ''}{device.name}</span>
               </td>
               <td>{device.device_type}</td>
-              <td class="nowrap">{device.size_mib == null ? '?' : size(device.size_mib * MEBIBYTE)}</td>
+              <td class="nowrap">{device.size_mib == null ? '?' : binarySize(device.size_mib)}</td>
               <td>{device.file_system ?? ''}</td>
               <td class="mono">{device.mount ?? ''}</td>
               <td class={{ erased: device.action === 'erase' }}>
