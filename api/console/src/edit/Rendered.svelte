@@ -71,7 +71,7 @@
   <p class="row">
     <button onclick={isRevealed ? () => (revealed = undefined) : reveal}>{isRevealed ? 'Hide' : 'Show'} secrets</button>
     {#if !isRevealed}
-      <span class="muted">The template gets <code>{SECRET}</code> for each. Showing them goes into the audit log.</span>
+      <span class="muted">Secrets are replaced by <code>{SECRET}</code>. The audit log records who shows them.</span>
     {/if}
   </p>
 {/if}

@@ -29,7 +29,6 @@
 
   function review() {
     try {
-      mistake = '';
       onreview(parse(text) ?? []);
     } catch (error) {
       mistake = problemOf(error).detail;
@@ -40,7 +39,13 @@
 <Dialog title="Layout of {name}" {onclose} onsubmit={review}>
   <label class="field">
     <span>Layout</span>
-    <textarea rows="10" required spellcheck="false" autocapitalize="off" bind:value={text}></textarea>
+    <textarea
+      rows="10"
+      required
+      spellcheck="false"
+      autocapitalize="off"
+      bind:value={text}
+      oninput={() => (mistake = '')}></textarea>
   </label>
   {#if mistake}<Notice tone="failed" text={mistake} />{/if}
   <p class="muted">
@@ -52,7 +57,10 @@
     <dl>
       {#each disks as disk, at (at)}
         <dt class="mono">{disk.name}</dt>
-        <dd>{binarySize(disk.size_mib ?? 0)} <span class="muted">{disk.description}</span></dd>
+        <dd>
+          {binarySize(disk.size_mib ?? 0)}
+          {#if disk.description}<span class="muted">· {disk.description}</span>{/if}
+        </dd>
       {/each}
     </dl>
   {/if}
