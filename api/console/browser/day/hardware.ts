@@ -1,7 +1,8 @@
 // The health, the BIOS settings and the serial console of a machine.
 
+import assert from 'node:assert/strict';
 import { addBmc, controllerOf, faulty } from '../controllers.ts';
-import { MARKUP, api, type Tab } from '../lab.ts';
+import { HOME, MARKUP, api, discovering, type Tab } from '../lab.ts';
 
 async function addMachine(name: string, mac: string, params = {}) {
   await api('POST', '/machines', { name, macs: [mac], params });
@@ -91,9 +92,29 @@ async function takesOverASerialConsoleAndTypes(tab: Tab) {
   await tab.isAccessible();
 }
 
+async function readsTheLastScreenOnlyOnRequest(tab: Tab) {
+  const mac = '52:54:00:80:00:05';
+  await addMachine('hw-failed', mac);
+  await api('POST', '/machines/hw-failed/install', { bootenv: 'lab-install' });
+  await discovering(async () => {
+    const script = await (await fetch(`http://${new URL(HOME).hostname}:8091/boot.ipxe?mac=${mac}`)).text();
+    const [, url, token] = /lab\.report=(\S+).*lab\.token=(\S+)/.exec(script) ?? [];
+    assert.ok((await fetch(`${url}?status=failed&token=${token}`)).ok);
+  });
+  let reads = 0;
+  tab.page.on('request', (request) => (reads += Number(/\/api\/v1\/machines\/[^/]+\/console/.test(request.url()))));
+  await tab.go('/console/machines/hw-failed');
+  await tab.sees('The install of lab-install failed');
+  assert.equal(reads, 0);
+  await tab.press('Show its last screen');
+  await tab.sees('Nothing is recorded.');
+  await api('DELETE', '/machines/hw-failed');
+}
+
 export const chapters = [
   seesAFaultComeAndGo,
   findsAMachineByItsBmc,
   findsABiosSettingThatDiffers,
   takesOverASerialConsoleAndTypes,
+  readsTheLastScreenOnlyOnRequest,
 ];
