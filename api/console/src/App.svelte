@@ -10,8 +10,6 @@
 
   const IDLE_MS = 300;
   let isResuming = $state(true);
-  // With other permissions, the page begins anew.
-  const userAndPermissions = $derived(`${session.account?.user} ${session.permissions.outline}`);
 
   onMount(async () => {
     const page = await session.resume();
@@ -35,7 +33,7 @@
   {#if !session.account || session.hasEnded}<SignIn />{/if}
   {#if session.account}
     <div hidden={session.hasEnded}>
-      {#key userAndPermissions}<Frame />{/key}
+      {#key session.account.user}<Frame />{/key}
     </div>
   {/if}
 {/if}

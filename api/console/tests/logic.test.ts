@@ -159,7 +159,8 @@ test('a cause that several machines have is said once', () => {
 });
 
 test('a permission that is limited allows only the objects that a node has named', () => {
-  const permissions = new Permissions([{ kind: 'machines', on_all: ['read'], on_some: { install: ['m1'] } }]);
+  const permissions = new Permissions();
+  permissions.take([{ kind: 'machines', on_all: ['read'], on_some: { install: ['m1'] } }]);
   const verbsOn = (name?: string) =>
     (['read', 'install', 'write'] as const).filter((verb) =>
       permissions.allow(verb, 'machines', name ? { name } : undefined),

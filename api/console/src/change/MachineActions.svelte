@@ -22,14 +22,16 @@
 
   /** With `more` buttons, all but those for installs and power are folded into a menu. */
   const { machines, more }: { machines: Machine[]; more?: Snippet } = $props();
-  const names = (verb: Verb, fits: (it: Machine) => unknown) =>
-    machines.filter((it) => session.offers(verb, 'machines', it) && fits(it)).map((it) => it.name);
+  const names = (verb: Verb, fits: (it: Machine) => unknown, kind = 'machines') =>
+    machines.filter((it) => session.offers(verb, kind, it) && fits(it)).map((it) => it.name);
+  const mayWrite = (field: string) =>
+    machines.some((it) => !it.locked && session.offers('write', `machines.${field}`, it));
   const isFree = (it: Machine) => !it.locked && !isOpen(it) && !it.run;
   const [idle, installing, unlocked, locked, switchable, switching, runnable] = $derived([
     names('install', isFree),
     names('install', isOpen),
-    names('write', (it) => !it.locked),
-    names('write', (it) => it.locked),
+    names('write', (it) => !it.locked, 'machines.locked'),
+    names('write', (it) => it.locked, 'machines.locked'),
     names('power', (it) => it.bmc && !it.locked && !isSwitching(it)),
     names('power', isSwitching),
     names('run', isFree),
@@ -62,11 +64,11 @@
 
 {#snippet others()}
   {#if runnable.length}<button onclick={() => ask('Run')}>Run…</button>{/if}
-  {#if unlocked.length}
-    <button onclick={() => ask('Label')}>Label…</button>
-    {#if session.may('read', 'profiles')}<button onclick={() => ask('Profile')}>Profile…</button>{/if}
-    <button onclick={() => ask('Lock')}>Lock…</button>
-  {/if}
+  {#if mayWrite('labels')}<button onclick={() => ask('Label')}>Label…</button>{/if}
+  {#if mayWrite('profiles') && session.may('read', 'profiles')}<button onclick={() => ask('Profile')}>
+      Profile…
+    </button>{/if}
+  {#if unlocked.length}<button onclick={() => ask('Lock')}>Lock…</button>{/if}
   {#if locked.length}<button onclick={() => propose(sparing(locked, plans.unlock, all.length))}>Unlock…</button>{/if}
   <ServiceActions {machines} />
   <ClaimActions {machines} />

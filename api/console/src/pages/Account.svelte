@@ -4,6 +4,7 @@
   import Dialog from '../parts/Dialog.svelte';
   import type { PAGES } from '../site/pages';
   import { shortcuts, theme } from '../site/preferences.svelte';
+  import { to } from '../site/route.svelte';
   import { session } from '../site/session.svelte';
 
   const { pages, onclose }: { pages: typeof PAGES; onclose: () => void } = $props();
@@ -16,6 +17,7 @@
       time={session.account?.token?.expires_at}
     />.
   </p>
+  <p><a href={to(['access'])} onclick={onclose}>Your password and tokens</a></p>
   <div class="row">
     <label class="choice">
       Theme

@@ -37,7 +37,7 @@
   const all = $derived(zones.value?.items.map((it) => it.name) ?? []);
   const zone = $derived(name ?? all[0] ?? '');
   const hasServer = $derived(zones.value?.items.some((it) => it.name === zone && it.update_servers?.length));
-  const lacking = NEEDED.find((it) => !session.may('read', it));
+  const lacking = $derived(NEEDED.find((it) => !session.may('read', it)));
   let most = $state(PAGE);
   const names = query(
     () => {

@@ -18,10 +18,9 @@
   import SectionMenu from './SectionMenu.svelte';
   import Site from './site/Site.svelte';
 
-  const RIGHTS_MS = 30_000;
   const NOT_FETCHED = 'This page could not be fetched. Its node is away or was upgraded. Load the page again.';
-  const pages = PAGES.filter((it) => !it.reads || session.may('read', it.reads));
-  const hasRights = Boolean(session.permissions.outline);
+  const hasRole = $derived(Boolean(session.permissions.outline));
+  const pages = $derived(PAGES.filter((it) => !it.reads || session.may('read', it.reads)));
   const path = $derived(route.parts.join('/'));
   const isSite = $derived(path === '');
   let main = $state<HTMLElement>();
@@ -30,12 +29,7 @@
   let showsSearch = $state(false);
   let lastKey = '';
 
-  onMount(() => (hasRights ? live.follow() : undefined));
-  onMount(() => {
-    // A failure shows in the requests of the page.
-    const timer = setInterval(() => void session.refresh().catch(() => {}), RIGHTS_MS);
-    return () => clearInterval(timer);
-  });
+  onMount(() => live.follow());
 
   $effect.pre(() => {
     void path;
@@ -50,7 +44,7 @@
   });
 
   function onkeydown(event: KeyboardEvent) {
-    const isFree = hasRights && !session.hasEnded && !event.defaultPrevented && !document.querySelector('dialog');
+    const isFree = hasRole && !session.hasEnded && !event.defaultPrevented && !document.querySelector('dialog');
     if (event.key === 'k' && (event.ctrlKey || event.metaKey) && isFree) {
       event.preventDefault();
       showsSearch = true;
@@ -82,7 +76,7 @@
   <a class="skip" href="#main" onclick={(event) => (event.preventDefault(), main?.focus())}>Skip to the page</a>
   <span class="row name"><img src={logo} alt="" /><strong class="wide">Muster</strong></span>
   <Menu {pages} bind:isOpen={showsMenu} />
-  {#if hasRights}
+  {#if hasRole}
     <button
       class="search"
       aria-haspopup="dialog"
@@ -109,9 +103,10 @@
 <!-- A tap beside the open menu closes it, and presses no button that it half covers. -->
 <main id="main" class="stack" tabindex="-1" inert={showsMenu} bind:this={main}>
   <Connection />
-  {#if !hasRights}
+  {#if !hasRole && path !== 'access'}
     <h1>No role</h1>
     <p>You have signed in, but no role gives you a permission here. Ask an administrator of this site for one.</p>
+    <p><a href={to(['access'])}>Your password and tokens</a></p>
   {:else if isSite}
     <Site />
   {:else}

@@ -19,7 +19,7 @@
   /** Most leases have no events here, and a search may go through all of them. */
   const AGAIN_MS = 10_000;
   const STATES = ['bound', 'released', 'declined', 'expired'];
-  const readsSubnets = session.may('read', 'subnets');
+  const readsSubnets = $derived(session.may('read', 'subnets'));
   const columns: Column<Lease>[] = [
     {
       id: 'address',

@@ -29,7 +29,11 @@
   const all = $derived(site.machines ?? []);
   const text = $derived(route.query.q ?? '');
   const matching = $derived(filtered(all, text));
-  const mayChoose = (['write', 'delete', 'install', 'power', 'run'] as const).some((it) => session.may(it, 'machines'));
+  const mayChoose = $derived(
+    (['write', 'delete', 'install', 'power', 'run'] as const).some((it) => session.may(it, 'machines')) ||
+      session.may('release', 'pooled'),
+  );
+  const mayAdd = $derived(session.offers('write', 'machines.*'));
   const hasPower = $derived(all.some((it) => it.bmc));
   const hasPools = $derived(all.some((it) => it.claim));
   const hasHealth = $derived(all.some((machine) => machine.health));
@@ -91,26 +95,23 @@
 {/snippet}
 
 <Heading title="Machines">
-  {#if session.offers('write', 'machines')}<a class="button" href={to(['import'])}>Import a spreadsheet</a>{/if}
-  {#if session.offers('write', 'machines') && all.length}<a
-      class="button"
-      href={to(['objects', 'machines'], { new: 1 })}
-    >
-      Add a machine
-    </a>{/if}
+  {#if mayAdd}<a class="button" href={to(['import'])}>Import a spreadsheet</a>{/if}
+  {#if mayAdd && all.length}<a class="button" href={to(['objects', 'machines'], { new: 1 })}> Add a machine </a>{/if}
 </Heading>
 {#if !mayChoose}<Lacking verb="write" kind="machines" />{/if}
 
 {#if !live.machines}
   <p class="muted" aria-busy="true">Loading…</p>
+{:else if !all.length && !session.may('write', 'machines.*')}
+  <Empty text="There are no machines that you may see.">
+    {#if session.may('claim', 'pools')}<a class="button primary" href={to(['pools'])}>Claim from a pool</a>{/if}
+  </Empty>
 {:else if !all.length}
   <Empty
     text="There are no machines yet. A machine has a name and the MAC that it boots from."
     command="muster machines add NAME --mac MAC"
   >
-    {#if session.offers('write', 'machines')}<a class="button primary" href={to(['objects', 'machines'], { new: 1 })}>
-        Add a machine
-      </a>{/if}
+    {#if mayAdd}<a class="button primary" href={to(['objects', 'machines'], { new: 1 })}> Add a machine </a>{/if}
   </Empty>
 {:else}
   <DataTable

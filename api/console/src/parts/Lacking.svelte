@@ -4,13 +4,14 @@
   import { session } from '../site/session.svelte';
 
   const { verb, kind, thing }: { verb: Verb; kind: string; thing?: Thing } = $props();
+  const EFFECTS: Partial<Record<Verb, string>> = { read: 'Not shown', console: 'Not shown', render: 'Not rendered' };
 </script>
 
 {#if !session.may(verb, kind, thing)}
   <p class="muted">
-    {verb === 'read' ? 'Not shown' : verb === 'render' ? 'Not rendered' : 'Read-only'}: user
+    {EFFECTS[verb] ?? 'Read-only'}: user
     <code>{session.account?.user}</code>
     does not have the permission
-    <code>{verb}</code> on {thing && session.may(verb, kind) ? thing.name : kind}.
+    <code>{verb}</code> on {thing && session.may(verb, kind) ? thing.name : kind.replace(/(.*)\.\*/, 'whole $1')}.
   </p>
 {/if}

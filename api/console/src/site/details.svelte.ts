@@ -64,8 +64,8 @@ const isAwaited = (answer: Answer<unknown>) => answer.value === undefined && !an
  * `wantsHardware` says when to read the hardware, the health and the descriptions of all machines.
  */
 export function detailed(wantsHostNames: () => boolean = () => false, wantsHardware: () => boolean = () => true) {
-  const readsMachines = session.may('read', 'machines');
-  const readsSubnets = session.may('read', 'subnets');
+  const readsMachines = $derived(session.may('read', 'machines'));
+  const readsSubnets = $derived(session.may('read', 'subnets'));
   const readsLeases = $derived(wantsHostNames() && readsMachines && session.may('read', 'leases'));
   const readsDetails = $derived(wantsHardware() && readsMachines);
   const details = query(() => readsDetails && readDetails, {

@@ -3,17 +3,30 @@
 
 import kinds from 'virtual:kinds';
 import { SvelteMap } from 'svelte/reactivity';
+import { toJson } from '../api/json';
 import { searchMachines } from '../api/permitted';
 import { pause, problemOf, readAll } from '../api/request';
 import type { Schema } from '../api/types';
 import { watch } from '../api/watch';
 import { LIFECYCLE_FIELDS, lifecycleOf, type Lifecycle } from './lifecycle';
 import { FIELDS, isBound6, isForeignLease, mayChangeFlag, withStep, type Machine, type Step } from './machine';
+import { paced } from './rest';
 import { Runs, type ReadJob } from './runs';
 import { session } from './session.svelte';
 import { named } from './words';
 
 const FRAME_MS = 100;
+
+/** How often permissions are read although no event asks for it. A user without a role gets no events. */
+const PERMISSIONS_MS = 30_000;
+const NO_ROLE_MS = 5000;
+
+/** Limited permissions list their machines, so they are read at most every 5.5 s for 10,000. */
+const permissionsRestMs = (machines: number) => 500 + (session.permissions.isLimited() ? machines / 2 : 0);
+
+/** The kinds of events beside those of objects. */
+const OTHER_KINDS =
+  'node install lock report alert schema step power discovered hardware job run claim lifecycle permissions'.split(' ');
 
 /** So many changed machines are read again by their names. For more, all are read. */
 const NAMED_MAX = 100;
@@ -46,6 +59,11 @@ class Live {
   #changed = new Set<string>();
   #counts = new SvelteMap<string, number>();
   #frame: ReturnType<typeof setTimeout> | undefined;
+  #unwatch: (() => void) | undefined;
+  /** How many reads of all machines are under way. */
+  #loads = 0;
+  /** That of the permissions with which the machines were read. Undefined if roles or claims have changed since. */
+  #outline: string | undefined;
 
   /** A number that grows when one of these changes: kinds of events, UUIDs of machines, `job 7`, or `any`. */
   changes(subjects: string[]): number {
@@ -57,29 +75,62 @@ class Live {
     this.#note('own');
   }
 
-  /** Follows the site until the returned function is called. */
+  /** Follows the site and the permissions of the user, until the returned function is called. */
   follow(): () => void {
-    const others = ['node', 'install', 'lock', 'report', 'alert', 'schema', 'step', 'power', 'discovered', 'hardware'];
-    const query = { kinds: [...kinds.map((it) => it.one), ...others, 'job', 'run', 'claim', 'lifecycle'].join(',') };
+    this.#watch();
+    return () => {
+      this.#unwatch?.();
+      this.#runs?.stop();
+      [this.#unwatch, this.#runs, this.#all] = [undefined, undefined, new Map()];
+      [this.machines, this.trouble, this.#order] = [undefined, '', []];
+    };
+  }
+
+  /** Reads all that the user sees now, and watches it. What was read before stays meanwhile. */
+  #watch() {
+    this.#unwatch?.();
+    const outline = session.permissions.outline;
+    [this.#outline, this.trouble] = [outline, ''];
+    const timer = setInterval(this.#checkPermissions, outline ? PERMISSIONS_MS : NO_ROLE_MS);
+    const stops = [() => clearInterval(timer)];
+    this.#unwatch = () => stops.forEach((stop) => stop());
     const take = (event: Schema['Event']) => this.#take(event);
-    const stops = [watch({ query, load: (signal) => this.#load(signal), take, tell: (it) => (this.trouble = it) })];
+    if (outline) {
+      const query = { kinds: [...kinds.map((it) => it.one), ...OTHER_KINDS].join(',') };
+      const load = (signal: AbortSignal) => {
+        this.#loads += 1;
+        return this.#load(signal).finally(() => (this.#loads -= 1));
+      };
+      // A stream that begins or is refused has not heard of the latest permissions.
+      const tell = (trouble: string) => ((this.trouble = trouble), this.#checkPermissions());
+      stops.push(watch({ query, load, take, tell }));
+    }
     if (session.may('read', 'leases') && session.may('read', 'machines')) {
       // The condition leaves out the leases of other clients, which can be thousands a second.
       const load = async () => (await readAll('/leases', { limit: 1 }, 1)).revision;
       stops.push(watch({ query: { kinds: 'lease', where: 'name~*' }, load, take }));
     }
-    return () => {
-      stops.forEach((stop) => stop());
-      this.#runs?.stop();
-      this.#runs = undefined;
-      this.#all = new Map();
-      [this.machines, this.trouble, this.#order] = [undefined, '', []];
-    };
+  }
+
+  #checkPermissions = paced(
+    () => this.#readPermissions(),
+    () => permissionsRestMs(this.#all.size),
+  );
+
+  /** Reads the permissions again, and then the machines if the user sees others. */
+  async #readPermissions() {
+    // A failure shows in the requests of the page.
+    await session.refresh().catch(() => {});
+    if (!this.#unwatch || this.#loads || session.hasEnded) return;
+    const { permissions } = session;
+    const names = [...this.#all.values()].map((it) => it.name);
+    if (permissions.outline !== this.#outline || (this.machines && !permissions.fits(names))) this.#watch();
   }
 
   async #load(signal: AbortSignal): Promise<number> {
     if (!session.may('read', 'machines')) {
-      this.machines = [];
+      [this.machines, this.#all, this.#order] = [[], new Map(), []];
+      this.#note('own');
       return (await readAll('/tokens', { limit: 1 }, 1)).revision;
     }
     const runs = new Runs(readJob, (uuid) => runs === this.#runs && this.#takeRun(uuid));
@@ -110,10 +161,15 @@ class Live {
     this.#note('frame');
   }
 
-  #take({ kind, action, object, revision }: Schema['Event']) {
-    if (!kind || !object) return;
-    const uuid = String(object.uuid);
+  #take(event: Schema['Event']) {
+    const { kind, action, object, revision } = event;
+    const uuid = String(object?.uuid);
     const known = this.#all.get(uuid);
+    // A machine that a label has brought into view has a past, of which its event tells nothing.
+    const hasComeIntoView = kind === 'machine' && action === 'updated' && !known;
+    if (kind === 'permissions' || hasComeIntoView) this.#outline = undefined;
+    if (this.#outline === undefined || changesKeys(event, known)) this.#checkPermissions();
+    if (!kind || !object) return;
     const change = (machine: Machine | undefined, fields: Partial<Machine>) =>
       machine && this.#all.set(machine.uuid, { ...machine, ...fields });
     const isGone = action === 'deleted' || action === 'left';
@@ -195,6 +251,19 @@ class Live {
     this.#note('frame');
     setTimeout(() => ((this.#isReading = false), void this.#readDoubtful()), readsAll ? 5000 : 1000);
   }
+}
+
+/** Whether a limited permission may be on other things after an event. */
+function changesKeys({ kind, action, object }: Schema['Event'], known: Machine | undefined): boolean {
+  if (kind === 'machine') {
+    const isSame =
+      action === 'updated' &&
+      known?.name === object?.name &&
+      toJson(known?.labels ?? {}) === toJson(object?.labels ?? {});
+    return !isSame && session.permissions.isLimited();
+  }
+  const plural = kind === 'claim' ? 'pooled' : kinds.find((it) => it.one === kind)?.plural;
+  return plural !== undefined && session.permissions.isLimited(plural);
 }
 
 /** An installer's kernel changes the disk. In proxy mode and with IPv6, no lease tells the address. */

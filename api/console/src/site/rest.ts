@@ -8,3 +8,18 @@ const REST_MAX_MS = 60_000;
 
 export const restAfter = (tookMs: number, leastMs: number) =>
   Math.max(leastMs, Math.min(tookMs * TIMES_THE_READ, REST_MAX_MS));
+
+/** A function that does costly work at once, or after the rest that follows the last time. Calls meanwhile count as one. */
+export function paced(work: () => Promise<void>, restMs: () => number): () => void {
+  let [isBusy, isDue] = [false, false];
+  return async () => {
+    isDue = true;
+    if (isBusy) return;
+    for (isBusy = true; isDue;) {
+      isDue = false;
+      await work();
+      await new Promise((resolve) => setTimeout(resolve, restMs()));
+    }
+    isBusy = false;
+  };
+}

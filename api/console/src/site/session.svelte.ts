@@ -18,7 +18,7 @@ export const RETURN_PATH = '/console/sign-on';
 
 class Session {
   account = $state.raw<Schema['Account']>();
-  permissions = $state.raw(new Permissions());
+  readonly permissions = new Permissions();
   /** The session has ended by itself. The page stays, so that nothing typed is lost. */
   hasEnded = $state(false);
   /** What the page for signing in says. */
@@ -40,7 +40,7 @@ class Session {
     listen((message) => this.#hear(message));
   }
 
-  /** Whether the role allows this, for one thing or else for any. */
+  /** Whether this is allowed, for one thing or else for any. The answer can change while a page is open. */
   may(verb: Verb, kind: string, thing?: Thing): boolean {
     return this.permissions.allow(verb, kind, thing);
   }
@@ -103,13 +103,13 @@ class Session {
     await this.#revoke();
   }
 
-  /** Learns of changed roles, and renews a session by password that is about to end. */
+  /** Learns of changed permissions, and renews a session by password that is about to end. */
   async refresh() {
-    if (!credentials.token) return;
-    const { account, permissions } = await readAccount();
-    if (!credentials.token) return;
-    this.permissions = permissions;
-    // Pages read anew when the account changes.
+    const asker = credentials.token;
+    if (!asker) return;
+    const { account, allowed } = await readAccount();
+    if (credentials.token !== asker) return;
+    this.permissions.take(allowed);
     if (account.roles.join() !== this.account?.roles.join()) this.account = account;
     const { user, token } = account;
     const isDue = token?.session === 'password' && Date.parse(token.expires_at) - Date.now() < RENEW_MS;
@@ -186,19 +186,21 @@ class Session {
   #forget() {
     this.#leave();
     this.#keep('');
-    [this.account, this.permissions, this.hasEnded, this.notice] = [undefined, new Permissions(), false, ''];
+    this.permissions.take([]);
+    [this.account, this.hasEnded, this.notice] = [undefined, false, ''];
   }
 
   async #begin(token: string) {
     this.#keep(token);
     // Without a quorum, a node answers only if it is asked for what it knows by itself.
     await link.known;
-    const { account, permissions } = await readAccount();
+    const { account, allowed } = await readAccount();
     // Meanwhile another tab may have signed out.
     if (credentials.token !== token) return;
     // After a session has ended by itself, another user can sign in without a sign-out.
     if (account.user !== this.account?.user) this.#leave();
-    [this.account, this.permissions, this.hasEnded, this.notice] = [account, permissions, false, ''];
+    this.permissions.take(allowed);
+    [this.account, this.hasEnded, this.notice] = [account, false, ''];
   }
 
   #leave() {
@@ -214,7 +216,7 @@ class Session {
 
 async function readAccount() {
   const [account, { items }] = await Promise.all([read('/whoami'), read('/whoami/permissions')]);
-  return { account, permissions: new Permissions(items) };
+  return { account, allowed: items };
 }
 
 function newToken(user: string, headers?: Record<string, string>) {

@@ -7,7 +7,7 @@
   import Tokens from './Tokens.svelte';
   import Users from './Users.svelte';
 
-  const tabs = ['users', ...(session.may('read', 'roles') ? ['roles'] : []), 'tokens'];
+  const tabs = $derived(['users', ...(session.may('read', 'roles') ? ['roles'] : []), 'tokens']);
   const tab = $derived(tabs.find((it) => it === route.query.tab) ?? 'users');
 </script>
 

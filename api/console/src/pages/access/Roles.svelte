@@ -12,7 +12,7 @@
 
 <div class="row">
   <p class="grow muted">Rules only allow. Whatever no rule allows is refused.</p>
-  {#if session.offers('write', 'roles')}<a class="button" href={to(['objects', 'roles'], { new: 1 })}>
+  {#if session.offers('write', 'roles.*')}<a class="button" href={to(['objects', 'roles'], { new: 1 })}>
       Add a role
     </a>{/if}
 </div>

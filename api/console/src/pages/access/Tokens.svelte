@@ -16,7 +16,8 @@
 
   const PAGE = 1000;
   let most = $state(PAGE);
-  const own = session.account;
+  const own = $derived(session.account);
+  const manages = (name: string) => name === own?.user || session.may('admin', 'users', { name });
   // Tokens have no events.
   const tokens = query(
     () => {
@@ -32,6 +33,14 @@
   const offers = offersFor('users');
   const roles = $derived(offers('roles') ?? own?.roles ?? []);
   let made = $state.raw<Schema['Token']>();
+  const isListed = $derived(tokens.value?.items.some((it) => it.id === made?.id));
+  let lastListed: string | undefined;
+
+  // A new token that leaves the list was revoked, here or elsewhere.
+  $effect(() => {
+    if (isListed) lastListed = made?.id;
+    else if (made?.id === lastListed) made = undefined;
+  });
 
   function review() {
     if (!form) return;
@@ -67,8 +76,7 @@
       verb: 'Revoke',
       command: command('tokens', 'revoke', id),
       run: single(id, { method: 'DELETE', path: path`/tokens/${id}` }),
-      danger:
-        id === session.account?.token?.id ? 'This is your own session.' : 'Whoever uses it is refused immediately.',
+      danger: id === own?.token?.id ? 'This is your own session.' : 'Whoever uses it is refused immediately.',
     });
 </script>
 
@@ -95,7 +103,7 @@
         <tr>
           <td class="nowrap">{it.user}</td>
           <td class="nowrap">
-            {it.name ?? (it.id === session.account?.token?.id ? 'This session' : it.session ? 'A session' : '–')}
+            {it.name ?? (it.id === own?.token?.id ? 'This session' : it.session ? 'A session' : '–')}
           </td>
           <td class="nowrap wide">{it.roles?.join(', ') ?? 'Those of the user'}</td>
           <td class="wide">
@@ -104,7 +112,7 @@
           <td><Ago time={it.expires_at} /></td>
           <td class="mono muted wide">{it.id}</td>
           <td class="number">
-            {#if session.isWritable && (it.user === own?.user || session.may('admin', 'users', { name: it.user }))}
+            {#if session.isWritable && manages(it.user)}
               <button class="quiet" aria-label="Revoke {it.name ?? it.id}" onclick={() => revoke(it)}>Revoke…</button>
             {/if}
           </td>
@@ -121,7 +129,7 @@
       <label class="field">
         <span>User</span>
         <select required bind:value={form.user}>
-          {#each users.value.items as { name } (name)}<option>{name}</option>{/each}
+          {#each users.value.items.filter((it) => manages(it.name)) as { name } (name)}<option>{name}</option>{/each}
         </select>
       </label>
     {/if}

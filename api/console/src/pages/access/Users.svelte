@@ -18,8 +18,8 @@
   import { session } from '../../site/session.svelte';
   import { command, withInput } from '../../site/words';
 
-  const may = session.may('read', 'users');
-  const own = session.account;
+  const may = $derived(session.may('read', 'users'));
+  const own = $derived(session.account);
   const users = query(() => may && (() => readAll<Schema['User']>('/users')), { on: ['user', 'provider'] });
   const offers = offersFor('users');
   let form = $state<{
@@ -61,7 +61,7 @@
     verb: 'Set the password',
     command: command('users', 'passwd', name, '--password-file', '-'),
     run: single(name, { method: 'PUT', path: path`/users/${name}/password`, body }),
-    danger: `This revokes the sessions of \`${name}\`.`,
+    danger: name === own?.user ? 'This ends your other sessions.' : `This ends the sessions of \`${name}\`.`,
   });
 
   async function review() {
@@ -81,7 +81,7 @@
     You are <strong>{own?.user}</strong>. Your roles: {own?.roles.join(', ') || 'none'}.
   </p>
   {#if !own?.identity && session.isWritable}<button onclick={() => open(own?.user)}>Change my password…</button>{/if}
-  {#if session.offers('write', 'users')}<button onclick={() => open()}>Add a user…</button>{/if}
+  {#if session.offers('write', 'users.*')}<button onclick={() => open()}>Add a user…</button>{/if}
 </div>
 <Lacking verb="read" kind="users" />
 {#if may}

@@ -66,7 +66,7 @@
     {#if !report.value?.body || report.value.at !== install.ended_at}<Said text="{install.why ?? ''}." />{/if}
     {#if report.value?.body && report.value.at >= install.ordered_at}<pre class="why">{report.value.body}</pre>{/if}
   </Notice>
-  {#if machine.bmc && !machine.bmc.driver && (session.may('console', 'machines', machine) || session.may('console', 'pools'))}<LastScreen
+  {#if machine.bmc && !machine.bmc.driver && session.may('console', 'machines', machine)}<LastScreen
       uuid={machine.uuid}
     />{/if}
 {:else if state === 'suspended' && install}

@@ -31,7 +31,7 @@
   let failure = $state('');
   let isNaming = $state(false);
   const mayName = $derived(
-    !machine.locked && session.offers('power', 'machines', machine) && session.offers('write', 'machines', machine),
+    !machine.locked && session.offers('power', 'machines', machine) && session.offers('write', 'machines.bmc', machine),
   );
   const unaccepted = $derived(
     power?.cause === 'certificate' ? /SHA-256 ([0-9a-f]{64})/.exec(power.problem ?? '')?.[1] : undefined,

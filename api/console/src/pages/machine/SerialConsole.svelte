@@ -2,7 +2,9 @@
 <script lang="ts">
   import { call, path, pause, problemOf, read } from '../../api/request';
   import type { Schema } from '../../api/types';
+  import Lacking from '../../parts/Lacking.svelte';
   import Notice from '../../parts/Notice.svelte';
+  import { session } from '../../site/session.svelte';
   import LogText from '../jobs/LogText.svelte';
   import SerialScreen from './SerialScreen.svelte';
   import { keysOf } from './terminal-keys';
@@ -13,6 +15,7 @@
   const TYPE_MS = 3000;
   const RETRY_MS = 1000;
   const { uuid, name }: { uuid: string; name: string } = $props();
+  const may = $derived(session.may('console', 'machines', { name }));
   const client = crypto.randomUUID();
   let view = $state.raw<Schema['SerialConsole']>();
   let isLive = $state(false);
@@ -52,7 +55,8 @@
 
   $effect(() => {
     const [machine, connect, stop] = [uuid, isLive, new AbortController()];
-    queueMicrotask(() => void watch(machine, connect, stop.signal));
+    if (may) queueMicrotask(() => void watch(machine, connect, stop.signal));
+    else view = undefined;
     return () => stop.abort();
   });
 
@@ -81,16 +85,17 @@
   }
 </script>
 
-<p class="row">
-  <button onclick={() => (isLive = !isLive)}>{isLive ? 'Disconnect' : 'Connect'}</button>
-  {#if isLive}
-    {#if view?.problem || refusal}<button onclick={() => send('', true)}>Take over</button>{/if}
-    <span class="muted" role="status">
-      {view?.connected ? 'Click the screen to type. Shift+Tab leaves it.' : 'Connecting…'}
-      {#if view?.writer}{view.writer} is typing.{/if}
-    </span>
-  {/if}
-</p>
+<Lacking verb="console" kind="machines" thing={{ name }} />
+{#if may}<p class="row">
+    <button onclick={() => (isLive = !isLive)}>{isLive ? 'Disconnect' : 'Connect'}</button>
+    {#if isLive}
+      {#if view?.problem || refusal}<button onclick={() => send('', true)}>Take over</button>{/if}
+      <span class="muted" role="status">
+        {view?.connected ? 'Click the screen to type. Shift+Tab leaves it.' : 'Connecting…'}
+        {#if view?.writer}{view.writer} is typing.{/if}
+      </span>
+    {/if}
+  </p>{/if}
 {#if problem}<Notice tone="late" text={problem} />{/if}
 {#if view?.screen.length && isLive}
   <div
