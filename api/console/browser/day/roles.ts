@@ -13,16 +13,14 @@ interface Person {
   rules?: (user: string) => object[];
   /** The stories that the API allows. */
   does: ('claim' | keyof typeof STORIES)[];
-  /** All the buttons that change something, on any page. An administrator may have any. */
+  /** All that begin a change, on any page. An administrator may have any. */
   buttons?: string[];
 }
-
-const FOR_EVERYBODY = /^(Actions|Show|Copy|Columns|Export|Go to|Change my password…)/;
 
 const hrefsOf = (menu: Locator) =>
   menu.getByRole('link').evaluateAll((links) => links.map((link) => link.getAttribute('href') ?? ''));
 
-/** Opens each tab of the present machine and each page of the menu. Returns the buttons that were offered. */
+/** Opens each tab of the present machine and each page of the menu. Returns the buttons that begin a change. */
 async function looksAround(tab: Tab): Promise<string[]> {
   const { page } = tab;
   const menu = (name: string) => hrefsOf(page.getByRole('navigation', { name, exact: true }));
@@ -31,16 +29,22 @@ async function looksAround(tab: Tab): Promise<string[]> {
   for (const path of pages) {
     await tab.go(path);
     for (const other of await menu('Section')) pages.add(other);
-    const buttons = page.getByRole('main').locator('button:not(.chip, .sort), a.button');
+    const main = page.getByRole('main');
+    const buttons = main
+      .locator('button', { hasText: /…\s*$/ })
+      .or(main.locator('a.button', { hasText: /Add|Import/ }));
     for (const text of await buttons.allTextContents()) offered.add(text.trim());
   }
-  return [...offered].filter((it) => !FOR_EVERYBODY.test(it)).sort();
+  return [...offered].sort();
 }
 
 async function findsAndOpens({ tab, machine }: Scene) {
   await tab.press('Machines');
   await tab.page.locator('#search').fill(machine);
-  await tab.press(machine);
+  await tab.page.getByRole('link', { name: machine, exact: true }).waitFor();
+  await tab.press('Search everything');
+  await tab.page.getByLabel('What to find').fill(machine);
+  await tab.press(RegExp(`^${machine}`));
   await tab.page.getByRole('region', { name: 'Summary' }).waitFor();
 }
 
@@ -77,7 +81,7 @@ async function livesADay(browser: Browser, { user, rules, does, buttons }: Perso
   await changesThePassword(tab, user);
   await createsAndRevokesAToken(tab, user);
   for (const name of Object.keys(STORIES)) await tries(name as keyof typeof STORIES);
-  if (buttons) assert.deepEqual(offered, buttons.toSorted());
+  if (buttons) assert.deepEqual(offered, [...buttons, 'Change my password…'].sort());
   await tab.close();
 }
 
@@ -87,7 +91,12 @@ async function worksAsAnAdministrator(_: Tab, browser: Browser) {
 }
 
 async function worksAsTheTeamOfTheGuide(_: Tab, browser: Browser) {
-  await livesADay(browser, { user: 'roles-team', rules: teamRules, does: ['install'], buttons: ['Install…'] });
+  await livesADay(browser, {
+    user: 'roles-team',
+    rules: teamRules,
+    does: ['install'],
+    buttons: ['Install…', 'Review…', 'Set params…'],
+  });
 }
 
 async function worksAsATeamThatOwnsItsRack(_: Tab, browser: Browser) {
@@ -95,7 +104,21 @@ async function worksAsATeamThatOwnsItsRack(_: Tab, browser: Browser) {
     user: 'roles-owner',
     rules: ownerRules,
     does: ['label', 'install', 'power', 'run'],
-    buttons: [],
+    buttons: [
+      ...[
+        'Add a machine',
+        'Import a spreadsheet',
+        'Install…',
+        'Power…',
+        'Run…',
+        'Label…',
+        'Lock…',
+        'Rename…',
+        'Retire…',
+      ],
+      ...['Start maintenance…', 'Boot rescue…', 'Boot the discovery image…', 'Change…', 'Edit BMC…', 'Enroll…'],
+      ...['Revert…', 'Review…', 'Set params…'],
+    ],
   });
 }
 
@@ -104,7 +127,7 @@ async function worksAsTheHolderOfTheGuide(_: Tab, browser: Browser) {
     user: 'roles-holder',
     rules: holderRules,
     does: ['claim', 'install', 'power', 'extend', 'rebuild', 'release'],
-    buttons: ['Claim…', 'Extend…', 'Install…', 'Power…', 'Rebuild…', 'Refresh', 'Refresh from BMC', 'Release…'],
+    buttons: ['Claim…', 'Extend…', 'Install…', 'Power…', 'Rebuild…', 'Release…'],
   });
 }
 

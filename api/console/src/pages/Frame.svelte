@@ -20,7 +20,7 @@
 
   const NOT_FETCHED = 'This page could not be fetched. Its node is away or was upgraded. Load the page again.';
   const hasRole = $derived(Boolean(session.permissions.outline));
-  const pages = $derived(PAGES.filter((it) => !it.reads || session.may('read', it.reads)));
+  const pages = $derived(PAGES.filter((it) => !it.reads || session.may('read', it.reads, it.of)));
   const path = $derived(route.parts.join('/'));
   const isSite = $derived(path === '');
   let main = $state<HTMLElement>();

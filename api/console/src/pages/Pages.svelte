@@ -39,9 +39,9 @@
 </script>
 
 {#key path}
-  {#if known?.reads && !session.may('read', known.reads)}
+  {#if known?.reads && !session.may('read', known.reads, known.of)}
     <Heading title={known.name} />
-    <Lacking verb="read" kind={known.reads} />
+    <Lacking verb="read" kind={known.reads} thing={known.of} />
   {:else if page === 'machines'}
     {#if second}<Machine name={second} />{:else}<Machines />{/if}
   {:else if page === 'pools'}

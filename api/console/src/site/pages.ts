@@ -1,6 +1,7 @@
 // The pages of the menu. A new page is a line here and a line in `pages/Pages.svelte`.
 
 import kinds from 'virtual:kinds';
+import { ALL, type Thing } from './permissions';
 import { capital } from './words';
 
 export interface Page {
@@ -12,6 +13,8 @@ export interface Page {
   key?: string;
   /** The kind without which it shows nothing. */
   reads?: string;
+  /** `ALL` if it is not enough to read some of that kind. */
+  of?: Thing;
 }
 
 const listOf = (section: string, name: string, plural: string): Page => ({
@@ -26,7 +29,7 @@ export const PAGES: Page[] = [
   { section: 'Site', name: 'Site', path: [], key: 's' },
   { section: 'Machines', name: 'Machines', path: ['machines'], key: 'm', reads: 'machines' },
   { section: 'Machines', name: 'Machine pools', path: ['pools'], key: 'p', reads: 'pools' },
-  { section: 'Discovered', name: 'Discovered machines', path: ['discovered'], key: 'd', reads: 'machines' },
+  { section: 'Discovered', name: 'Discovered machines', path: ['discovered'], key: 'd', reads: 'machines', of: ALL },
   listOf('Discovered', 'Rules', 'rules'),
   listOf('Discovered', 'Expected machines', 'expected'),
   { section: 'Jobs', name: 'All jobs', path: ['jobs'], key: 'j', reads: 'machines' },

@@ -29,6 +29,9 @@ export interface Thing {
   name: string;
 }
 
+/** Stands for all things of a kind. It is no object's key, so no limited permission has it. */
+export const ALL: Thing = { name: '*' };
+
 export class Permissions {
   /** By verb and kind. The keys are kept apart, so that a claim does not make each page read anew. */
   #extents = new SvelteMap<string, 'all' | 'some' | 'none'>();
