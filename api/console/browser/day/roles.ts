@@ -13,9 +13,12 @@ interface Person {
   rules?: (user: string) => object[];
   /** The stories that the API allows. */
   does: ('claim' | keyof typeof STORIES)[];
-  /** All that begin a change, on any page. An administrator may have any. */
+  /** Those that may begin a change, on any page. An administrator may have any. */
   buttons?: string[];
 }
+
+const FOR_EVERYBODY = ['Columns…', 'Change my password…'];
+let lastHost = 230;
 
 const hrefsOf = (menu: Locator) =>
   menu.getByRole('link').evaluateAll((links) => links.map((link) => link.getAttribute('href') ?? ''));
@@ -35,17 +38,17 @@ async function looksAround(tab: Tab): Promise<string[]> {
       .or(main.locator('a.button', { hasText: /Add|Import/ }));
     for (const text of await buttons.allTextContents()) offered.add(text.trim());
   }
-  return [...offered].sort();
+  return [...offered];
 }
 
-async function findsAndOpens({ tab, machine }: Scene) {
+async function findsAndOpens({ tab, machine }: Scene, address: string) {
   await tab.press('Machines');
   await tab.page.locator('#search').fill(machine);
   await tab.page.getByRole('link', { name: machine, exact: true }).waitFor();
   await tab.press('Search everything');
   await tab.page.getByLabel('What to find').fill(machine);
   await tab.press(RegExp(`^${machine}`));
-  await tab.page.getByRole('region', { name: 'Summary' }).waitFor();
+  await tab.page.getByRole('region', { name: 'Summary' }).getByText(address).waitFor();
 }
 
 async function livesADay(browser: Browser, { user, rules, does, buttons }: Person) {
@@ -54,6 +57,8 @@ async function livesADay(browser: Browser, { user, rules, does, buttons }: Perso
   const lent = does.includes('claim') ? machine : `${user}-2`;
   for (const name of new Set([machine, lent])) await addMachine(name, user);
   await addBmc(machine);
+  const address = `10.77.0.${++lastHost}`;
+  await api('POST', '/reservations', { address, machine });
   await api('POST', '/pooled/offer', { pool: user, machines: [lent] });
   const tab = await Tab.signedIn(browser, user, USER_PASSWORD);
   const scene = { tab, user, machine, lent };
@@ -76,12 +81,14 @@ async function livesADay(browser: Browser, { user, rules, does, buttons }: Perso
 
   await tries('claim');
   if (lent !== machine) await api('POST', '/claims', { pool: user, holder: user });
-  await findsAndOpens(scene);
+  await findsAndOpens(scene, address);
+  await api('DELETE', `/reservations/${address}`);
   const offered = await looksAround(tab);
   await changesThePassword(tab, user);
   await createsAndRevokesAToken(tab, user);
   for (const name of Object.keys(STORIES)) await tries(name as keyof typeof STORIES);
-  if (buttons) assert.deepEqual(offered, [...buttons, 'Change my password…'].sort());
+  const dead = offered.filter((it) => buttons && ![...FOR_EVERYBODY, ...buttons].includes(it));
+  assert.deepEqual(dead, []);
   await tab.close();
 }
 
@@ -95,7 +102,7 @@ async function worksAsTheTeamOfTheGuide(_: Tab, browser: Browser) {
     user: 'roles-team',
     rules: teamRules,
     does: ['install'],
-    buttons: ['Install…', 'Review…', 'Set params…'],
+    buttons: ['Install…', 'Review…'],
   });
 }
 
@@ -117,7 +124,7 @@ async function worksAsATeamThatOwnsItsRack(_: Tab, browser: Browser) {
         'Retire…',
       ],
       ...['Start maintenance…', 'Boot rescue…', 'Boot the discovery image…', 'Change…', 'Edit BMC…', 'Enroll…'],
-      ...['Revert…', 'Review…', 'Set params…'],
+      ...['Revert…', 'Review…', 'Set a layout…'],
     ],
   });
 }

@@ -266,13 +266,17 @@ function changesKeys({ kind, action, object }: Schema['Event'], known: Machine |
   return plural !== undefined && session.permissions.isLimited(plural);
 }
 
-/** An installer's kernel changes the disk. In proxy mode and with IPv6, no lease tells the address. */
+/** An installer's kernel changes the disk. In proxy mode, with IPv6 and for some roles, no lease tells the address. */
 const changesMachine = (machine: Machine, step: Step) =>
-  step.fact === 'kernel' || isForeignLease(step) || isBound6(step) || mayChangeFlag(machine, step);
+  step.fact === 'kernel' ||
+  isForeignLease(step) ||
+  isBound6(step) ||
+  (step.fact === 'bound' && !session.may('read', 'leases')) ||
+  mayChangeFlag(machine, step);
 
 function search(where?: string, fields: readonly string[] = [...FIELDS, 'power', 'claim', 'in_use']) {
-  const chosen = [...fields, ...(session.may('read', 'leases') ? ['address', 'addresses6'] : [])];
-  return searchMachines<Machine>(where, [[...chosen, ...LIFECYCLE_FIELDS], chosen]);
+  const chosen = [...fields, 'address', 'addresses6'];
+  return searchMachines<Machine>(where, [[...chosen, ...LIFECYCLE_FIELDS], chosen, [...fields]]);
 }
 
 const readJob: ReadJob = (job, phase) =>

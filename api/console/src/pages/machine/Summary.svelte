@@ -38,7 +38,7 @@
             href={to(['addresses'], { address: machine.address })}
           >
             {machine.address}
-          </a>{:else}{machine.address ?? (session.may('read', 'leases') ? '–' : 'Your role does not see leases.')}{/if}
+          </a>{:else}{machine.address ?? '–'}{/if}
       </dd>
     {/if}
     {#if machine.addresses6?.length}
