@@ -2,7 +2,6 @@
 
 import { afterEach, expect, test, vi } from 'vitest';
 import { claim, offer, rebuild, release, withdraw } from '../src/change/claims';
-import { isOutdated } from '../src/change/hold';
 import { order } from '../src/change/jobs';
 import { install } from '../src/change/machines';
 import type { Effect } from '../src/change/plan.svelte';
@@ -18,7 +17,7 @@ afterEach(() => vi.restoreAllMocks());
 const DRY = { isDry: true, force: false };
 const WRITE = { isDry: false, force: false };
 const DEBIAN = { bootenv: 'debian', reinstall: true };
-const KEPT = 'machine `m1` would lose a kept disk. To erase that, add `give_up=S1,S2`';
+const KEPT = 'machine `m1` would lose a kept disk';
 
 const planned = (machine: string, effect: Effect['effect']): Effect => ({
   machine,
@@ -110,16 +109,12 @@ test('each piece of a large install has the digests of its own machines', async 
   expect(queries[1]).toEqual({ reviewed: 'of-m256' });
 });
 
-test('a write tells its review that the plan has changed', async () => {
-  answering({ items: [{ key: 'm1', outcome: 'refused', code: 'plan_changed' }] });
-  const { refused } = await PLANS.install.run({ ...WRITE, reviewed: [planned('m1', 'new')] });
-  expect(refused.map(isOutdated)).toEqual([true]);
-});
-
 test('only the command line gives up a disk', async () => {
-  const advice = '`--give-up S1,S2` on the command line';
-  answering({ items: [{ key: 'm1', outcome: 'refused', code: 'data_loss', reason: KEPT }] });
-  expect((await PLANS.install.run(DRY)).refused[0]?.reason).toContain(advice);
-  vi.mocked(fetch).mockResolvedValue(Response.json({ code: 'data_loss', detail: KEPT }, { status: 409 }));
-  await expect(PLANS.offer.run(DRY)).rejects.toThrow(advice);
+  const advice = '. To erase that, add `give_up=S1,S2`';
+  const [detail, code] = [KEPT + advice, 'data_loss'];
+  const told = `${KEPT}. To erase a disk that is kept or has another owner, use \`--give-up\` on the command line`;
+  answering({ items: [{ key: 'm1', outcome: 'refused', code, reason: detail, advice }] });
+  expect((await PLANS.install.run(DRY)).refused[0]?.reason).toBe(told);
+  vi.mocked(fetch).mockResolvedValue(Response.json({ code, detail, advice }, { status: 409 }));
+  await expect(PLANS.offer.run(DRY)).rejects.toThrow(told);
 });

@@ -153,8 +153,8 @@ test('a cause that several machines have is said once', () => {
     reason: `machine \`${key}\` could not boot:\n  - no key\n  - run \`muster x --machine ${key}\`\nfix these`,
   }));
   expect(causesOf(refused)).toEqual([
-    ['no key', ['a', 'b']],
-    ['run `muster x --machine NAME`', ['a', 'b']],
+    { text: 'no key', keys: ['a', 'b'], alike: [] },
+    { text: 'run `muster x --machine a`', keys: ['a'], alike: ['b'] },
   ]);
 });
 

@@ -15,8 +15,11 @@
   const left = $derived(Math.max(causes.length - most, 0) + Math.max(warnings.length - most, 0));
 </script>
 
-{#each causes.slice(0, most) as [cause, keys] (cause)}
-  <Notice tone="failed"><Names names={keys} />: <Said text={cause} /></Notice>
+{#each causes.slice(0, most) as { text, keys, alike }, at (at)}
+  <Notice tone="failed">
+    <Names names={keys} />: <Said {text} />
+    {#if alike.length}<p>The same for <Names names={alike} /></p>{/if}
+  </Notice>
 {/each}
 {#each warnings.slice(0, most) as text (text)}<Notice tone="late" {text} />{/each}
 {#if left}<p>

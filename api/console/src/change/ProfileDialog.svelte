@@ -1,15 +1,14 @@
 <!-- Asks which profile machines get or lose. -->
 <script lang="ts">
-  import { problemOf, readAll } from '../api/request';
+  import { readAll } from '../api/request';
   import type { Schema } from '../api/types';
   import Dialog from '../parts/Dialog.svelte';
   import Empty from '../parts/Empty.svelte';
   import Loaded from '../parts/Loaded.svelte';
-  import Notice from '../parts/Notice.svelte';
   import { query } from '../site/query.svelte';
   import { to } from '../site/route.svelte';
   import { session } from '../site/session.svelte';
-  import { profiled, readProfiles } from './machines';
+  import { profiled } from './machines';
   import { sparing } from './maintenance';
   import { propose } from './plan.svelte';
 
@@ -19,19 +18,9 @@
   const profiles = $derived(known.value?.items.filter((it) => it.name !== 'global') ?? []);
   let profile = $state('');
   let isGiven = $state(true);
-  let failure = $state('');
   const about = $derived(profiles.find((it) => it.name === profile)?.description);
 
-  async function review() {
-    try {
-      const stored = new Map((await readProfiles(names)).map((machine) => [machine.name, machine]));
-      const storedOf = (name: string) => stored.get(name) ?? [];
-      propose({ ...sparing(names, (others) => profiled(others.flatMap(storedOf), profile, isGiven)), after: onclose });
-      failure = '';
-    } catch (error) {
-      failure = problemOf(error).detail;
-    }
-  }
+  const review = () => propose({ ...sparing(names, (others) => profiled(others, profile, isGiven)), after: onclose });
 </script>
 
 <Dialog title="Give or take a profile" {onclose} onsubmit={review}>
@@ -62,6 +51,5 @@
       </Empty>
     {/if}
   </Loaded>
-  {#if failure}<Notice tone="failed" text={failure} />{/if}
   {#snippet buttons()}<button class="primary" disabled={!profile}>Review…</button>{/snippet}
 </Dialog>

@@ -12,10 +12,12 @@
   import Causes from './Causes.svelte';
   import Changes from './Changes.svelte';
   import Effects from './Effects.svelte';
-  import { carryOut, rehearse, type Shown } from './hold';
+  import { Outdated, carryOut, rehearse, type Shown } from './hold';
   import JobPreview from './JobPreview.svelte';
   import Outside from './Outside.svelte';
   import { SECRET, review, summary, type Outcome, type Plan } from './plan.svelte';
+
+  const CAUSES_SHOWN = 3;
 
   const { plan }: { plan: Plan } = $props();
   let force = $state(false);
@@ -25,8 +27,8 @@
   const outcome = $derived(written ?? shown?.outcome);
   let problem = $state.raw<Refusal['problem']>();
   let phase = $state<'trying' | 'shown' | 'writing' | 'ended'>('trying');
-  /** Set by each write that has found another plan, with the number of machines whose plans still held. */
-  let outdated = $state.raw<{ done: number }>();
+  /** Set by each write that has found another plan. */
+  let outdated = $state.raw<Outdated>();
   const isUnrenderable = $derived([problem, ...(outcome?.refused ?? [])].some((it) => it?.code === 'unrenderable'));
   const protectedNames = $derived([
     ...(problem?.code === 'protected' ? (problem.machines ?? []) : []),
@@ -74,17 +76,16 @@
     [phase, problem] = ['writing', undefined];
     try {
       const result = await carryOut(plan, shown);
-      const { done, refused } = result.written;
-      if (result.isOutdated) outdated = { done: done.length };
-      else if (refused.length) [phase, written] = ['ended', result.written];
+      if (result.refused.length) [phase, written] = ['ended', result];
       else {
-        review.done = summary(plan, shown.outcome, result.written);
+        review.done = summary(plan, shown.outcome, result);
         void close();
         after?.();
       }
-      if (done.length || !(result.isOutdated || refused.length)) choice?.clear();
+      if (result.done.length || !result.refused.length) choice?.clear();
     } catch (error) {
-      [phase, problem] = ['shown', problemOf(error)];
+      if (error instanceof Outdated) outdated = error;
+      else [phase, problem] = ['shown', problemOf(error)];
     }
     live.wrote();
   }
@@ -92,8 +93,14 @@
 
 <Dialog title={plan.title} onclose={close} onsubmit={write} isBusy={phase === 'writing'}>
   {#if outdated && phase !== 'ended'}
-    {const done = $derived(outdated.done ? `it was done only for ${count(outdated.done, 'machine')}` : '')}
-    <Notice tone="failed" text="The plan has changed, so {done || 'nothing was done'}. Review the new one." />
+    <Notice tone="failed">
+      <p><strong>{outdated.message}</strong></p>
+      {#each outdated.causes.slice(0, CAUSES_SHOWN) as text (text)}<p><Said text="{text}." /></p>{/each}
+      {#if outdated.causes.length > CAUSES_SHOWN}
+        <p>{count(outdated.causes.length - CAUSES_SHOWN, 'more object has', 'more objects have')} changed.</p>
+      {/if}
+      {#if many}<p>Below is what would happen now. Check it, and confirm again.</p>{/if}
+    </Notice>
   {/if}
   {#if phase === 'trying'}<p class="muted" aria-busy="true">Finding out what would change…</p>{/if}
   {#if problem}<Notice tone="failed" text={problem.detail} />{/if}
@@ -145,14 +152,19 @@
   {#if commandLine.includes('PRIVATE KEY')}
     <p class="muted">The command is not shown, because it has a private key.</p>
   {:else if !commandLine}
-    <p class="muted">There is nothing to do.</p>
+    <p class="muted">{outcome ? 'There is nothing to do.' : 'It is not known yet.'}</p>
   {:else}
     <Command text={commandLine.replace(/( <<'END_*')?$/m, (end) => flags + end)} />
   {/if}
   {#if commandLine.includes(SECRET)}<p class="muted">Put the secret in place of <code>{SECRET}</code>.</p>{/if}
   {#snippet buttons()}
     {#if phase !== 'ended'}
-      <button class={isDangerous ? 'danger' : 'primary'} disabled={!canWrite}>
+      <!-- The second half of a double click must not confirm a review that has just opened again. -->
+      <button
+        class={isDangerous ? 'danger' : 'primary'}
+        disabled={!canWrite}
+        onclick={(event) => event.detail > 1 && event.preventDefault()}
+      >
         {plan.verb}{many > 1 ? ` ${count(many, plan.unit ?? 'machine')}` : ''}{phase === 'writing' ? '…' : ''}
       </button>
     {/if}

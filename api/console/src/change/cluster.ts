@@ -1,16 +1,28 @@
 // Orders to the cluster and its nodes.
 
 import { call, read } from '../api/request';
+import type { Schema } from '../api/types';
 import { command } from '../site/words';
 import { nothing, type Plan } from './plan.svelte';
 
-/** These orders change no object, so their review says in words what would happen. */
-function order(path: string, body: object, ...notes: string[]): Plan['run'] {
+type Cluster = Schema['Cluster'];
+
+/**
+ * These orders have no dry run, so their review says in words what would happen, and holds while the nodes stay as they
+ * are. `isDue` says whether the order still changes anything.
+ */
+function order(path: string, body: object, notes: string[], isDue?: (cluster: Cluster) => unknown): Plan['run'] {
+  const done = [path];
   return async ({ isDry }) => {
-    if (!isDry) await call({ method: 'POST', path: `/cluster/${path}`, body });
-    return { ...nothing(), notes, done: [path] };
+    if (!isDry) return call({ method: 'POST', path: `/cluster/${path}`, body }).then(() => ({ ...nothing(), done }));
+    const cluster = await read('/cluster');
+    if (isDue && !isDue(cluster)) return { ...nothing(), notes: ['This is done already.'] };
+    const nodes = cluster.nodes.map(({ id, version, live, draining }) => [id, version, live, draining]);
+    return { ...nothing(), notes, done, basis: [cluster.schema, nodes] };
   };
 }
+
+const isDrained = ({ nodes }: Cluster, node: string) => nodes.some(({ name, draining }) => name === node && draining);
 
 export const drain = (node: string): Plan => ({
   title: `Drain ${node}`,
@@ -22,8 +34,11 @@ export const drain = (node: string): Plan => ({
     const run = order(
       'drain',
       { node },
-      `Node \`${node}\` hands leadership over, finishes its transfers, and does only what no other node can do.`,
-      'You can stop it then. It stays drained until it is started again, or until you end the drain.',
+      [
+        `Node \`${node}\` hands leadership over, finishes its transfers, and does only what no other node can do.`,
+        'You can stop it then. It stays drained until it is started again, or until you end the drain.',
+      ],
+      (cluster) => !isDrained(cluster, node),
     );
     return { ...(await run(how)), warnings };
   },
@@ -34,7 +49,12 @@ export const endDrain = (node: string): Plan => ({
   did: () => `Ended the drain of ${node}`,
   verb: 'End the drain',
   command: command('cluster', 'drain', node, '--end'),
-  run: order('end-drain', { node }, `Node \`${node}\` takes work again. Make sure that nobody is about to stop it.`),
+  run: order(
+    'end-drain',
+    { node },
+    [`Node \`${node}\` takes work again. Make sure that nobody is about to stop it.`],
+    (cluster) => isDrained(cluster, node),
+  ),
 });
 
 export const replace = (dead: string, successor: string): Plan => ({
@@ -43,7 +63,12 @@ export const replace = (dead: string, successor: string): Plan => ({
   verb: 'Replace',
   command: command('cluster', 'replace', dead, successor),
   danger: `Node \`${dead}\` is removed for good. It cannot come back with its data.`,
-  run: order('replace', { dead, new: successor }, `Node \`${successor}\` votes in the place of \`${dead}\`.`),
+  run: order(
+    'replace',
+    { dead, new: successor },
+    [`Node \`${successor}\` votes in the place of \`${dead}\`.`],
+    ({ nodes }) => nodes.some(({ name }) => name === dead),
+  ),
 });
 
 export const confirmOff = (node: string): Plan => ({
@@ -52,7 +77,9 @@ export const confirmOff = (node: string): Plan => ({
   verb: 'Confirm',
   command: command('cluster', 'confirm-off', node),
   doubts: [`If node \`${node}\` ever starts with its old data, two clients can get the same address.`],
-  run: order('confirm-off', { node }, 'Changed reservations no longer wait for this node.'),
+  run: order('confirm-off', { node }, ['Changed reservations no longer wait for this node.'], (cluster) =>
+    cluster.unconfirmed_nodes?.includes(node),
+  ),
 });
 
 export const renewCertificate = (node: string): Plan => ({
@@ -60,7 +87,7 @@ export const renewCertificate = (node: string): Plan => ({
   did: () => `Requested a new certificate for ${node}`,
   verb: 'Renew',
   command: command('cluster', 'renew-certificates', node),
-  run: order('renew-certificates', { node }, `Node \`${node}\` gets a new key and certificate.`),
+  run: order('renew-certificates', { node }, [`Node \`${node}\` gets a new key and certificate.`]),
 });
 
 export const finalize = (): Plan => ({
@@ -69,7 +96,7 @@ export const finalize = (): Plan => ({
   verb: 'Finish',
   command: command('cluster', 'finalize'),
   danger: 'This cannot be undone: older versions do not start after it.',
-  run: order('finalize', {}, 'The cluster switches to the newest schema that all nodes support.'),
+  run: order('finalize', {}, ['The cluster switches to the newest schema that all nodes support.']),
 });
 
 export const correctTime = (): Plan => ({
@@ -78,11 +105,9 @@ export const correctTime = (): Plan => ({
   verb: 'Correct',
   command: command('cluster', 'correct-time'),
   doubts: ['Make sure first that the clocks of the nodes are right.'],
-  run: order(
-    'correct-time',
-    {},
+  run: order('correct-time', {}, [
     'The cluster takes the time of its nodes. Leases and tokens keep what they have left.',
-  ),
+  ]),
 });
 
 export const resume = (): Plan => ({
@@ -91,5 +116,5 @@ export const resume = (): Plan => ({
   verb: 'Resume',
   command: command('cluster', 'resume'),
   danger: 'No node of the old cluster may be running. Otherwise both clusters control the power of the same machines.',
-  run: order('resume', {}, 'The cluster powers machines on and off, runs jobs and applies rules again.'),
+  run: order('resume', {}, ['The cluster powers machines on and off, runs jobs and applies rules again.']),
 });

@@ -3,7 +3,7 @@
 import { path } from '../api/request';
 import type { Schema } from '../api/types';
 import { command } from '../site/words';
-import { bulk, single, type Plan } from './plan.svelte';
+import { bulk, erasing, single, type Plan } from './plan.svelte';
 
 export const applyBios = (name: string): Plan => ({
   title: `Apply the BIOS settings of ${name}`,
@@ -14,16 +14,19 @@ export const applyBios = (name: string): Plan => ({
   danger: 'The machine is shut down and powered on.',
 });
 
-export const applyRaid = (name: string, erase: boolean): Plan => ({
-  title: `Apply the RAID volumes of ${name}`,
-  did: () => `Requested the change of the RAID volumes of ${name}`,
-  verb: erase ? 'Erase and apply' : 'Apply',
-  command: command('machines', 'raid', 'apply', name, ...(erase ? ['--erase'] : [])),
-  run: bulk('raid', [name], { erase }),
-  danger: erase
-    ? 'The data of the deleted volumes, and of the drives that new ones take, is lost. The machine may restart.'
-    : 'The machine is powered on, and may restart.',
-});
+export function applyRaid(name: string, erase: boolean): Plan {
+  const words = ['machines', 'raid', 'apply', name, ...(erase ? ['--erase'] : [])];
+  return {
+    title: `Apply the RAID volumes of ${name}`,
+    did: () => `Requested the change of the RAID volumes of ${name}`,
+    verb: erase ? 'Erase and apply' : 'Apply',
+    command: command(...words),
+    run: erasing(bulk('raid', [name], { erase }), () => command(...words, '--reinstall')),
+    danger: erase
+      ? 'The data of the deleted volumes, and of the drives that new ones take, is lost. The machine may restart.'
+      : 'The machine is powered on, and may restart.',
+  };
+}
 
 export const rotatePassword = (name: string): Plan => ({
   title: `Change the BMC password of ${name}`,

@@ -3,11 +3,12 @@
 // - Nodes refuse a write whose objects have changed since the review (`unchanged_since`).
 // - Nodes refuse a write that would erase other disks than the review has shown (`reviewed`).
 
-import { isMap } from '../api/fields';
+import kinds from 'virtual:kinds';
 import { toJson } from '../api/json';
 import { problemOf, send } from '../api/request';
 import type { Schema } from '../api/types';
-import { nothing, type Outcome, type Plan, type Run } from './plan.svelte';
+import { written } from '../edit/objects';
+import { isFailure, type Outcome, type Plan, type Run } from './plan.svelte';
 
 export type Options = Pick<Run, 'force' | 'overridden'>;
 
@@ -19,45 +20,60 @@ export interface Shown {
   since: number;
 }
 
+/** A review no longer holds, and nothing was written. */
+export class Outdated extends Error {
+  /** Which objects have changed, as far as the nodes have said that. */
+  readonly causes: string[];
+
+  constructor(refused: { reason: string; code?: string }[]) {
+    super('The plan has changed, so nothing was done.');
+    this.causes = [...new Set(refused.filter(({ code }) => code === 'plan_changed').map(({ reason }) => reason))];
+  }
+}
+
 export async function rehearse(plan: Plan, options: Options): Promise<Shown> {
   const since = Number((await send({ path: '/whoami' })).headers.get('muster-revision'));
   return { outcome: await plan.run({ ...options, isDry: true }), options, since };
 }
 
-/** Carries a plan out as far as its review still holds. Of a plan with many writes, some may be done although it is outdated. */
-export async function carryOut(plan: Plan, { outcome, options, since }: Shown) {
-  try {
-    const again = await plan.run({ ...options, isDry: true, since });
-    if (promises(again) !== promises(outcome)) return outdated();
-  } catch (error) {
-    // The review has passed, so a refusal means that something has changed. The next review says what.
-    if ((problemOf(error).status ?? 0) >= 500) throw error;
-    return outdated();
-  }
-  try {
-    const only = new Set(outcome.done);
-    const written = await plan.run({ ...options, isDry: false, since, only, reviewed: outcome.effects });
-    return { isOutdated: written.refused.some(isOutdated), written };
-  } catch (error) {
-    if (isOutdated(problemOf(error))) return outdated();
-    throw error;
-  }
+/** Throws `Outdated`, unless the review still holds. If a change comes amid many writes, the later ones are refused. */
+export async function carryOut(plan: Plan, shown: Shown): Promise<Outcome> {
+  const { outcome, options, since } = shown;
+  await verify(plan, shown);
+  // Only a change that a dry run confirms opens the review again. Otherwise it could open for ever.
+  const result = await plan
+    .run({ ...options, isDry: false, since, only: new Set(outcome.done), reviewed: outcome.effects })
+    .catch(async (error: unknown) => {
+      if (isOutdated(problemOf(error))) await verify(plan, shown);
+      throw error;
+    });
+  if (!result.done.length && result.refused.some(isOutdated)) await verify(plan, shown);
+  return result;
 }
 
-const outdated = () => ({ isOutdated: true, written: nothing() });
+async function verify(plan: Plan, { outcome, options, since }: Shown) {
+  const again = await plan.run({ ...options, isDry: true, since }).catch((error: unknown) => {
+    const problem = problemOf(error);
+    // The review has passed, so a refusal means that something has changed.
+    throw isFailure(problem) ? error : new Outdated([{ reason: problem.detail, code: problem.code }]);
+  });
+  if (promises(again) !== promises(outcome)) throw new Outdated(again.refused);
+}
 
 export const isOutdated = ({ code }: { code?: string }) => code === 'plan_changed' || code === 'stale';
 
-/** What a review says will happen. Its warnings and the new values are left out, because they may have the present time. */
-export function promises({ done, changes, effects = [], notes, hurts, danger, job }: Outcome): string {
+/** What a review says will happen. Its warnings are left out, because they may have the present time. */
+function promises({ done, changes, effects = [], hurts = [], notes, danger, job, basis }: Outcome): string {
   const sorted = (items: unknown[]) => items.map((it) => toJson(it)).sort();
-  const lost = effects.map(({ machine, effect, digest }) => [machine, effect, digest]);
-  return toJson([sorted(done), sorted(changes.map(replaced)), sorted(lost), notes, hurts, danger, job?.steps]);
+  const lost = effects.map(({ machine, effect, digest, erases }) => [machine, effect, digest, erases]);
+  const disks = (job?.preview ?? []).map(({ machine, disks }) => [machine, disks]);
+  return toJson([[done, changes.map(essence), lost, disks, hurts].map(sorted), notes, danger, job?.steps, basis]);
 }
 
-/** A change, with the values that it replaces. */
-function replaced({ kind, key, result, fields, before }: Schema['Difference']) {
+/** A change, with the values that it replaces. Of its new values, only those that people write are the same in each dry run. */
+function essence({ kind, key, result, fields, before, after }: Schema['Difference']) {
   const changed = new Set(fields.map((it) => it.split('.')[0]));
-  const values = Object.entries(isMap(before) ? before : {});
-  return [kind, key, result, fields, values.filter(([name]) => result === 'deleted' || changed.has(name))];
+  const replaced = Object.entries(before ?? {}).filter(([name]) => result === 'deleted' || changed.has(name));
+  const ofObject = kinds.find(({ one }) => one === kind);
+  return [kind, key, result, fields, replaced, ofObject && after && written(ofObject, { ...after, uuid: undefined })];
 }

@@ -4,7 +4,7 @@ import { isMap } from '../api/fields';
 import { path, read, readAll } from '../api/request';
 import type { Fields, Schema } from '../api/types';
 import { command, count, groupBy, line, named } from '../site/words';
-import { bulk, each, erasing, single, type Plan } from './plan.svelte';
+import { addTo, bulk, each, erasing, single, type Plan, type Run } from './plan.svelte';
 import { withProfile } from './profiles';
 
 export const SWITCHES = {
@@ -61,14 +61,7 @@ function keepingSameOs(run: Plan['run']): Plan['run'] {
     const first = await run({ ...how, canErase: false });
     const withData = new Set(first.refused.filter(({ code }) => code === 'data_loss').map(({ key }) => key));
     const second = await run({ ...how, only: withData });
-    return {
-      changes: [...first.changes, ...second.changes],
-      warnings: [...first.warnings, ...second.warnings],
-      done: [...first.done, ...second.done],
-      unchanged: [...first.unchanged, ...second.unchanged],
-      refused: [...first.refused.filter(({ key }) => !withData.has(key)), ...second.refused],
-      effects: [...(first.effects ?? []), ...(second.effects ?? [])],
-    };
+    return addTo({ ...first, refused: first.refused.filter(({ key }) => !withData.has(key)) }, second);
   };
 }
 
@@ -197,28 +190,27 @@ export const remove = (names: string[]): Plan => ({
   danger: 'The secrets of a deleted machine are kept for a grace period at most. Its disks stay as they are.',
 });
 
-type Profiled = Pick<Schema['Machine'], 'name' | 'profiles' | 'revision'>;
-
 /** So many machines are read by their names. For more, all are read. */
 const NAMED_MAX = 100;
 
-export async function readProfiles(names: string[]): Promise<Profiled[]> {
+async function readProfiles(names: string[]) {
   const where = names.length > NAMED_MAX ? undefined : named(names);
-  const { items } = await readAll<Profiled>('/search/machines', { where, fields: 'name,profiles,revision' });
-  const wanted = new Set(names);
-  return items.filter((it) => wanted.has(it.name));
+  const { items } = await readAll<Schema['Machine']>('/search/machines', { where, fields: 'name,profiles' });
+  return new Map(items.map(({ name, profiles }) => [name, profiles]));
 }
 
-/** Gives a profile or takes it away. A patch replaces the whole list, so a machine that has changed since is refused. */
-export function profiled(machines: Profiled[], profile: string, isGiven: boolean): Plan {
-  const patches = new Map(
-    machines.map(({ name, profiles, revision }) => [
-      name,
-      { revision, profiles: withProfile(profiles ?? [], profile, isGiven) },
-    ]),
-  );
-  const names = [...patches.keys()];
-  const alike = groupBy(names, (name) => `profiles: ${JSON.stringify(patches.get(name)?.profiles)}`);
+/** Gives a profile or takes it away. A patch replaces the whole list, so each run reads the present ones. */
+export function profiled(names: string[], profile: string, isGiven: boolean): Plan {
+  async function run(how: Run) {
+    const stored = await readProfiles(names);
+    const patchOf = (name: string) => ({ profiles: withProfile(stored.get(name) ?? [], profile, isGiven) });
+    const patchAll = each(names, (name) => ({ method: 'PATCH', path: path`/machines/${name}`, body: patchOf(name) }));
+    const alike = groupBy(names, (name) => `profiles: ${JSON.stringify(patchOf(name).profiles)}`);
+    const lines = alike.map(([patch, same]) =>
+      selecting('patch', same, '-p', patch, ...(alike.length > 1 && same.length > 1 ? ['--yes'] : [])),
+    );
+    return { ...(await patchAll(how)), command: lines.join('\n') };
+  }
   return {
     title: isGiven
       ? `Give the profile ${profile} to ${whom(names)}`
@@ -226,12 +218,8 @@ export function profiled(machines: Profiled[], profile: string, isGiven: boolean
     did: (done) =>
       isGiven ? `Gave the profile ${profile} to ${whom(done)}` : `Took the profile ${profile} from ${whom(done)}`,
     verb: names.length > 1 ? 'Save for' : 'Save',
-    command: alike
-      .map(([patch, same]) =>
-        selecting('patch', same, '-p', patch, ...(alike.length > 1 && same.length > 1 ? ['--yes'] : [])),
-      )
-      .join('\n'),
-    run: each(names, (name) => ({ method: 'PATCH', path: path`/machines/${name}`, body: patches.get(name) })),
+    command: '',
+    run,
   };
 }
 
@@ -246,8 +234,7 @@ export function replacing(old: unknown, value: unknown): unknown {
 
 /** Sets params of machines, or without `names` of the whole site. An undefined value takes the param away. */
 export function setParams(names: string[] | undefined, values: Fields, secure: string[]): Plan {
-  const patch = ({ params = {}, revision }: { params?: Fields; revision: number }) => ({
-    revision,
+  const patch = ({ params = {} }: { params?: Fields }) => ({
     params: Object.fromEntries(Object.entries(values).map(([name, value]) => [name, replacing(params[name], value)])),
   });
   const lines = (names ?? [undefined]).flatMap((machine) =>

@@ -1,5 +1,6 @@
 // Every change is a plan. `Review.svelte` shows what it would do and its command line, and only then carries it out.
 
+import { plainly } from '../api/plainly';
 import { Refusal, call, problemOf, type Query, type Request } from '../api/request';
 import type { Schema } from '../api/types';
 import { session } from '../site/session.svelte';
@@ -27,8 +28,10 @@ export interface Outcome {
   refused: { key: string; reason: string; code?: string }[];
   /** Which machines lose an OS or data, which are new, and which are skipped. */
   effects?: Effect[];
-  /** What would happen, where there is no difference to show. */
+  /** What would happen, where there is no difference to show. It must not depend on the present time. */
   notes?: string[];
+  /** What the review relies on, and no dry run shows. If it changes, the review opens again. */
+  basis?: unknown;
   /** The job that would be ordered. */
   job?: Schema['Job'];
   /** Those of the warnings that say who loses something. */
@@ -101,11 +104,13 @@ export const propose = (plan: Plan) => void (review.plan = { choice: review.choi
 /** What a plan has done, and how many of those that it was for it has left out. */
 export function summary({ did }: Plan, shown: Outcome, written: Outcome): string {
   const leftOut = {
-    skipped: shown.effects?.filter(({ effect }) => effect === 'skipped').length ?? 0,
-    refused: shown.refused.length + written.refused.length,
-    unchanged: shown.unchanged.length + written.unchanged.length,
+    skipped: shown.effects?.filter(({ effect }) => effect === 'skipped').map(({ machine }) => machine),
+    refused: [...shown.refused, ...written.refused].map(({ key }) => key),
+    unchanged: [...shown.unchanged, ...written.unchanged],
   };
-  const others = Object.entries(leftOut).flatMap(([why, many]) => (many ? `${number(many)} ${why}` : []));
+  const others = Object.entries(leftOut).flatMap(([why, keys]) =>
+    keys?.length ? `${number(new Set(keys).size)} ${why}` : [],
+  );
   return [written.done.length ? did(written.done) : 'Nothing was changed', ...others].join('; ');
 }
 
@@ -134,22 +139,11 @@ export const as = (request: Request, how: Run): Request => ({
   },
 });
 
-/** Nodes name the parameter of the API. The console has nothing like it, on purpose. */
-const withGiveUpFlag = (detail: string) =>
-  detail.replace(/`give_up=([^`]*)`/, '`--give-up $1` on the command line; the console gives up no disk');
-
-/** Holds an action that can erase disks to its review. `reinstalling` gives its command line if data is lost. */
+/** Lets the dry run of an action show the data that it would erase. `reinstalling` gives its command line if data is lost. */
 export function erasing(run: Plan['run'], reinstalling?: (machines: string[]) => string): Plan['run'] {
   return async (how) => {
-    const outcome = await run({ ...how, canErase: true }).catch((error: unknown) => {
-      const problem = problemOf(error);
-      throw problem.code === 'data_loss' ? new Refusal({ ...problem, detail: withGiveUpFlag(problem.detail) }) : error;
-    });
-    return {
-      ...outcome,
-      refused: outcome.refused.map((refusal) => ({ ...refusal, reason: withGiveUpFlag(refusal.reason) })),
-      command: showsLoss(outcome.effects) ? reinstalling?.(outcome.done) : undefined,
-    };
+    const outcome = await run({ ...how, canErase: true });
+    return { ...outcome, command: showsLoss(outcome.effects) ? reinstalling?.(outcome.done) : undefined };
   };
 }
 
@@ -164,19 +158,12 @@ export const warningsOf = ({ warnings, trial }: Told) => [
   ...(trial?.failures ?? []).map((it) => `machine \`${it.machine}\`: ${it.message}`),
 ];
 
-const STALE =
-  'Somebody else has changed this in the meantime, so your change was not saved. ' +
-  'Close this review, look at their change, and review yours again.';
-
-/** Nodes tell programs what to do with `revision`. People need other advice. */
-function inPlainWords(error: unknown): never {
-  const problem = problemOf(error);
-  throw problem.code === 'stale' ? new Refusal({ ...problem, detail: STALE }) : error;
-}
+/** Whether a request has got no decision, so that it says nothing about the plan. */
+export const isFailure = ({ status = 0 }: Refusal['problem']) => status >= 500 || [401, 408, 429].includes(status);
 
 /** One write. */
 export const single = (key: string, request: Request, take?: (answer: unknown) => void) => async (how: Run) => {
-  const answer = await call<Told & Partial<Schema['DryRun']>>(as(request, how)).catch(inPlainWords);
+  const answer = await call<Told & Partial<Schema['DryRun']>>(as(request, how));
   if (!how.isDry) take?.(answer);
   const changes = (how.isDry && answer.items) || [];
   const isSame = how.isDry && !answer.has_changes;
@@ -192,22 +179,37 @@ export const single = (key: string, request: Request, take?: (answer: unknown) =
   };
 };
 
+/** Adds the lists of an outcome to those of another one. */
+export function addTo(outcome: Outcome, more: Outcome): Outcome {
+  for (const list of ['changes', 'warnings', 'done', 'unchanged', 'refused', 'effects', 'hurts'] as const) {
+    ((outcome[list] ??= []) as unknown[]).push(...(more[list] ?? []));
+  }
+  return outcome;
+}
+
+/** Two writes for one thing. `past` says what the first one has done, in case the second one is refused. */
+export const inTurn = (key: string, first: Plan['run'], past: string, second: Plan['run']) => async (how: Run) => {
+  const outcome = await first(how);
+  const more = await second(how).catch((error: unknown) => {
+    if (how.isDry || !outcome.done.length) throw error;
+    throw new Refusal({ detail: `${past}, but the rest has failed: ${problemOf(error).detail}` });
+  });
+  const isChanged = addTo(outcome, more).done.length > 0;
+  return { ...outcome, done: isChanged ? [key] : [], unchanged: isChanged ? [] : [key] };
+};
+
 /** One write for each key. One that is refused does not stop the others. */
 export const each = (keys: string[], request: (key: string) => Request | Promise<Request>) => async (how: Run) => {
-  const outcome = { ...nothing(), effects: [] as Effect[] };
+  const outcome = nothing();
   const left = keys.filter((it) => how.only?.has(it) ?? true);
   const work = async () => {
     for (let key = left.shift(); key !== undefined; key = left.shift()) {
       try {
-        const { changes, warnings, done, unchanged, effects = [] } = await single(key, await request(key))(how);
-        outcome.effects.push(...effects);
-        outcome.changes.push(...changes);
-        outcome.warnings.push(...warnings);
-        outcome.done.push(...done);
-        outcome.unchanged.push(...unchanged);
+        addTo(outcome, await single(key, await request(key))(how));
       } catch (error) {
-        const { detail, code } = problemOf(error);
-        outcome.refused.push({ key, reason: detail, code });
+        const problem = problemOf(error);
+        if (how.isDry && isFailure(problem)) throw error;
+        outcome.refused.push({ key, reason: problem.detail, code: problem.code });
       }
     }
   };
@@ -248,7 +250,7 @@ export const bulk = (action: string, names: string[], change: object) => async (
       else if (item?.outcome !== 'left' || isStuck) {
         outcome.refused.push({
           key,
-          reason: item?.reason ?? 'it no longer exists, or the node is too busy',
+          reason: plainly(item?.reason ?? 'it no longer exists, or the node is too busy', item ?? {}),
           code: item?.code ?? undefined,
         });
       }

@@ -2,8 +2,8 @@
 
 import { path, read } from '../../api/request';
 import type { Fields, Schema } from '../../api/types';
-import { each, nothing, single, type Outcome, type Plan } from '../../change/plan.svelte';
-import { command, line } from '../../site/words';
+import { each, inTurn, nothing, single, type Plan } from '../../change/plan.svelte';
+import { command, count, line } from '../../site/words';
 
 const addContent =
   (name: string): Plan['run'] =>
@@ -30,19 +30,10 @@ export const installContent = (name: string): Plan => ({
   takesForce: true,
 });
 
-const joined = (key: string, outcomes: Outcome[]): Outcome => ({
-  ...nothing(),
-  changes: outcomes.flatMap((it) => it.changes),
-  warnings: outcomes.flatMap((it) => it.warnings),
-  [outcomes.some((it) => it.done.length) ? 'done' : 'unchanged']: [key],
-});
-
-/** Writes a medium, and then adds the built-in content of its system if `withContent` is set. */
+/** Writes a medium. With `withContent`, the built-in content of its system is added too. */
 export function addMedium(medium: Fields, file: string, withContent: boolean, replaced?: Schema['Medium']): Plan {
   const name = line(medium.name);
-  const headers: Record<string, string> = replaced
-    ? { 'if-match': `"${replaced.revision}"` }
-    : { 'if-none-match': '*' };
+  const headers = replaced ? undefined : { 'if-none-match': '*' };
   const put = single(name, { method: 'PUT', path: path`/media/${name}`, body: medium, headers });
   const system = medium.system ? ['--as', line(medium.system)] : [];
   return {
@@ -51,8 +42,7 @@ export function addMedium(medium: Fields, file: string, withContent: boolean, re
     verb: replaced ? 'Replace' : 'Add',
     command: command('media', 'import', `./${file}`, ...system, '--name', name, ...(replaced ? ['--replace'] : [])),
     // Content first: the medium is tried with its templates.
-    run: async (how) =>
-      joined(name, [...(withContent ? [await addContent(line(medium.system))(how)] : []), await put(how)]),
+    run: withContent ? inTurn(name, addContent(line(medium.system)), 'The content pack is added', put) : put,
     danger:
       replaced &&
       `This replaces the install media \`${name}\` that machines boot now. Give it another name to keep both.`,
@@ -68,7 +58,7 @@ export function discardFiles(paths: string[], media: Schema['Medium'][]): Plan |
   const run = each(unused, (key) => ({ method: 'DELETE', path: path`/artifacts/${key}` }));
   return {
     title: 'Delete the uploaded files',
-    did: () => 'Deleted the uploaded files',
+    did: (done) => `Deleted ${count(done.length, 'uploaded file')}`,
     verb: 'Delete',
     command: unused.map((it) => command('artifacts', 'delete', it)).join('\n'),
     run,
@@ -82,14 +72,13 @@ export function removeMedium(medium: Schema['Medium'], all: Schema['Medium'][]):
   const own = [...new Set(filesOf(medium))].filter(
     (it) => /^media\/[^/]+\/[0-9a-f]{12}\//.test(it) && !used.includes(it),
   );
-  const run: Plan['run'] = async (how) => {
-    const outcome = await single(medium.name, { method: 'DELETE', path: path`/media/${medium.name}` })(how);
-    for (const key of own) {
-      if (!how.isDry) await single(key, { method: 'DELETE', path: path`/artifacts/${key}` })(how);
-      outcome.changes.push({ kind: 'artifact', key, result: 'deleted', fields: [] });
-    }
-    return outcome;
+  const removeFiles: Plan['run'] = async (how) => {
+    // As long as the medium exists, a dry run would refuse to delete them.
+    if (!how.isDry) for (const key of own) await single(key, { method: 'DELETE', path: path`/artifacts/${key}` })(how);
+    return { ...nothing(), changes: own.map((key) => ({ kind: 'artifact', key, result: 'deleted', fields: [] })) };
   };
+  const remove = single(medium.name, { method: 'DELETE', path: path`/media/${medium.name}` });
+  const run = inTurn(medium.name, remove, 'The install media are removed', removeFiles);
   const danger = 'Its files are deleted on all nodes.';
   return {
     title: `Remove the install media ${medium.name}`,

@@ -5,7 +5,7 @@
   import Effects from '../../change/Effects.svelte';
   import { install } from '../../change/machines';
   import Outside from '../../change/Outside.svelte';
-  import { propose } from '../../change/plan.svelte';
+  import { nothing, propose } from '../../change/plan.svelte';
   import AtOnce from '../../parts/AtOnce.svelte';
   import Empty from '../../parts/Empty.svelte';
   import Heading from '../../parts/Heading.svelte';
@@ -21,7 +21,7 @@
   import { session } from '../../site/session.svelte';
   import { count, some } from '../../site/words';
   import { erasedDisks } from './disks';
-  import { withKnownDisks, withoutSkipped } from './erased';
+  import { onlyInstalled, withKnownDisks } from './erased';
   import ParamForm from './ParamForm.svelte';
 
   const DISKS_SHOWN = 50;
@@ -77,7 +77,7 @@
       const outcome = await plan.run(how);
       const groups = how.isDry ? withKnownDisks(await erasedDisks(outcome.done), outcome.changes) : [];
       const erased = groups.map(([words, machines]) => `on ${some(machines)} the installer erases ${words}`);
-      return { ...outcome, warnings: [...outcome.warnings, ...(system?.system ? erased : [])] };
+      return { ...outcome, basis: erased, warnings: [...outcome.warnings, ...(system?.system ? erased : [])] };
     };
     propose({
       ...plan,
@@ -178,10 +178,12 @@
           </p>{/if}
         <Loaded answer={disks}>
           {#snippet children(described)}
-            {const groups = $derived(
-              withKnownDisks(withoutSkipped(described, checked.value), checked.value?.changes ?? []),
-            )}
-            <ul class="list">
+            {const outcome = $derived(checked.value ?? nothing())}
+            {const groups = $derived(withKnownDisks(onlyInstalled(described, outcome), outcome.changes))}
+            {#if checked.value && !groups.length}<p class="muted">
+                Nothing, because no machine would be installed.
+              </p>{/if}
+            <ul class="list" aria-label="Erased disks">
               {#each groups.slice(0, disksShown) as [words, machines] (words)}<li>
                   <Names names={machines} />:
                   <Said text={words} />

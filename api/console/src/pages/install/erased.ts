@@ -7,10 +7,10 @@ import { groupBy } from '../../site/words';
 /** Descriptions of disks, each with its machines. */
 export type Erased = [string, string[]][];
 
-/** Leaves out the machines that a dry run skips. */
-export function withoutSkipped(described: Erased, { effects = [] }: Partial<Outcome> = {}): Erased {
-  const skipped = new Set(effects.filter(({ effect }) => effect === 'skipped').map(({ machine }) => machine));
-  return described.map(([words, names]) => [words, names.filter((name) => !skipped.has(name))]);
+/** Only the machines that a dry run would install: none that it skips or refuses. */
+export function onlyInstalled(described: Erased, { done }: Pick<Outcome, 'done'>): Erased {
+  const installed = new Set(done);
+  return described.map(([words, names]) => [words, names.filter((name) => installed.has(name))]);
 }
 
 /** Puts the disks that a dry run names in place of what the param says. */

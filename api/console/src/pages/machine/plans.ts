@@ -3,7 +3,7 @@
 import { path } from '../../api/request';
 import type { Schema } from '../../api/types';
 import { UNSAVED } from '../../change/machines';
-import { SECRET, single, type Plan } from '../../change/plan.svelte';
+import { SECRET, inTurn, single, type Plan } from '../../change/plan.svelte';
 import { command, withInput } from '../../site/words';
 
 const patch = (name: string, body: object) => single(name, { method: 'PATCH', path: path`/machines/${name}`, body });
@@ -26,12 +26,8 @@ export function boot(name: string, bootenv: string, restarts: boolean): Plan {
     did: () => `Changed what ${name} boots next, and requested a power cycle`,
     verb: 'Save and restart',
     command: `${plan.command} &&\n${command('machines', 'power', 'cycle', name)}`,
-    run: async (how) => {
-      const chosen = await choose(how);
-      // The first write has checked the machine, and has changed it.
-      const cycled = await cycle({ ...how, since: undefined });
-      return { ...cycled, changes: [...chosen.changes, ...cycled.changes], warnings: chosen.warnings };
-    },
+    // The first write has checked the machine, and has changed it.
+    run: inTurn(name, choose, `What ${name} boots next is saved`, (how) => cycle({ ...how, since: undefined })),
     danger: UNSAVED,
   };
 }
