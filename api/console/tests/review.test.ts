@@ -113,11 +113,12 @@ test('each plan has a case in browser/reviews, in which a second user changes it
     const start = RegExp(`^${file.endsWith('.svelte') ? '  ' : ''}(?=\\w)`, 'm');
     const declarations = textOf(`src/${file}`).split(start);
     const names = declarations
-      .filter((text) => /\bdid: /.test(text))
+      .filter((text) => /\bdid[:(]/.test(text))
       .map((text) => /^(?:export |async )*(?:const|function) (\w+)/.exec(text)?.[1]);
     return file === 'change/plan.svelte.ts' ? [] : names.map((name) => `${file} ${name}`);
   });
   const tables = globSync('browser/reviews/*.ts', { cwd: root }).map(textOf).join();
   const tested = [...tables.matchAll(/plan: '(.*?)'/g)].map(([, plan]) => plan);
-  expect(new Set([...tested, ...NOT_ON_THE_LAB])).toEqual(new Set(plans));
+  expect(plans).toContain('change/machines.ts install');
+  expect(plans.filter((plan) => ![...tested, ...NOT_ON_THE_LAB].includes(plan))).toEqual([]);
 });

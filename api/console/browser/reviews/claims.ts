@@ -39,7 +39,7 @@ export const CLAIMS: Case[] = [
     prepare: claim,
     open: fromMenu('Extend…', { 'Hours from now': '48' }),
     meddle: (name) => api('POST', '/claims/extend', { pool: name, holder: name, ttl_secs: 720 * 3600 }),
-    did: 'the claim of NAME',
+    did: 'The claim of NAME expires in 48 hours',
   },
   {
     plan: 'change/claims.ts transfer',
@@ -118,6 +118,13 @@ export const JOBS: Case[] = [
     open: ofJob('Cancel job…'),
     meddle: steer('pause'),
     did: 'Cancelled job',
+  },
+  {
+    plan: 'change/jobs.ts takeOut',
+    prepare: startJob,
+    open: ofJob('Take out…'),
+    meddle: describes('machines'),
+    did: 'Took NAME out of job',
   },
   {
     plan: 'change/jobs.ts remove',

@@ -12,6 +12,7 @@
     { effect: 'loses_os', tone: 'failed', word: 'Loses its OS' },
     { effect: 'loses_data', tone: 'failed', word: 'Loses data' },
     { effect: 'new', tone: 'good', word: 'New' },
+    { effect: 'keeps_disks', tone: 'good', word: 'Keeps its disks' },
     { effect: 'skipped', tone: 'off', word: 'Skipped' },
   ] as const;
 
