@@ -120,7 +120,7 @@ export const JOBS: Case[] = [
     did: 'Cancelled job',
   },
   {
-    plan: 'change/jobs.ts takeOut',
+    plan: 'change/jobs.ts wordsFor',
     prepare: startJob,
     open: ofJob('Take out…'),
     meddle: describes('machines'),
@@ -137,14 +137,14 @@ export const JOBS: Case[] = [
     plan: 'change/jobs.ts enroll',
     prepare: (name) => addMachine(name).then(uploadAgent),
     open: fromPage('machines/NAME?tab=jobs', 'Enroll…'),
-    meddle: describes('machines'),
+    meddle: agentOf,
     did: 'Made the enroll command for NAME',
   },
   {
     plan: 'change/jobs.ts dismiss',
     prepare: withAgent,
     open: fromPage('machines/NAME?tab=jobs', 'Dismiss…'),
-    meddle: describes('machines'),
+    meddle: (name) => api('DELETE', `/machines/${name}/agent`),
     did: 'Dismissed the agent of NAME',
   },
 ];

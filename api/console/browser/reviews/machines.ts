@@ -111,10 +111,8 @@ export const MACHINES = [
     prepare: (name) => api('POST', '/params', { name, schema: { type: 'string' } }),
     async open(tab, name) {
       await fromPage('machines/NAME?tab=params', 'Set params…')(tab, name);
-      const field = tab.page.getByLabel(name, { exact: true });
-      await field.waitFor({ state: 'attached' });
-      if (await field.isHidden()) await tab.page.getByText(/\d+ more params?$/).click();
-      await field.fill('mine');
+      await tab.page.getByText(/\d+ more params?$/).click();
+      await tab.page.getByRole('textbox', { name }).fill('mine');
       await tab.press('Save 1 param…');
     },
     meddle: (name) => api('PATCH', `/machines/${name}`, { params: { [name]: 'theirs' } }),
@@ -124,6 +122,13 @@ export const MACHINES = [
     plan: 'pages/machine/plans.ts boot',
     open: (tab, name) => choosesToWait(tab, name).then(() => tab.press('Review…')),
     did: 'Changed what NAME boots next',
+  }),
+  ofMachine({
+    plan: 'pages/machine/Layout.svelte planOf',
+    open: fromPage('machines/NAME?tab=storage', 'Set a layout…', 'Review…'),
+    meddle: (name) =>
+      api('PATCH', `/machines/${name}`, { params: { 'install-storage': [{ volumes: [{ mount: '/' }] }] } }),
+    did: 'Saved the layout of NAME',
   }),
   ofMachine({
     plan: 'pages/machine/plans.ts rename',
@@ -209,8 +214,16 @@ export const BMCS = [
     meddle: setsParam('raid-volumes', [{ level: 0, drives: 2 }]),
     did: 'Requested the change of the RAID volumes of NAME',
   }),
-  withBmc({
+  ofMachine({
     plan: 'change/firmware.ts rotatePassword',
+    // Nodes change no password that other machines share.
+    prepare: (name) =>
+      api('PUT', `/machines/${name}/bmc`, {
+        address: controllerOf(name),
+        user: name,
+        password: BMC_PASSWORD,
+        accept_certificate: true,
+      }),
     open: fromPage('machines/NAME', 'Change password…'),
     did: 'Requested a new BMC password for NAME',
   }),

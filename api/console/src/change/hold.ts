@@ -70,10 +70,11 @@ function promises({ done, changes, effects = [], hurts = [], notes, danger, job,
   return toJson([[done, changes.map(essence), lost, disks, hurts].map(sorted), notes, danger, job?.steps, basis]);
 }
 
-/** A change, with the values that it replaces. Of its new values, only those that people write are the same in each dry run. */
+/** A change, with what it is made to. Of its new values, only those that people write are the same in each dry run. */
 function essence({ kind, key, result, fields, before, after }: Schema['Difference']) {
   const changed = new Set(fields.map((it) => it.split('.')[0]));
-  const replaced = Object.entries(before ?? {}).filter(([name]) => result === 'deleted' || changed.has(name));
+  // Nodes poll BMCs, so the power of a machine changes by itself.
+  const replaced = Object.entries(before ?? {}).filter(([name]) => kind !== 'power' || changed.has(name));
   const ofObject = kinds.find(({ one }) => one === kind);
   return [kind, key, result, fields, replaced, ofObject && after && written(ofObject, { ...after, uuid: undefined })];
 }
