@@ -122,3 +122,11 @@ test('each plan has a case in browser/reviews, in which a second user changes it
   expect(plans).toContain('change/machines.ts install');
   expect(plans.filter((plan) => ![...tested, ...NOT_ON_THE_LAB].includes(plan))).toEqual([]);
 });
+
+test.each([
+  ['created', { done: ['a'] }],
+  ['unchanged', { unchanged: ['a'] }],
+])('the dry run of an apply whose object is %s is told as that', async (result, outcome) => {
+  vi.spyOn(globalThis, 'fetch').mockResolvedValue(Response.json({ items: [{ result }] }));
+  expect(await single('a', { method: 'POST', path: '/apply' })({ isDry: true, force: false })).toMatchObject(outcome);
+});

@@ -166,7 +166,9 @@ export const single = (key: string, request: Request, take?: (answer: unknown) =
   const answer = await call<Told & Partial<Schema['DryRun']>>(as(request, how));
   if (!how.isDry) take?.(answer);
   const changes = (how.isDry && answer.items) || [];
-  const isSame = how.isDry && !answer.has_changes;
+  // An apply has an answer of its own, which lists all its objects.
+  const isAppliedAlready = changes.length > 0 && changes.every(({ result }) => String(result) === 'unchanged');
+  const isSame = how.isDry && (answer.has_changes === false || isAppliedAlready);
   const hurts = how.isDry ? answer.hurts : undefined;
   const effects = how.isDry ? answer.plan : undefined;
   return {
