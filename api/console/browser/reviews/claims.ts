@@ -18,6 +18,12 @@ const offer = (name: string) =>
 const claimFor = (name: string, holder = name) => api('POST', '/claims', { pool: name, holder });
 const claim = (name: string) => offer(name).then(() => claimFor(name));
 
+/** The machines are those of the second user. */
+const overriding = (open: Case['open']) => async (tab: Tab, name: string) => {
+  await open(tab, name);
+  await tab.page.getByLabel('Override the protection').check();
+};
+
 export const CLAIMS: Case[] = [
   {
     plan: 'change/claims.ts offer',
@@ -37,25 +43,25 @@ export const CLAIMS: Case[] = [
   {
     plan: 'change/claims.ts extend',
     prepare: claim,
-    open: fromMenu('Extend…', { 'Hours from now': '48' }),
+    open: overriding(fromMenu('Extend…', { 'Hours from now': '48' })),
     meddle: (name) => api('POST', '/claims/extend', { pool: name, holder: name, ttl_secs: 720 * 3600 }),
     did: 'The claim of NAME expires in 48 hours',
   },
   {
     plan: 'change/claims.ts transfer',
     prepare: (name) => claim(name).then(() => addUser(name, ['admin'])),
-    open: fromMenu('Transfer…', { 'New user': 'NAME' }),
+    open: overriding(fromMenu('Transfer…', { 'New user': 'NAME' })),
     meddle: (name) => api('POST', '/claims/transfer', { holder: name, user: 'rv-reviewer' }),
     did: 'Transferred NAME to NAME',
   },
   {
     plan: 'change/claims.ts rebuild',
     prepare: claim,
-    async open(tab, name) {
+    open: overriding(async (tab, name) => {
       await fromMenu('Rebuild…')(tab, name);
       await tab.page.getByRole('dialog').getByRole('combobox').selectOption('lab-install');
       await tab.press('Review…');
-    },
+    }),
     meddle: describes('machines'),
     did: 'Requested the rebuild of NAME',
     undo: (name) => api('DELETE', `/machines/${name}/install`),
@@ -63,7 +69,7 @@ export const CLAIMS: Case[] = [
   {
     plan: 'change/claims.ts release',
     prepare: (name) => claim(name).then(() => agentOf(name)),
-    open: fromMenu('Release…'),
+    open: overriding(fromMenu('Release…')),
     meddle: (name) => api('PATCH', `/tasks/${name}-task`, { script: 'echo more\n' }),
     did: 'Began the release of NAME',
   },

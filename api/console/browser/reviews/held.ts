@@ -79,7 +79,8 @@ async function check(tab: Tab, { open, meddle, did, says }: Case, name: string) 
     assert.deepEqual(writes, []);
     if (did) {
       await confirmation(tab).click();
-      await tab.sees(did.replaceAll('NAME', name));
+      await reviewOf(tab).waitFor({ state: 'detached' });
+      await tab.page.getByRole('status').getByText(did.replaceAll('NAME', name)).waitFor();
       assert.notDeepEqual(writes, []);
     } else {
       await shows(says ?? 'the case has neither `did` nor `says`');

@@ -28,7 +28,7 @@ export const MACHINES = [
   ofMachine({
     plan: 'change/machines.ts install',
     open: openInstall,
-    meddle: (name) => api('PATCH', `/machines/${name}`, { params: { 'install-disk': 'sdc' } }),
+    meddle: (name) => api('PATCH', `/machines/${name}`, { params: { 'install-disk': '/dev/sdc' } }),
     did: 'Requested the install of lab-install on NAME',
     undo: cancelInstall,
   }),
@@ -36,7 +36,7 @@ export const MACHINES = [
     plan: 'change/machines.ts install',
     prepare: addProfileOf,
     open: openInstall,
-    meddle: (name) => api('PATCH', `/profiles/${name}`, { params: { 'install-disk': 'sdc' } }),
+    meddle: (name) => api('PATCH', `/profiles/${name}`, { params: { 'install-disk': '/dev/sdc' } }),
     did: 'Requested the install of lab-install on NAME',
     undo: cancelInstall,
   }),
@@ -125,6 +125,10 @@ export const MACHINES = [
   }),
   ofMachine({
     plan: 'pages/machine/Layout.svelte planOf',
+    async prepare() {
+      const lacking = await api<{ content: unknown[] }>('GET', '/built-in/rocky-9');
+      if (lacking.content.length) await api('POST', '/apply/content', lacking);
+    },
     open: fromPage('machines/NAME?tab=storage', 'Set a layout…', 'Review…'),
     meddle: (name) =>
       api('PATCH', `/machines/${name}`, { params: { 'install-storage': [{ volumes: [{ mount: '/' }] }] } }),

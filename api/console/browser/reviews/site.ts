@@ -110,8 +110,8 @@ export const SITE: Case[] = [
     plan: 'pages/addresses/Address.svelte end',
     prepare: async (name) => (address = await lease(macOf(name))),
     open: (tab, name) => fromPage(`addresses?address=${address}`, 'End the lease…')(tab, name),
-    // The lease turns out to be that of a machine.
-    meddle: addMachine,
+    // The client is still there, and takes its address again.
+    meddle: (name) => api('DELETE', `/leases/${address}`).then(() => lease(macOf(name))),
     did: 'Ended the lease of',
   },
   {
