@@ -1,7 +1,7 @@
 // The plans for pools, claims, jobs and agents.
 
 import { addUser, agentOf, api, uploadAgent, type Tab } from '../lab.ts';
-import { addMachine, describes, fills, fromMenu, fromPage, type Case } from './held.ts';
+import { REVIEWER, addMachine, describes, fills, fromMenu, fromPage, type Case } from './held.ts';
 
 /** A machine, a task, a workflow and a pool, all of this name. */
 async function addPool(name: string) {
@@ -17,6 +17,7 @@ const offer = (name: string) =>
   addPool(name).then(() => api('POST', '/pooled/offer', { pool: name, machines: [name] }));
 const claimFor = (name: string, holder = name) => api('POST', '/claims', { pool: name, holder });
 const claim = (name: string) => offer(name).then(() => claimFor(name));
+const giveToReviewer = (name: string) => api('POST', '/claims/transfer', { holder: name, user: REVIEWER });
 
 /** The machines are those of the second user. */
 const overriding = (open: Case['open']) => async (tab: Tab, name: string) => {
@@ -51,17 +52,17 @@ export const CLAIMS: Case[] = [
     plan: 'change/claims.ts transfer',
     prepare: (name) => claim(name).then(() => addUser(name, ['admin'])),
     open: overriding(fromMenu('Transfer…', { 'New user': 'NAME' })),
-    meddle: (name) => api('POST', '/claims/transfer', { holder: name, user: 'rv-reviewer' }),
+    meddle: giveToReviewer,
     did: 'Transferred NAME to NAME',
   },
   {
     plan: 'change/claims.ts rebuild',
-    prepare: claim,
-    open: overriding(async (tab, name) => {
+    prepare: (name) => claim(name).then(() => giveToReviewer(name)),
+    async open(tab, name) {
       await fromMenu('Rebuild…')(tab, name);
       await tab.page.getByRole('dialog').getByRole('combobox').selectOption('lab-install');
       await tab.press('Review…');
-    }),
+    },
     meddle: describes('machines'),
     did: 'Requested the rebuild of NAME',
     undo: (name) => api('DELETE', `/machines/${name}/install`),

@@ -20,7 +20,7 @@ export interface Case {
   undo?: (name: string) => Promise<unknown>;
 }
 
-const REVIEWER = 'rv-reviewer';
+export const REVIEWER = 'rv-reviewer';
 const READS = /\/dry-run\/|\/render$|\/uploads|\/setup\/site-file$/;
 
 let lastNumber = 0;

@@ -68,7 +68,7 @@ export const OBJECTS: Case[] = [
       await tab.page.route('**/setup/networks', (route) => route.fulfill({ json: { node: 'n1', networks } }));
       await fromPage('setup', 'Show the site file', 'Apply…')(tab, name);
     },
-    meddle: (name) => api('POST', '/subnets', { name, cidr: '10.91.0.0/24', mode: 'proxy', description: 'theirs' }),
+    meddle: (name) => api('POST', '/subnets', { name, cidr: '10.91.0.0/24', pools: ['10.91.0.10-10.91.0.19'] }),
     did: 'Applied the site file',
     async undo(name) {
       await api('DELETE', `/subnets/${name}`);
