@@ -1,5 +1,7 @@
 // Chooses the node that the page talks to. It asks that node each second whether it is ready, because an open
 // connection to a paused or cut-off node shows nothing. If it is not, the page goes on at one that is.
+//
+// The page knows the API of its own version only, so during an upgrade it uses no node of another one.
 
 import type { Schema } from './types';
 
@@ -11,8 +13,11 @@ export interface Node {
   origin: string;
 }
 
-/** `waiting`: the node answers, but is not ready, mostly for lack of a quorum. */
-type Health = 'ready' | 'waiting' | 'silent';
+/**
+ * `waiting`: the node answers, but is not ready, mostly for lack of a quorum.
+ * `otherVersion`: the node answers, but the page is not made for it.
+ */
+type Health = 'ready' | 'waiting' | 'otherVersion' | 'silent';
 
 const isLoopback = (url: string) => /^https:\/\/(127\.|localhost|\[::1\])/.test(url);
 
@@ -38,7 +43,11 @@ class Link {
   readyAt = $state(Date.now());
   /** The other nodes that this browser could not reach when it last tried. */
   unreachable = $state.raw<Node[]>([]);
+  /** The node that could serve another page, if only another version answers. */
+  successor = $state.raw<Answer>();
 
+  /** That of the node which has served the page. */
+  #version: string | undefined;
   #leaving = new AbortController();
   #wake = () => {};
   #tellKnown = () => {};
@@ -59,12 +68,15 @@ class Link {
   async keep() {
     let misses = 0;
     for (let isFirst = true; ; isFirst = false) {
-      const { health, why } = await this.#choose();
+      const chosen = await this.#choose();
+      const { health, why } = chosen;
+      if (health === 'otherVersion') this.successor = chosen;
+      else this.#use(chosen);
       misses = health === 'ready' ? 0 : misses + 1;
       // An election is over before the third beat, and is not worth a word.
       const isLasting = misses > (health === 'silent' ? 1 : 2);
       // But a page that is opened in an outage says so at once.
-      if (misses === 0 || isLasting || (isFirst && health === 'waiting')) [this.health, this.why] = [health, why];
+      if (misses === 0 || isLasting || (isFirst && health !== 'silent')) [this.health, this.why] = [health, why];
       this.#tellKnown();
       if (misses === 0) this.readyAt = Date.now();
       await new Promise<void>((resolve) => {
@@ -82,28 +94,39 @@ class Link {
   }
 
   async #choose(): Promise<Answer> {
-    const own = await ask(this.origin, ANSWER_MS);
-    if (own.health === 'ready') return this.#use(own);
-    const origins = [location.origin, ...this.nodes.map((it) => it.origin)];
-    const others = origins.filter((it, at) => it !== this.origin && origins.indexOf(it) === at);
-    const answers = others.map((it) => ask(it, ANSWER_MS));
-    const first = (health: Health) =>
-      Promise.any(answers.map(async (it) => ((await it).health === health ? it : Promise.reject(new Error()))));
-    const best = first('ready').catch(() => (own.health === 'waiting' ? own : first('waiting')));
-    const chosen = await best.catch(() => own);
-    // A drained node still works, and somebody may want to end its drain.
-    return this.#use(chosen.isOnlyDrained ? { ...chosen, health: 'ready', why: '' } : chosen);
+    const own = await this.#ask(this.origin);
+    if (own.health === 'ready' || this.#version === undefined) return own;
+    const origins = [...new Set([location.origin, ...this.nodes.map((it) => it.origin)])];
+    const answers = origins.map(async (it) => (it === this.origin ? own : this.#ask(it)));
+    const ready = answers.map(async (it) => ((await it).health === 'ready' ? it : Promise.reject(new Error())));
+    return Promise.any(ready).catch(async () => nextBest(own, await Promise.all(answers)));
   }
 
-  #use(answer: Answer): Answer {
-    this.name = answer.name || this.name;
-    if (answer.origin !== this.origin) {
-      const left = this.#leaving;
-      [this.origin, this.#leaving] = [answer.origin, new AbortController()];
-      left.abort();
-    }
-    return answer;
+  async #ask(origin: string): Promise<Answer> {
+    const answer = await ask(origin, ANSWER_MS);
+    this.#version ??= answer.version;
+    return answer.health === 'silent' || answer.version === this.#version
+      ? answer
+      : { ...answer, health: 'otherVersion' };
   }
+
+  #use(answer: Answer) {
+    this.name = answer.name || this.name;
+    if (answer.origin === this.origin) return;
+    const left = this.#leaving;
+    [this.origin, this.#leaving] = [answer.origin, new AbortController()];
+    left.abort();
+  }
+}
+
+/** The answer that helps most, if no node is ready for this page. */
+function nextBest(own: Answer, all: Answer[]): Answer {
+  const waiting = [own, ...all].filter((it) => it.health === 'waiting');
+  // A drained node still works, and somebody may want to end its drain.
+  const drained = waiting.find((it) => it.isOnlyDrained);
+  if (drained) return { ...drained, health: 'ready', why: '' };
+  const successors = all.filter((it) => it.health === 'otherVersion');
+  return successors.find((it) => !it.why) ?? waiting[0] ?? successors[0] ?? own;
 }
 
 interface Answer {
@@ -111,6 +134,7 @@ interface Answer {
   health: Health;
   why: string;
   name: string;
+  version?: string;
   isOnlyDrained?: boolean;
 }
 
@@ -125,6 +149,7 @@ async function ask(origin: string, patience: number): Promise<Answer> {
       health: answer.ok && !why ? 'ready' : 'waiting',
       why: why ?? '',
       name: name ?? '',
+      version: answer.headers.get('muster-version') ?? '',
       isOnlyDrained: !fault && why?.includes('draining') && !why.includes('quorum'),
     };
   } catch {

@@ -7,6 +7,7 @@
   import { live } from '../site/live.svelte';
   import { route } from '../site/route.svelte';
   import { some } from '../site/words';
+  import OtherVersion from './OtherVersion.svelte';
 
   const name = $derived(link.name);
   const isAlone = $derived(link.unreachable.length > 0 && link.unreachable.length >= link.nodes.length - 1);
@@ -21,6 +22,8 @@
     <strong>No node answers.</strong> What you see was current <Ago time={link.readyAt} />. The page keeps trying, and
     keeps what you have typed.
   </Notice>
+{:else if link.health === 'otherVersion'}
+  <OtherVersion />
 {:else if link.health === 'waiting'}
   <Notice tone="failed">
     <strong>{link.why.includes('quorum') ? 'The cluster has no quorum.' : 'No node is ready.'}</strong>

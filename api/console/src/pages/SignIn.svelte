@@ -7,6 +7,7 @@
   import Notice from '../parts/Notice.svelte';
   import { session } from '../site/session.svelte';
   import { some } from '../site/words';
+  import OtherVersion from './OtherVersion.svelte';
 
   let user = $state(session.account?.user ?? '');
   let password = $state('');
@@ -44,6 +45,8 @@
       Start the nodes that are down, or repair the network between them.
       {#if link.unreachable.length}Your browser does not reach {some(link.unreachable.map((it) => it.name))}.{/if}
     </Notice>
+  {:else if link.health === 'otherVersion'}
+    <OtherVersion />
   {:else if link.health !== 'ready'}
     <Notice tone="late" text="Nobody can sign in now: {link.why || 'no node answers'}." />
   {:else if failure}
