@@ -92,6 +92,7 @@ suites=(
     syslinux-common
     grub-efi-amd64-signed # another loader for UEFI, as it is
     chromium        # opens the console
+    libnss3-tools   # makes it trust the CA of a test
     fonts-inter     # the type in its pictures
     prometheus      # scrapes nodes of the tests; promtool checks deploy/monitoring
     isc-dhcp-server # servers whose leases Muster takes over, and gives back

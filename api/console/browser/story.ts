@@ -8,6 +8,8 @@ import { tmpdir } from 'node:os';
 import type { Browser } from 'playwright-core';
 import { runsAJob } from './jobs.ts';
 import { HOME, MARKUP, PASSWORD, Tab, api, lab, step, withBrowser } from './lab.ts';
+import { launch } from './launch.ts';
+import { OUTAGE, liveVia } from './nodes.ts';
 import { CERTIFICATE, ISSUER } from './provider.ts';
 import { acceptsMachines, importsASheet, installsByPower, switchesMachines } from './rack.ts';
 
@@ -37,6 +39,13 @@ const PAGES = [
   'access',
   'upgrade',
 ];
+
+/** So it is by `ca.pem` that the browser of the story reaches each node. */
+async function aBrowserWithoutTheCaIsWarned() {
+  const browser = await launch([]);
+  const page = await browser.newPage();
+  await assert.rejects(page.goto(HOME), /ERR_CERT_AUTHORITY_INVALID/).finally(() => browser.close());
+}
 
 async function signsIn(tab: Tab) {
   await tab.page.goto(HOME);
@@ -165,24 +174,20 @@ async function editsATemplate(tab: Tab) {
 }
 
 async function survivesItsNodes(tab: Tab) {
-  const connection = tab.page.getByRole('status', { name: 'Connection' });
-  const present = async () => /n\d/.exec((await connection.filter({ hasText: 'Live via' }).textContent()) ?? '')?.[0];
   await tab.go('/console/machines/web1');
-  tab.expected = /net::ERR_|status of 50[34]/;
+  tab.expected = OUTAGE;
   for (const fault of ['kill', 'pause', 'cut']) {
     await tab.acts('Label…');
     await tab.page.getByLabel('Labels').fill(`survived=${fault}`);
-    const node = await present();
+    const node = await liveVia(tab);
     await lab(`${fault} ${node}`);
-    await step(`the page leaves its node after a ${fault}`, () =>
-      connection.filter({ hasText: new RegExp(`via (?!${node})`) }).waitFor(),
-    );
+    await step(`the page leaves its node after a ${fault}`, async () => void (await liveVia(tab, `(?!${node})`)));
     await tab.press('Review…');
     await tab.confirms('Label', `muster machines label web1 survived=${fault}`);
     await tab.page.getByRole('link', { name: `survived=${fault}` }).waitFor();
     await lab('heal');
   }
-  const last = await present();
+  const last = await liveVia(tab);
   for (const node of ['n1', 'n2', 'n3'].filter((it) => it !== last)) await lab(`kill ${node}`);
   await tab.sees('The cluster has no quorum.');
   await tab.sees('survived=cut');
@@ -312,7 +317,8 @@ await withBrowser(
       await step(part.name, () => part(tab));
     }
     await tab.close();
-    for (const part of [aViewerOnlyLooks, anOperatorSignsOn]) await step(part.name, () => part(browser));
+    for (const part of [aViewerOnlyLooks, anOperatorSignsOn, aBrowserWithoutTheCaIsWarned])
+      await step(part.name, () => part(browser));
   },
   [CERTIFICATE],
 );

@@ -4,9 +4,7 @@ import assert from 'node:assert/strict';
 import type { Browser } from 'playwright-core';
 import { lease } from '../dhcp.ts';
 import { HOME, PATIENCE_MS, Tab, USER_PASSWORD, addUser, api, lab } from '../lab.ts';
-
-/** What a browser logs while nodes are away. One that is not yet in service answers without CORS headers. */
-const OUTAGE = /net::ERR_|CORS request did not succeed|healthz.*Allow-Origin|status of 50[34]/;
+import { OUTAGE, liveVia } from '../nodes.ts';
 
 const findings = ({ page }: Tab) => page.getByRole('region', { name: 'Findings' });
 const quorum = ({ page }: Tab) => page.getByRole('status', { name: 'Quorum' });
@@ -80,6 +78,21 @@ async function drainsANodeAndEndsTheDrain(tab: Tab) {
   await drained.waitFor({ state: 'detached' });
 }
 
+async function loadsThePageOfANewerVersion(tab: Tab) {
+  await tab.go('/console/upgrade');
+  const headers = { 'muster-node': 'n1', 'muster-version': '99.0.0' };
+  const shared = { 'access-control-allow-origin': HOME, 'access-control-expose-headers': Object.keys(headers).join() };
+  await tab.page.route('**/healthz', (route) =>
+    route.fulfill({ json: { status: 'alive' }, headers: { ...headers, ...shared } }),
+  );
+  await tab.sees('Node n1 runs 99.0.0');
+  assert.equal(await tab.page.getByRole('button', { name: 'Drain…' }).count(), 0);
+  await Promise.all([tab.page.waitForEvent('load'), tab.press('Load the page from n1')]);
+  await liveVia(tab, 'n1');
+  await tab.page.getByRole('button', { name: 'Drain…' }).first().waitFor();
+  assert.equal(tab.page.url(), `${HOME}/console/upgrade`);
+}
+
 async function seesNodesFirstInAnOutage(tab: Tab, browser: Browser) {
   tab.expected = OUTAGE;
   // Elections and diagnoses that wait for dead nodes take their time.
@@ -120,5 +133,6 @@ export const chapters = [
   readsWhenThingsBegan,
   worksInSeveralTabs,
   drainsANodeAndEndsTheDrain,
+  loadsThePageOfANewerVersion,
   seesNodesFirstInAnOutage,
 ];
