@@ -89,7 +89,7 @@ export async function readAll<T>(list: string, query: Query = {}, most = Infinit
 
 async function attempt<T>(request: Request, take: (answer: Response) => Promise<T>): Promise<T> {
   if (link.health === 'otherVersion')
-    throw new Refusal({ status: 503, detail: 'no node with the version of this page answers; load the page again' });
+    throw new Refusal({ status: 503, detail: 'no node with the version of this page is ready' });
   const { method = 'GET', body, signal } = request;
   const token = credentials.token;
   const headers = new Headers({ accept: 'application/json', ...request.headers });

@@ -8,7 +8,7 @@
   {const { name, origin, version } = $derived(link.successor)}
   <Notice tone="failed">
     <div class="row">
-      <span class="grow">
+      <span>
         <strong>No node with the version of this page is ready.</strong>
         Node {name} runs {version}, which has a console of its own.
         {#if origin !== location.origin}You may have to sign in again.{/if}
