@@ -139,8 +139,8 @@ async function ordersAnInstall(tab: Tab) {
   await tab.isAccessible();
   await tab.press('Save 1 param…');
   await tab.confirms('Save', 'muster params set --machine web1 install-disk');
-  await tab.sees('web1: The disk with the wwn 0x5002538e40a1b2c3');
   await tab.page.getByRole('radio', { name: /lab-install/ }).check();
+  await tab.sees('web1: The disk with the wwn 0x5002538e40a1b2c3');
   await tab.press('Install…');
   await tab.isAccessible();
   await tab.confirms('Install', 'muster machines install web1 --bootenv lab-install');
