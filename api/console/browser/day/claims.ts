@@ -19,6 +19,16 @@ async function prepare(pool: string, names: string[]) {
   ]);
 }
 
+/** The same with its machines offered, and one claim of them all. */
+async function prepareClaim(pool: string, names: string[]) {
+  await prepare(pool, names);
+  await api('POST', '/pooled/offer', { pool, machines: names });
+  await api('POST', '/claims', { pool, holder: pool, count: names.length });
+}
+
+const claimOf = async (name: string) =>
+  (await api<{ claim: { phase: string; holder: string; expires_at?: string } }>('GET', `/machines/${name}`)).claim;
+
 /** Searches, and waits for so many machines. */
 async function lists(tab: Tab, text: string, many: number) {
   await tab.go(`/console/machines?q=${encodeURIComponent(text)}`);
@@ -41,7 +51,12 @@ async function lendsAMachineAndGetsItBack(tab: Tab) {
   await fills(tab, 'Holder', 'build-42');
   await tab.isAccessible();
   await tab.press('Review…');
-  await tab.confirms('Claim', 'would get lent-2', 'muster machines claim --pool lent --holder build-42');
+  await tab.confirms(
+    'Claim',
+    'would get lent-2',
+    'Keeps its disks',
+    'muster machines claim --pool lent --holder build-42',
+  );
   await lists(tab, 'holder=build-42', 1);
   await row(tab, 'lent-2').getByRole('cell', { name: 'build-42', exact: true }).waitFor();
   await tab.isAccessible();
@@ -81,8 +96,90 @@ async function releasesOnlyForTheHolderOfTheReview(tab: Tab) {
   await api('POST', '/claims', { pool: 'passed', holder: 'second' });
   await tab.press('Release');
   await tab.sees('The plan has changed, so nothing was done.');
-  const { claim } = await api<{ claim: { phase: string; holder: string } }>('GET', '/machines/passed-1');
-  assert.deepEqual([claim.phase, claim.holder], ['held', 'second']);
+  const { phase, holder } = await claimOf('passed-1');
+  assert.deepEqual([phase, holder], ['held', 'second']);
+}
+
+async function saysThatAReleaseFailsAndWhatHelps(tab: Tab) {
+  await prepareClaim('dirty', ['dirty-1', 'dirty-2']);
+  await agentOf('dirty-1');
+  await tab.go('/console/pools?q=dirty');
+  for (const name of ['dirty-1', 'dirty-2']) await ticks(tab, name);
+  await tab.press('Release…');
+  await tab.sees('The release of dirty-2 fails at once, and erases nothing.');
+  await tab.sees('Keeps its disks: dirty-2');
+  await tab.confirms('Release 2 machines', 'The workflow of the pool begins for dirty-1.', 'it has no agent');
+  await tab.sees('Began the release of dirty-1; the release of dirty-2 has failed');
+
+  await api('PATCH', '/pools/dirty', { allow_unerased_disks: false });
+  await ticks(tab, 'dirty-2');
+  await tab.press('Release…');
+  await tab.sees('fails at once');
+  assert.doesNotMatch(await tab.page.getByRole('dialog').innerText(), /begins|erases all|will be erased/);
+  await tab.confirms('Release', 'to hand them on as they are');
+  await tab.sees('The release of dirty-2 has failed');
+  await row(tab, 'dirty-2').getByRole('button', { name: 'to hand them on' }).waitFor();
+
+  await tab.page.setViewportSize({ width: 390, height: 900 });
+  await row(tab, 'dirty-2').getByRole('button', { name: 'Release failed' }).click();
+  await tab.page.getByRole('dialog').getByText('to hand them on as they are').waitFor();
+  await tab.isAccessible();
+  await api('POST', '/pooled/withdraw', { machines: ['dirty-2'] });
+}
+
+async function endsAClaimSoonerOnlyOnRequest(tab: Tab) {
+  const review = tab.page.getByRole('dialog').last();
+  await prepareClaim('endless', ['endless-1']);
+  await tab.go('/console/machines/endless-1');
+  await tab.acts('Extend…');
+  await tab.sees('The claim has no end.');
+  await tab.press('Review…');
+  await tab.confirms('Extend', 'The claim never expires.', '--never');
+  assert.equal((await claimOf('endless-1')).expires_at, undefined);
+
+  await tab.acts('Extend…');
+  await fills(tab, 'Hours from now', '100');
+  await tab.press('Review…');
+  await tab.sees('sets an end for a claim that had none');
+  await tab.confirms('Extend', 'The claim expires in 100 hours. Its machines are then released and erased.');
+  await tab.sees('The claim is due to expire');
+
+  await tab.acts('Extend…');
+  await tab.sees(/The claim expires in 4 days\s*, on /);
+  await tab.press('Review…');
+  await tab.sees('--ttl 100h');
+  assert.doesNotMatch(await review.innerText(), /shortens|had none/);
+  await api('POST', '/claims/extend', { pool: 'endless', holder: 'endless', never: true });
+  await tab.press('Extend');
+  await tab.sees('The plan has changed, so nothing was done.');
+  await tab.sees('sets an end for a claim that had none');
+  assert.equal((await claimOf('endless-1')).expires_at, undefined);
+}
+
+async function keepsTheUserDataOfAClaimSecret(tab: Tab) {
+  const secret = "#!/bin/sh\necho 'root: !Passw0rd #x' | chpasswd\n";
+  const typesIt = async (verb: string, path: string) => {
+    await tab.page.getByRole('dialog').getByRole('combobox').selectOption('lab-install');
+    const field = tab.page.getByRole('textbox', { name: 'User data' });
+    await field.fill(secret);
+    assert.equal(await field.evaluate((it) => getComputedStyle(it).getPropertyValue('-webkit-text-security')), 'disc');
+    await tab.press('Review…');
+    await tab.sees('--user-data-file user-data');
+    assert.doesNotMatch(await tab.page.getByRole('dialog').last().innerText(), /Passw0rd/);
+    const sent = tab.page.waitForRequest((it) => it.method() === 'POST' && it.url().includes(`/api/v1${path}?`));
+    const [request] = await Promise.all([sent, tab.confirms(verb)]);
+    assert.equal((request.postDataJSON() as { user_data: string }).user_data, secret);
+    await api('DELETE', '/machines/hushed-1/install');
+  };
+  await prepare('hushed', ['hushed-1']);
+  await api('POST', '/pooled/offer', { pool: 'hushed', machines: ['hushed-1'] });
+  await tab.go('/console/machines/hushed-1');
+  await tab.acts('Claim…');
+  await fills(tab, 'Holder', 'hushed');
+  await typesIt('Claim', '/claims');
+  await tab.sees('Claimed by hushed');
+  await tab.acts('Rebuild…');
+  await typesIt('Rebuild', '/claims/rebuild');
 }
 
 async function claimsWithNoOtherRight(tab: Tab) {
@@ -142,6 +239,7 @@ async function rebuildsAClaimedMachine(tab: Tab) {
   await tab.page.getByRole('dialog').getByRole('combobox').selectOption('lab-install');
   await tab.isAccessible();
   await tab.press('Review…');
+  await tab.sees('The user of the claim is admin');
   await tab.confirms('Rebuild', 'erases the OS disk', 'muster machines rebuild kept-1 --pool kept --holder shop');
   await tab.page.getByRole('status', { name: 'State' }).getByText('Pending').waitFor();
   await tab.sees('Claimed by shop');
@@ -153,5 +251,8 @@ export const chapters = [
   extendsAndTransfersAClaim,
   lendsAMachineAndGetsItBack,
   releasesOnlyForTheHolderOfTheReview,
+  saysThatAReleaseFailsAndWhatHelps,
+  endsAClaimSoonerOnlyOnRequest,
+  keepsTheUserDataOfAClaimSecret,
   claimsWithNoOtherRight,
 ];

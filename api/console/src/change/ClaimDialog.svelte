@@ -2,6 +2,7 @@
 <script lang="ts">
   import { read } from '../api/request';
   import Dialog from '../parts/Dialog.svelte';
+  import SecretInput from '../parts/SecretInput.svelte';
   import { query } from '../site/query.svelte';
   import { session } from '../site/session.svelte';
   import { named } from '../site/words';
@@ -64,7 +65,7 @@
     </label>
     <label class="field">
       <span>User data</span>
-      <textarea bind:value={userData} rows="3" spellcheck="false" placeholder="#cloud-config"></textarea>
+      <SecretInput bind:value={userData} hasLines aria-label="User data" placeholder="#cloud-config" />
     </label>
   {/if}
   <label class="field">

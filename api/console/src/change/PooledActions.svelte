@@ -21,7 +21,7 @@
   const repaired = $derived(setAside.filter((item) => item.pool === pool).map((item) => item.machine));
   const names = $derived(items.filter(holderOf).map((item) => item.machine));
   let rebuilding = $state.raw<{ pool: string; holder: string; names: string[] }>();
-  let extending = $state.raw<{ pool: string; holder: string }>();
+  let extending = $state.raw<typeof claim>();
   let transferring = $state<string>();
 </script>
 
@@ -34,10 +34,6 @@
     Offer again…
   </button>{/if}
 
-{#if extending}<ExtendDialog
-    pool={extending.pool}
-    holder={extending.holder}
-    onclose={() => (extending = undefined)}
-  />{/if}
+{#if extending}<ExtendDialog {...extending} onclose={() => (extending = undefined)} />{/if}
 {#if rebuilding}<RebuildDialog {...rebuilding} {chosen} onclose={() => (rebuilding = undefined)} />{/if}
 {#if transferring}<TransferDialog holder={transferring} onclose={() => (transferring = undefined)} />{/if}

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { read } from '../api/request';
   import Dialog from '../parts/Dialog.svelte';
+  import SecretInput from '../parts/SecretInput.svelte';
   import { query } from '../site/query.svelte';
   import { session } from '../site/session.svelte';
   import { rebuild } from './claims';
@@ -52,7 +53,7 @@
   </label>
   <label class="field">
     <span>User data</span>
-    <textarea bind:value={userData} rows="3" spellcheck="false" placeholder={KEPT}></textarea>
+    <SecretInput bind:value={userData} hasLines aria-label="User data" placeholder={KEPT} />
   </label>
   <label class="choice">
     <input type="checkbox" bind:checked={power} /> Boot them from the network through their BMCs

@@ -10,7 +10,7 @@
   import Mistakes from '../edit/Mistakes.svelte';
   import { DRY } from '../edit/objects';
   import { schemaOfParams } from '../edit/params';
-  import { changedValues, partsOf, setKeys, shapedField } from '../edit/parts';
+  import { changedValues, keysOf, partsOf, setKeys, shapedField } from '../edit/parts';
   import { installContent } from '../pages/content/plans';
   import Dialog from '../parts/Dialog.svelte';
   import Empty from '../parts/Empty.svelte';
@@ -19,7 +19,7 @@
   import { query } from '../site/query.svelte';
   import { route, to } from '../site/route.svelte';
   import { session } from '../site/session.svelte';
-  import { exec, order } from './jobs';
+  import { SKIP_UNAVAILABLE, exec, order } from './jobs';
   import MachineChoice from './MachineChoice.svelte';
   import { sparedOf } from './maintenance';
   import { nothing, propose } from './plan.svelte';
@@ -44,13 +44,26 @@
   let atOnce = $state<number | null>();
   let tolerate = $state<number | null>(0);
   let power = $state(false);
+  let skipsUnavailable = $state(false);
   let faults = $state.raw<Fault[]>([]);
   const machines = $derived(names ?? chosen);
   const spared = $derived(sparedOf(machines));
-  const skip = $derived(spared.length ? spared : undefined);
+  const targets = $derived({
+    machines,
+    skip: spared.length ? spared : undefined,
+    skip_unavailable: skipsUnavailable && machines.length > 1,
+    at_once: atOnce,
+  });
   const isCommand = $derived(run === COMMAND);
   const about = $derived([...workflows, ...tasks].find((it) => it.name === run)?.description);
-  const params = $derived(shapedField('params', { ...schemaOfParams(declared), description: ABOUT_PARAMS }, undefined));
+  // A param whose declaration the user may not read can be a secret. Nodes give its text the declared type.
+  const unreadable = $derived(
+    keysOf(shapedField('params', schemaOfParams([]), undefined), texts)
+      .filter((name) => !session.may('read', 'params', { name }))
+      .map((name) => ({ name, secure: true }) as Schema['Param']),
+  );
+  const schema = $derived(schemaOfParams([...declared, ...unreadable]));
+  const params = $derived(shapedField('params', { ...schema, description: ABOUT_PARAMS }, undefined));
   const needs = $derived(needsOf(run, workflows, tasks).join('\n'));
   const show = (job: Job) => (onclose(), route.go(to(['jobs', String(job.id)])));
 
@@ -65,14 +78,12 @@
 
   function reviewCommand() {
     faults = commandLine.trim() ? [] : [{ path: 'command', text: 'This is missing.' }];
-    if (!faults.length) propose(exec({ command: [commandLine], machines, skip, at_once: atOnce }, show));
+    if (!faults.length) propose(exec({ command: [commandLine], ...targets }, show));
   }
 
   async function reviewJob() {
-    // Without the right to read params, any of them may be a secret.
-    const isSecure = (name: string) =>
-      !session.may('read', 'params') || declared.some((it) => it.name === name && it.secure);
-    const body = { run, machines, skip, at_once: atOnce, tolerate: tolerate ?? 0, power };
+    const isSecure = (name: string) => schema.properties?.[name]?.format === 'password';
+    const body = { run, ...targets, tolerate: tolerate ?? 0, power };
     const plan = (fields: Fields) => order({ ...body, params: (fields.params ?? {}) as Fields }, isSecure, show);
     // Only params can have faults here. Once the wrong ones are left out, there may be none to ask about.
     const trial = async (tried: Fields) => (Object.keys(tried.params ?? {}).length ? plan(tried).run(DRY) : nothing());
@@ -124,6 +135,7 @@
             <input type="number" min="0" bind:value={tolerate} /> may fail before the job pauses
           </label>
         {/if}
+        <label class="choice"><input type="checkbox" bind:checked={skipsUnavailable} /> {SKIP_UNAVAILABLE}</label>
       {/if}
       {#if session.may('power', 'machines') && !isCommand}
         <label class="choice">

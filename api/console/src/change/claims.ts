@@ -5,34 +5,49 @@ import type { Schema } from '../api/types';
 import type { Pooled } from '../site/claims';
 import { command, count, groupBy, some } from '../site/words';
 import { UNSAVED, whom } from './machines';
-import { as, erasing, nothing, type Plan, type Run } from './plan.svelte';
+import { as, erasing, nothing, type Effect, type Outcome, type Plan, type Run } from './plan.svelte';
 
 const ERASES = 'It erases the OS disk, and the disks of a storage layout that are not kept.';
-const RELEASES = 'The workflow of the pool begins now. The usual one erases all disks, and that cannot be undone.';
+const USUAL_RELEASE = 'The usual one erases all disks, and that cannot be undone.';
+const AT_EXPIRY = 'Its machines are then released and erased. An alert comes first.';
+const AFTER_FAILURE = 'Nobody can claim a machine until its release has succeeded.';
 
 const post = <T>(path: string, body: object, how: Run) => call<T>(as({ method: 'POST', path, body }, how));
 const namesOf = (items: Pooled[]) => items.map((it) => it.machine);
 
-/** One write for all machines or none. */
+/** One write for all machines or none. `items` are the machines as they are afterwards. */
 async function changePool(path: string, body: Schema['Offer'] | Schema['Withdrawal'], how: Run) {
   const answer = await post<Schema['PooledMachinePage']>(path, body, how);
   const warnings = [...(answer.warnings ?? []), ...(answer.release_problems ?? [])];
   const done = new Set(namesOf(answer.items));
   const unchanged = body.machines.filter((it) => !done.has(it));
-  return { ...nothing(), warnings, done: [...done], unchanged, effects: answer.plan };
+  return { outcome: { ...nothing(), warnings, done: [...done], unchanged, effects: answer.plan }, items: answer.items };
+}
+
+const failedOf = (items: Pooled[]) => items.filter(({ phase }) => phase === 'release_failed');
+
+/** Says which releases begin, and which fail at once. */
+function aboutReleases(items: Pooled[]): string | undefined {
+  const failed = namesOf(failedOf(items));
+  const begun = namesOf(items.filter(({ phase }) => phase === 'releasing'));
+  const sentences = [
+    begun.length && `The workflow of the pool begins for ${some(begun)}. ${USUAL_RELEASE}`,
+    failed.length && `The release of ${some(failed)} fails at once, and erases nothing. ${AFTER_FAILURE}`,
+  ];
+  return sentences.filter(Boolean).join('\n') || undefined;
 }
 
 export function offer(machines: string[], pool: string): Plan {
   const words = ['machines', 'offer', ...machines, '--pool', pool];
   async function run(how: Run) {
-    const outcome = await changePool('/pooled/offer', { pool, machines }, how);
-    const released = (outcome.effects ?? []).map(({ machine }) => machine);
+    const { outcome, items } = await changePool('/pooled/offer', { pool, machines }, how);
+    const released = new Set(outcome.effects?.map(({ machine }) => machine));
     const notes = [
       `Whoever may claim from \`${pool}\` can get ${some(outcome.done)}.`,
       'A machine that comes into the pool loses its own SSH keys, user data and disk passphrase.',
     ];
-    const danger = released.length ? `The pool releases ${some(released)} first. ${RELEASES}` : undefined;
-    return { ...outcome, notes, danger };
+    if (released.size) notes.push(`The pool releases ${some([...released])} first.`);
+    return { ...outcome, notes, danger: aboutReleases(items.filter(({ machine }) => released.has(machine))) };
   }
   return {
     title: `Offer ${whom(machines)} in pool ${pool}`,
@@ -49,7 +64,7 @@ export const withdraw = (machines: string[]): Plan => ({
   verb: 'Withdraw',
   command: command('machines', 'withdraw', ...machines),
   async run(how) {
-    const outcome = await changePool('/pooled/withdraw', { machines }, how);
+    const { outcome } = await changePool('/pooled/withdraw', { machines }, how);
     return { ...outcome, notes: [`Nobody can claim ${some(outcome.done)} any more.`] };
   },
 });
@@ -57,21 +72,27 @@ export const withdraw = (machines: string[]): Plan => ({
 export const HOUR_SECS = 3600;
 const ttlFlag = (secs: number) => `${secs / HOUR_SECS}h`;
 
+/** Each warning says what a user loses: time, or the claim. As `hurts`, it must be the same at the write. */
 async function changeClaim(path: string, body: Schema['ClaimExtension'] | Schema['ClaimTransfer'], how: Run) {
   const { items, warnings = [] } = await post<Schema['PooledMachinePage']>(path, body, how);
   const done = namesOf(items);
-  return { ...nothing(), warnings, done, notes: [`\`${body.holder}\` holds ${some(done)}.`] };
+  const notes = [`\`${body.holder}\` then holds ${some(done)}, for user \`${items[0]?.user}\`.`];
+  return { ...nothing(), warnings, hurts: warnings, done, notes };
 }
 
 /** Without `ttlSecs`, the claim no longer expires. */
 export function extend(pool: string, holder: string, ttlSecs?: number): Plan {
   const flags = ttlSecs ? ['--ttl', ttlFlag(ttlSecs)] : ['--never'];
+  const ends = ttlSecs ? `expires in ${count(ttlSecs / HOUR_SECS, 'hour')}` : 'never expires';
   return {
     title: `Extend the claim of ${holder}`,
-    did: () => `Changed when the claim of ${holder} ends`,
+    did: () => `The claim of ${holder} ${ends}`,
     verb: 'Extend',
     command: command('machines', 'extend', '--pool', pool, '--holder', holder, ...flags),
-    run: (how) => changeClaim('/claims/extend', { pool, holder, ttl_secs: ttlSecs, never: !ttlSecs }, how),
+    async run(how) {
+      const outcome = await changeClaim('/claims/extend', { pool, holder, ttl_secs: ttlSecs, never: !ttlSecs }, how);
+      return { ...outcome, notes: [...outcome.notes, `The claim ${ends}.${ttlSecs ? ` ${AT_EXPIRY}` : ''}`] };
+    },
   };
 }
 
@@ -117,46 +138,51 @@ export const claim = (body: Schema['NewClaim']): Plan => ({
   danger: body.bootenv ? `The install of ${body.bootenv} erases a disk of each new machine.` : undefined,
 });
 
-export function rebuild(body: Schema['Rebuild'] & { pool: string; machines: string[] }): Plan {
-  // The write is only for the claim of the review.
-  let reviewed: number | undefined;
+export const rebuild = (body: Schema['Rebuild'] & { pool: string; machines: string[] }): Plan => ({
+  title: `Rebuild ${whom(body.machines)} for ${body.holder}`,
+  did: (done) => `Requested the rebuild of ${whom(done)}`,
+  verb: 'Rebuild',
+  command: claimCommand(['rebuild', ...body.machines], body),
+  takesForce: true,
+  run: erasing(async (how) => {
+    const { user, plan, warnings = [] } = await post<Schema['Claim']>('/claims/rebuild', body, how);
+    const notes = [`The user of the claim is \`${user}\`.`];
+    return { ...nothing(), done: body.machines, effects: plan, notes, warnings };
+  }),
+  danger: body.power
+    ? `The install begins now. ${ERASES} ${UNSAVED}`
+    : `The install begins at the next network boot. ${ERASES}`,
+});
+
+/** The plan of a node says what the workflow would erase, also if it cannot begin. */
+function withFailures(outcome: Outcome, failed: Pooled[]): Outcome {
+  const names = new Set(namesOf(failed));
+  const kept = { effect: 'keeps_disks', detail: 'its release cannot begin', erases: [] } satisfies Partial<Effect>;
   return {
-    title: `Rebuild ${whom(body.machines)} for ${body.holder}`,
-    did: (done) => `Requested the rebuild of ${whom(done)}`,
-    verb: 'Rebuild',
-    command: claimCommand(['rebuild', ...body.machines], body),
-    takesForce: true,
-    run: erasing(async (how) => {
-      const {
-        id,
-        plan,
-        warnings = [],
-      } = await post<Schema['Claim']>('/claims/rebuild', { ...body, claim: reviewed }, how);
-      reviewed = id;
-      return { ...nothing(), done: body.machines, effects: plan, warnings };
-    }),
-    danger: body.power
-      ? `The install begins now. ${ERASES} ${UNSAVED}`
-      : `The install begins at the next network boot. ${ERASES}`,
+    ...outcome,
+    effects: outcome.effects?.map((planned) => (names.has(planned.machine) ? { ...planned, ...kept } : planned)),
+    warnings: [...outcome.warnings, ...failed.flatMap(({ why }) => why ?? [])],
   };
 }
 
-export const release = (machines: string[]): Plan => ({
-  title: `Release ${whom(machines)}`,
-  did: (done) => `Began the release of ${whom(done)}`,
-  verb: 'Release',
-  command: command('machines', 'release', ...machines),
-  run: erasing(async (how) => {
-    const {
-      items,
-      plan,
-      warnings = [],
-    } = await post<Schema['PooledMachinePage']>('/claims/release', { machines }, how);
-    const holders = groupBy(items, (it) => it.holder ?? '');
-    const notes = holders.map(([holder, own]) => `\`${holder}\` gives back ${some(namesOf(own))}.`);
-    const done = new Set(namesOf(items));
-    const unchanged = machines.filter((name) => !done.has(name));
-    return { ...nothing(), done: [...done], effects: plan, notes, warnings, unchanged };
-  }),
-  danger: RELEASES,
-});
+export function release(machines: string[]): Plan {
+  let failed: Pooled[] = [];
+  return {
+    title: `Release ${whom(machines)}`,
+    did(done) {
+      const begun = done.filter((name) => !failed.some(({ machine }) => machine === name));
+      const failure = `release of ${whom(namesOf(failed))} has failed`;
+      if (!begun.length) return `The ${failure}`;
+      return `Began the release of ${whom(begun)}${failed.length ? `; the ${failure}` : ''}`;
+    },
+    verb: 'Release',
+    command: command('machines', 'release', ...machines),
+    run: erasing(async (how) => {
+      const { outcome, items } = await changePool('/claims/release', { machines }, how);
+      failed = failedOf(items);
+      const holders = groupBy(items, (it) => it.holder ?? '').filter(([holder]) => holder);
+      const notes = holders.map(([holder, own]) => `\`${holder}\` gives back ${some(namesOf(own))}.`);
+      return { ...withFailures(outcome, failed), notes, danger: aboutReleases(items) };
+    }),
+  };
+}

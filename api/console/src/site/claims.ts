@@ -34,6 +34,8 @@ export const isReleasable = ({ phase }: Pooled) => phase === 'held' || phase ===
 export function onlyClaim(items: Pooled[]) {
   const [first, ...others] = items.filter(holderOf);
   if (!first?.holder) return undefined;
-  const { pool, holder, user } = first;
-  return others.every((other) => other.pool === pool && other.holder === holder) ? { pool, holder, user } : undefined;
+  const { pool, holder, user, expires_at: expiresAt } = first;
+  return others.every((other) => other.pool === pool && other.holder === holder)
+    ? { pool, holder, user, expiresAt }
+    : undefined;
 }

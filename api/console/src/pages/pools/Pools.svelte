@@ -7,15 +7,17 @@
   import PooledActions from '../../change/PooledActions.svelte';
   import Chosen from '../../parts/Chosen.svelte';
   import DataTable from '../../parts/DataTable.svelte';
+  import Dialog from '../../parts/Dialog.svelte';
   import Empty from '../../parts/Empty.svelte';
   import Heading from '../../parts/Heading.svelte';
   import Loaded from '../../parts/Loaded.svelte';
   import SearchField from '../../parts/SearchField.svelte';
   import { Selection } from '../../parts/selection.svelte';
-  import { isReleasable, type Pooled } from '../../site/claims';
+  import { isReleasable, lookOf, type Pooled } from '../../site/claims';
   import { query } from '../../site/query.svelte';
   import { route } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
+  import Claim from '../machine/Claim.svelte';
   import { POOLED } from './columns';
   import Usage from './Usage.svelte';
 
@@ -39,7 +41,21 @@
   const chosen = $derived(selection.of(shown, key));
   const releasable = $derived(chosen.filter(isReleasable).map((it) => it.machine));
   const review = () => propose({ ...sparing(releasable, release, chosen.length), after: () => selection.clear() });
+  const cells: Record<string, typeof stateCell | undefined> = { state: stateCell, why: reasonCell };
+  const columns = POOLED.map((column) => ({ ...column, cell: cells[column.id] }));
+  let explained = $state.raw<Pooled>();
 </script>
+
+<!-- A reason is longer than a row, and its remedy comes last. A phone shows only the state. -->
+{#snippet opener(item: Pooled, text: string)}
+  <button class="quiet clip" aria-haspopup="dialog" onclick={() => (explained = item)}>{text}</button>
+{/snippet}
+{#snippet stateCell(item: Pooled)}
+  {#if item.why}{@render opener(item, lookOf(item).word)}{:else}{lookOf(item).word}{/if}
+{/snippet}
+{#snippet reasonCell(item: Pooled)}
+  {#if item.why}{@render opener(item, item.why.replaceAll('`', ''))}{:else}<span class="muted">–</span>{/if}
+{/snippet}
 
 <Heading title="Machine pools" />
 <Loaded answer={usage}>
@@ -53,7 +69,7 @@
           label="Machines in pools"
           items={shown}
           {key}
-          columns={POOLED}
+          {columns}
           selection={mayRelease ? selection : undefined}
         >
           <SearchField
@@ -79,3 +95,14 @@
     {#if mayRelease && releasable.length}<button onclick={review}>Release…</button>{/if}
   </Chosen>
 {/if}
+{#if explained}
+  <Dialog title={explained.machine} onclose={() => (explained = undefined)}><Claim claim={explained} /></Dialog>
+{/if}
+
+<style>
+  .clip {
+    display: block;
+    padding: 0;
+    font-size: inherit;
+  }
+</style>
