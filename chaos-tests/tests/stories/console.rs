@@ -25,6 +25,10 @@ macro_rules! parts_of_the_day {
 
 parts_of_the_day! {
     people_lose_nodes_during_a_day: "site";
+    people_look_through_a_site: "lists", "search", "why";
+    two_objects_of_every_kind_are_edited: "kinds";
+    a_second_user_changes_the_object_of_each_review: "reviews";
+    each_user_is_offered_what_the_api_allows: "permissions", "roles";
 }
 
 mod long {

@@ -2,6 +2,7 @@
 
 import { fromJson, toJson } from './json';
 import { link } from './link.svelte';
+import { plainly } from './plainly';
 import type { Answers, Schema } from './types';
 
 /** How long a request is tried again, and how long one try may take. */
@@ -120,6 +121,7 @@ async function attempt<T>(request: Request, take: (answer: Response) => Promise<
       if (answer.ok) return await take(answer);
       const said = (await answer.json().catch(() => ({}))) as Partial<Schema['Problem']>;
       problem = { status: answer.status, detail: `the node answers ${answer.status}`, ...said };
+      problem.detail = plainly(problem.detail, said);
     } catch (error) {
       if (signal?.aborted) throw error;
       const doubt =

@@ -1,6 +1,7 @@
 <!-- The buttons that extend, rebuild or transfer one claim, and that offer machines again which are set aside. -->
 <script lang="ts">
   import { holderOf, onlyClaim, type Pooled } from '../site/claims';
+  import type { PooledVerb } from '../site/permissions';
   import { session } from '../site/session.svelte';
   import { offer } from './claims';
   import ExtendDialog from './ExtendDialog.svelte';
@@ -11,11 +12,10 @@
 
   /** `chosen` also counts the ticked machines that are in no pool. */
   const { items, chosen }: { items: Pooled[]; chosen: number } = $props();
-  const may = (verb: 'write' | 'claim', pool: string) => session.offers(verb, 'pools', { name: pool });
+  const may = (verb: PooledVerb, name: string) => session.offers(verb, 'pooled', { name });
   const claim = $derived(onlyClaim(items));
-  const manages = $derived(claim && may('write', claim.pool));
-  const holds = $derived(claim && may('claim', claim.pool) && claim.user === session.account?.user);
-  const setAside = $derived(items.filter((item) => item.set_aside && may('write', item.pool)));
+  const offers = (verb: PooledVerb) => claim && names.every((name) => may(verb, name));
+  const setAside = $derived(items.filter((item) => item.set_aside && may('offer', item.machine)));
   // An offer is for one pool.
   const pool = $derived(setAside[0]?.pool);
   const repaired = $derived(setAside.filter((item) => item.pool === pool).map((item) => item.machine));
@@ -25,9 +25,9 @@
   let transferring = $state<string>();
 </script>
 
-{#if manages || holds}<button onclick={() => (extending = claim)}>Extend…</button>{/if}
-{#if claim && (manages || holds)}<button onclick={() => (rebuilding = { ...claim, names })}>Rebuild…</button>{/if}
-{#if manages}<button onclick={() => (transferring = claim?.holder)}>Transfer…</button>{/if}
+{#if offers('extend')}<button onclick={() => (extending = claim)}>Extend…</button>{/if}
+{#if claim && offers('rebuild')}<button onclick={() => (rebuilding = { ...claim, names })}>Rebuild…</button>{/if}
+{#if offers('transfer')}<button onclick={() => (transferring = claim?.holder)}>Transfer…</button>{/if}
 {#if pool}<button
     onclick={() => propose({ ...sparing(repaired, (others) => offer(others, pool), chosen), danger: undefined })}
   >

@@ -9,8 +9,8 @@
   import type { Texts } from '../edit/form';
   import Mistakes from '../edit/Mistakes.svelte';
   import { DRY } from '../edit/objects';
-  import { schemaOfParams } from '../edit/params';
-  import { changedValues, keysOf, partsOf, setKeys, shapedField } from '../edit/parts';
+  import { addedParams, schemaOfParams, withUnreadable } from '../edit/params';
+  import { changedValues, partsOf, setKeys, shapedField } from '../edit/parts';
   import { installContent } from '../pages/content/plans';
   import Dialog from '../parts/Dialog.svelte';
   import Empty from '../parts/Empty.svelte';
@@ -36,7 +36,7 @@
     { on: ['workflow', 'task', 'param', 'content'] },
   );
   const [workflows = [], tasks = [], declared = []] = $derived(known.value ?? []);
-  const mayExec = session.may('write', 'tasks');
+  const mayExec = $derived(session.may('write', 'tasks'));
   let run = $derived(first);
   let chosen = $state.raw<string[]>([]);
   let commandLine = $state('');
@@ -54,15 +54,10 @@
     skip_unavailable: skipsUnavailable && machines.length > 1,
     at_once: atOnce,
   });
+  const readsParam = (name: string) => session.may('read', 'params', { name });
   const isCommand = $derived(run === COMMAND);
   const about = $derived([...workflows, ...tasks].find((it) => it.name === run)?.description);
-  // A param whose declaration the user may not read can be a secret. Nodes give its text the declared type.
-  const unreadable = $derived(
-    keysOf(shapedField('params', schemaOfParams([]), undefined), texts)
-      .filter((name) => !session.may('read', 'params', { name }))
-      .map((name) => ({ name, secure: true }) as Schema['Param']),
-  );
-  const schema = $derived(schemaOfParams([...declared, ...unreadable]));
+  const schema = $derived(schemaOfParams(withUnreadable(declared, addedParams(texts), readsParam)));
   const params = $derived(shapedField('params', { ...schema, description: ABOUT_PARAMS }, undefined));
   const needs = $derived(needsOf(run, workflows, tasks).join('\n'));
   const show = (job: Job) => (onclose(), route.go(to(['jobs', String(job.id)])));

@@ -27,10 +27,12 @@
 
   const { machines }: { machines: Machine[] } = $props();
   // A node that gives no status has neither action.
-  const allowed = $derived(
-    machines.filter((machine) => machine.status && session.offers('write', 'machines', machine)),
-  );
-  const namesOf = (fits: (machine: Machine) => unknown) => allowed.filter(fits).map((machine) => machine.name);
+  const allowed = (field: string) =>
+    machines.filter((it) => it.status && session.offers('write', `machines.${field}`, it));
+  const namesOf = (field: string, fits: (it: Machine) => unknown) =>
+    allowed(field)
+      .filter(fits)
+      .map((it) => it.name);
   let asked = $state.raw<(typeof ACTIONS)[number] & { names: string[] }>();
   let reason = $state('');
   const onclose = () => ([asked, reason] = [undefined, '']);
@@ -38,8 +40,8 @@
 </script>
 
 {#each ACTIONS as action (action.field)}
-  {const unmarked = $derived(namesOf((machine) => !machine[action.field]))}
-  {const marked = $derived(namesOf((machine) => machine[action.field]))}
+  {const unmarked = $derived(namesOf(action.field, (machine) => !machine[action.field]))}
+  {const marked = $derived(namesOf(action.field, (machine) => machine[action.field]))}
   {#if unmarked.length}<button onclick={() => (asked = { ...action, names: unmarked })}>{action.title}…</button>{/if}
   {#if marked.length}<button onclick={() => propose(action.end(marked))}>{action.endTitle}…</button>{/if}
 {/each}

@@ -35,7 +35,7 @@ export const drain = (node: string): Plan => ({
       'drain',
       { node },
       [
-        `Node \`${node}\` hands leadership over, finishes its transfers, and does only what no other node can do.`,
+        `Node \`${node}\` finishes its transfers, and then does only what no other node can do.`,
         'You can stop it then. It stays drained until it is started again, or until you end the drain.',
       ],
       (cluster) => !isDrained(cluster, node),

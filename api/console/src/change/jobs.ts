@@ -164,6 +164,7 @@ export function steer(job: Job, action: Steering, machine?: string): Plan {
       return {
         ...nothing(),
         done: [String(job.id)],
+        basis: how.isDry && (await read('/jobs/{key}', { $: String(job.id) })).phase,
         notes: [...steps.map(([step, runs]) => `${step} on ${some(runs.map((it) => it.machine))}`), about],
         warnings: [
           ...(steered.warnings ?? []),

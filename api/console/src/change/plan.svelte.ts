@@ -10,8 +10,7 @@ import { number } from '../site/words';
 const PIECE = 256;
 const AT_ONCE = 8;
 
-/** Stands for a secret, in the answers of nodes and in command lines. */
-export const SECRET = '<secure>';
+export { SECRET } from '../edit/secrets';
 
 export type Effect = Schema['PlannedMachine'];
 

@@ -22,7 +22,7 @@
   import Mistakes from './Mistakes.svelte';
   import { DRY, fieldNames, save, usualFields, written } from './objects';
   import { offersFor } from './offers';
-  import { schemaOfParams } from './params';
+  import { addedParams, schemaOfParams, withUnreadable } from './params';
   import { changedFields, changedValues, fieldsOf } from './parts';
   import { SECRET, masked, maskedAs, unmasked } from './secrets';
   import { parse, yaml } from './yaml';
@@ -60,9 +60,12 @@
     { on: ['param', 'content'] },
   );
   const schema = $derived.by(() => {
+    const stored = Object.keys(base?.params ?? {});
+    const added = [...addedParams(texts), ...Object.keys(draft.params ?? {})].filter((it) => !stored.includes(it));
+    const isReadable = (name: string) => session.may('read', 'params', { name });
     const params = given.properties?.params && {
       ...given.properties.params,
-      ...schemaOfParams(declared.value?.items ?? []),
+      ...schemaOfParams(withUnreadable(declared.value?.items ?? [], added, isReadable)),
     };
     return params ? { ...given, properties: { ...given.properties, params } } : given;
   });

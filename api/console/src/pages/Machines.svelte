@@ -23,6 +23,7 @@
   import { session } from '../site/session.svelte';
   import { number } from '../site/words';
   import { columnsOf, listedDetail, pairsOf } from './machines/columns';
+  import Expected from './machines/Expected.svelte';
   import { groupingsOf } from './machines/groups';
 
   const site = detailed(() => needsHostNames(route.query.q ?? ''));
@@ -99,6 +100,7 @@
   {#if mayAdd && all.length}<a class="button" href={to(['objects', 'machines'], { new: 1 })}> Add a machine </a>{/if}
 </Heading>
 {#if !mayChoose}<Lacking verb="write" kind="machines" />{/if}
+<Expected />
 
 {#if !live.machines}
   <p class="muted" aria-busy="true">Loading…</p>

@@ -72,7 +72,7 @@
     subnet6: ['IPv6 subnet', 'IPv6 subnets'],
   };
   const [one, several] = $derived(NOUNS[kind.one] ?? [kind.one, kind.plural]);
-  const mayAdd = $derived(kind.isCreated && kind.plural !== 'settings' && session.offers('write', kind.plural));
+  const mayAdd = $derived(kind.isCreated && kind.plural !== 'settings' && session.offers('write', `${kind.plural}.*`));
 </script>
 
 {#snippet add(isFirst: boolean)}

@@ -34,7 +34,7 @@
   const mayWrite = $derived(session.may('write', kind.plural, thing) && !owner);
   const canWrite = $derived(mayWrite && session.isWritable && (!key || !!stored.value));
   const list = $derived(to(['objects', kind.plural]));
-  const mayCopy = $derived(COPIED.includes(kind.plural) && session.offers('write', kind.plural));
+  const mayCopy = $derived(COPIED.includes(kind.plural) && session.offers('write', `${kind.plural}.*`));
   const mayRun = $derived(['tasks', 'workflows'].includes(kind.plural) && session.offers('run', 'machines'));
   let dialog = $state<'copy' | 'run'>();
   const onclose = () => (dialog = undefined);

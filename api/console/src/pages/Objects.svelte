@@ -11,10 +11,12 @@
   import ObjectList from './ObjectList.svelte';
 
   const { kind }: { kind?: Kind } = $props();
-  const readable = kinds
-    .map((it) => it.plural)
-    .filter((it) => session.may('read', it))
-    .sort();
+  const readable = $derived(
+    kinds
+      .map((it) => it.plural)
+      .filter((it) => session.may('read', it))
+      .sort(),
+  );
   const purposeOf = (plural: string) => schemas[plural]?.description?.split(/(?<=\.)\s/, 1)[0] ?? '';
 </script>
 

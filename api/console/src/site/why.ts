@@ -207,7 +207,7 @@ function ofPlan(machine: Machine, plan: Plan): Cause[] {
   const causes = [
     ...failure(title, plan.reason, plan.reason_code && REMEDIES[plan.reason_code]),
     ...[plan.kernel_args_problem, ...ofLoaders].flatMap((text) => failure(title, text, 'params')),
-    ...failure('It lacks a file', plan.files_problem, 'files'),
+    ...failure('Its files cannot be rendered', plan.files_problem, 'files'),
   ];
   if (causes.length || !plan.last_wait || !isHeld(machine)) return causes;
   // The plan is fine, so the request was at fault, or the cause has been fixed since.

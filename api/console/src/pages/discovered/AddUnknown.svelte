@@ -10,9 +10,9 @@
 
   const { unknown, onclose }: { unknown: Schema['UnknownMachine']; onclose: () => void } = $props();
   const kind = kinds.find(({ plural }) => plural === 'machines');
-  const mayInstall = session.may('install', 'machines');
+  const mayInstall = $derived(session.may('install', 'machines'));
   let typed = $state('');
-  let installs = $state(mayInstall);
+  let installs = $derived(mayInstall);
 
   function review() {
     const name = typed.trim();

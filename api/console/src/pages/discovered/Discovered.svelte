@@ -41,7 +41,7 @@
   const selection = new Selection();
   // A machine that has left the list is not ticked when it comes back.
   const key = (it: Found) => `${it.mac} ${it.found_at}`;
-  const mayChoose = session.may('write', 'machines');
+  const mayChoose = $derived(session.may('write', 'machines.*'));
   const waiting = $derived(list.value?.items.filter((it) => !it.ignored) ?? []);
   const chosen = $derived(selection.of(waiting, key));
   const proposeForChosen = (plan: Plan) =>
@@ -102,7 +102,7 @@
                 </p>
               </div>
               <button class="quiet" onclick={() => (opened = it)}>Show hardware</button>
-              {#if session.offers('write', 'machines')}
+              {#if session.offers('write', 'machines.*')}
                 <button onclick={() => (accepting = it)}>Accept…</button>
                 <button onclick={() => propose(ignored ? forget(mac) : ignore(mac))}>
                   {ignored ? 'Forget…' : 'Ignore…'}

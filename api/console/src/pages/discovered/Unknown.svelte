@@ -57,7 +57,7 @@
               <td><Ago time={last_seen} /></td>
               <td class="wide">{ANSWERS.get(boots) ?? `Boot ${boots}`}</td>
               <td class="number">
-                {#if session.offers('write', 'machines')}
+                {#if session.offers('write', 'machines.*')}
                   <button aria-label="Add {mac}" onclick={() => (adding = unknown)}>Add…</button>
                 {/if}
               </td>

@@ -30,7 +30,7 @@
   const handed = handedMachines();
   const names = linked.length ? [...new Set(linked)] : (handed?.names ?? []);
   const choice = handed?.outside && { outside: handed.outside, clear: () => chosenMachines.clear() };
-  const may = session.may('install', 'machines') && names.length > 0;
+  const may = $derived(session.may('install', 'machines') && names.length > 0);
   const on = ['machine', 'profile', 'param', 'template', 'bootenv', 'medium', 'lock', 'install', 'lifecycle'];
   const bootenvs = query(() => may && (() => read('/bootenvs')), { on: ['bootenv', 'medium'] });
   const systems = $derived(bootenvs.value?.items.filter((it) => it.installs) ?? []);
@@ -59,7 +59,7 @@
   );
   const disks = query(() => may && (() => erasedDisks(names)), { on: ['machine', 'profile', 'param'], restMs: 1000 });
   const media = query(() => may && session.may('write', 'media') && (() => read('/media')), { on: ['medium'] });
-  const maySetParams = $derived(session.may('write', 'machines') && session.may('read', 'params'));
+  const maySetParams = $derived(session.may('write', 'machines.params') && session.may('read', 'params'));
   const lacksMedia = $derived(
     system?.system &&
       media.value?.items.every((medium) => medium.system !== system.system || !medium.available || medium.outdated),

@@ -8,7 +8,7 @@
   import { size } from '../../site/words';
 
   const { id, machine, result }: { id: string; machine: string; result: Schema['AttemptResult'] } = $props();
-  const may = session.may('secrets', 'machines');
+  const may = $derived(session.may('secrets', 'machines'));
   let mistake = $state('');
 
   async function fetchFile(name: string) {

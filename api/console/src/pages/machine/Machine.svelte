@@ -89,7 +89,7 @@
   /** The bootenv with which the choice of what it boots has opened. */
   let wanted = $state<string>();
   const mayBoot = $derived(
-    machine && !machine.locked && !isOpen(machine) && session.offers('write', 'machines', machine),
+    machine && !machine.locked && !isOpen(machine) && session.offers('write', 'machines.bootenv', machine),
   );
   const onboot = $derived(mayBoot ? (bootenv: string) => void (wanted = bootenv) : undefined);
   let isRenaming = $state(false);
@@ -106,7 +106,7 @@
   {:else if onboot}
     <button onclick={() => onboot('rescue')}>Boot rescue…</button>
   {/if}
-  {#if machine && !machine.locked && session.offers('write', 'machines', machine)}
+  {#if machine && !machine.locked && session.offers('write', 'machines.*', machine)}
     <button onclick={() => (isRenaming = true)}>Rename…</button>
   {/if}
 {/snippet}
@@ -124,7 +124,7 @@
   {#if machine}<MachineActions machines={[machine]} {more} />{/if}
   {#if stored.problem?.status === 404 && route.isUnsaved && kind}
     <BringBack {kind} key={name} />
-  {:else if stored.problem?.status === 404 && session.offers('write', 'machines')}
+  {:else if stored.problem?.status === 404 && session.offers('write', 'machines.*')}
     <a class="button" href={to(['objects', 'machines', name])}>Look for a deleted machine</a>
   {/if}
 </Heading>
@@ -137,7 +137,14 @@
   {#snippet children(value)}
     {const mayWrite = $derived(session.may('write', 'machines', value) && !value.locked)}
     {const canWrite = $derived(mayWrite && session.isWritable && !!stored.value)}
-    <Lacking verb="write" kind="machines" thing={value} />
+    {const canSetParams = $derived(
+      canWrite && session.may('write', 'machines.params', value) && session.may('read', 'params'),
+    )}
+    {#if tab === 'edit' || !session.may('install', 'machines', value)}<Lacking
+        verb="write"
+        kind="machines"
+        thing={value}
+      />{/if}
     {#if value.locked}
       <Notice tone="off">
         Locked by {value.locked.by}
@@ -165,15 +172,15 @@
     {:else if tab === 'console' && uuid}
       {#key uuid}<SerialConsole {uuid} name={value.name} />{/key}
     {:else if tab === 'files'}
-      <Files name={value.name} labels={value.labels} bootenv={value.install?.bootenv} {on} />
+      <Files name={value.name} bootenv={value.install?.bootenv} {on} />
     {:else if tab === 'params'}
-      <Params name={value.name} {on} {canWrite} />
+      <Params name={value.name} {on} canWrite={canSetParams} />
     {:else if tab === 'hardware'}
       <Inventory name={value.name} {on} {onboot} />
     {:else if tab === 'network'}
       <Interfaces name={value.name} {on} />
     {:else if tab === 'storage'}
-      <Storage name={value.name} {on} />
+      <Storage name={value.name} {on} canWrite={canSetParams} />
     {:else if tab === 'health' && machine}
       {#key machine.uuid}<Health {machine} {storedHealth} bind:health />{/key}
     {:else if tab === 'jobs'}
@@ -181,7 +188,7 @@
       <h2>Jobs</h2>
       <Jobs machine={name} />
     {:else if tab === 'history' && kind}
-      <History {kind} key={value.name} {canWrite} />
+      <History {kind} key={value.name} canWrite={canWrite && session.may('write', 'machines.*', value)} />
     {:else if tab === 'edit' && kind}
       <ObjectEditor {kind} stored={value as Fields} {mayWrite} {canWrite} />
       {#if machine && session.offers('delete', 'machines', value) && !value.locked}

@@ -50,7 +50,9 @@
   // The problems then mostly repeat the reason, so they are folded away.
   const isExplained = $derived(['no_bootenv', 'no_medium', 'unavailable'].includes(plan.value?.reason_code ?? ''));
   const causeOf = (text: string): Cause => ({ tone: 'late', title: 'It has a problem', text });
-  const causes = $derived(isExplained ? ofBoot : [...ofBoot, ...problems.map(causeOf)]);
+  // The plan and the object both tell of a template that does not render.
+  const others = $derived(problems.filter((text) => !ofBoot.some((cause) => text.endsWith(cause.text))));
+  const causes = $derived(isExplained ? ofBoot : [...ofBoot, ...others.map(causeOf)]);
 </script>
 
 <Why {machine} {causes} onboot={onboot && (() => onboot('local'))} />

@@ -36,10 +36,15 @@
 
   const key = (it: Pooled) => it.uuid;
   const selection = new Selection();
-  const mayRelease = $derived(session.offers('write', 'pools') || session.offers('claim', 'pools'));
+  const mayRelease = $derived(session.offers('release', 'pooled'));
   // Nothing is released that the search hides.
   const chosen = $derived(selection.of(shown, key));
-  const releasable = $derived(chosen.filter(isReleasable).map((it) => it.machine));
+  const releasable = $derived(
+    chosen
+      .filter(isReleasable)
+      .map((it) => it.machine)
+      .filter((name) => session.offers('release', 'pooled', { name })),
+  );
   const review = () => propose({ ...sparing(releasable, release, chosen.length), after: () => selection.clear() });
   const cells: Record<string, typeof stateCell | undefined> = { state: stateCell, why: reasonCell };
   const columns = POOLED.map((column) => ({ ...column, cell: cells[column.id] }));
@@ -92,7 +97,7 @@
 {#if chosen.length}
   <Chosen many={chosen.length} onclear={() => selection.clear()}>
     <PooledActions items={chosen} chosen={chosen.length} />
-    {#if mayRelease && releasable.length}<button onclick={review}>Release…</button>{/if}
+    {#if releasable.length}<button onclick={review}>Release…</button>{/if}
   </Chosen>
 {/if}
 {#if explained}

@@ -6,7 +6,8 @@ import type { Machine } from '../../site/machine';
 import { to } from '../../site/route.svelte';
 import { session } from '../../site/session.svelte';
 
-const linkOf = (it: Pooled) => (session.may('read', 'machines') ? to(['machines', it.machine]) : undefined);
+const linkOf = (it: Pooled) =>
+  session.may('read', 'machines', { name: it.machine }) ? to(['machines', it.machine]) : undefined;
 
 /** For the page of pools. */
 export const POOLED: Column<Pooled>[] = [

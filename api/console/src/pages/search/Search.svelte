@@ -9,6 +9,7 @@
   import { isAddress, isNetwork, wordsOf } from '../../site/filter';
   import { live } from '../../site/live.svelte';
   import { titleOf, type Page } from '../../site/pages';
+  import { ALL } from '../../site/permissions';
   import { query } from '../../site/query.svelte';
   import { route, to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
@@ -27,7 +28,9 @@
   const searched = sources();
   let wantsHardware = $state(false);
   const site = detailed(undefined, () => wantsHardware);
-  const waiting = query(() => session.may('read', 'machines') && (() => readAll<Schema['Discovered']>('/discovered')));
+  const waiting = query(
+    () => session.may('read', 'machines', ALL) && (() => readAll<Schema['Discovered']>('/discovered')),
+  );
   let value = $state('');
   const text = $derived(wordsOf(value).some((it) => it.replaceAll('"', '')) ? value.trim() : '');
   const asked = typed(() => text);

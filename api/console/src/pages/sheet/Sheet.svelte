@@ -82,9 +82,9 @@
 {/snippet}
 
 <Heading title="Import a spreadsheet" above={['Machines', to(['machines'])]} />
-<Lacking verb="write" kind="machines" />
+<Lacking verb="write" kind="machines.*" />
 
-{#if session.may('write', 'machines')}
+{#if session.may('write', 'machines.*')}
   <input type="file" hidden bind:this={input} onchange={choose} />
   <div class="sections narrow">
     {#if file}

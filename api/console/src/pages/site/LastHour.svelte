@@ -15,7 +15,7 @@
 
   const minute = $derived(Math.floor(time.now / 60_000));
   const shown = ['alert', 'node', ...kinds.map((it) => it.one).filter((it) => it !== 'artifact')];
-  const may = kinds.some((it) => session.may('read', it.plural)) || session.may('read', 'cluster');
+  const may = $derived(kinds.some((it) => session.may('read', it.plural)) || session.may('read', 'cluster'));
   let entries: Entry[] = [];
   let after: number | undefined;
 
@@ -27,7 +27,8 @@
       const about = line(object?.machine ?? object?.address ?? object?.address6 ?? object?.server ?? object?.node);
       if (kind === 'alert') return [{ at, what: alertWords(key), whom: about }];
       if (actor?.startsWith('machine:')) return [];
-      return [{ at, what: `${actor ?? 'Somebody'} ${action} ${kind}`, whom: line(object?.name) || key }];
+      const keyField = kinds.find(({ one }) => one === kind)?.key ?? 'name';
+      return [{ at, what: `${actor ?? 'Somebody'} ${action} ${kind}`, whom: line(object?.[keyField]) || key }];
     });
   }
 

@@ -19,7 +19,7 @@
   import Quorum from './Quorum.svelte';
   import Tally from './Tally.svelte';
 
-  const may = session.may('read', 'cluster');
+  const may = $derived(session.may('read', 'cluster'));
   const cluster = query(() => may && (() => read('/cluster')), { on: ['node'], everyMs: 1000 });
   const health = $derived(
     cluster.value &&
