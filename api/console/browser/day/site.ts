@@ -67,7 +67,7 @@ async function drainsANodeAndEndsTheDrain(tab: Tab) {
   // The node may be the leader.
   tab.expected = OUTAGE;
   await row.getByRole('button', { name: 'Drain…' }).click();
-  await tab.sees('hands leadership over');
+  await tab.sees('finishes its transfers');
   await tab.isAccessible();
   await tab.confirms('Drain', 'muster cluster drain n2');
   const drained = lines(tab, 'n2 is drained');

@@ -21,7 +21,7 @@ export function applyRaid(name: string, erase: boolean): Plan {
     did: () => `Requested the change of the RAID volumes of ${name}`,
     verb: erase ? 'Erase and apply' : 'Apply',
     command: command(...words),
-    run: erasing(bulk('raid', [name], { erase }), () => command(...words, '--reinstall')),
+    run: erasing(bulk('raid', [name], { erase })),
     danger: erase
       ? 'The data of the deleted volumes, and of the drives that new ones take, is lost. The machine may restart.'
       : 'The machine is powered on, and may restart.',
