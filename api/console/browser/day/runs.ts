@@ -62,7 +62,7 @@ async function keepsTheSecretsOfAJob(tab: Tab) {
       kind: 'role',
       name: 'joins',
       rules: [
-        { verbs: ['read', 'run'], kinds: ['machines'] },
+        { verbs: ['read', 'write', 'run'], kinds: ['machines'] },
         { verbs: ['read', 'use'], kinds: ['tasks'] },
       ],
     },
