@@ -16,7 +16,7 @@ use crate::coercion::fit_to;
 use crate::findings::LISTED_MAX;
 use crate::params::{self, Fitted};
 use crate::read::{Content, InputNode};
-use crate::{Empty, Finding, RestoredSecrets, fit_object, refusal, required, rules, steps};
+use crate::{Empty, Finding, RestoredSecrets, fit_object, macs, refusal, required, rules, steps};
 
 /// The field in which people send the password of a user.
 pub const PASSWORD: &str = "password";
@@ -262,7 +262,11 @@ impl Draft {
         if self.kind == ObjectKind::Role {
             rules::read_limits(self.fields.get_mut("rules"))?;
         }
+        let cut_off = macs::cut_off_in(&self.fields);
         let mut object = read_fields(self.kind, self.fields)?;
+        if !cut_off.is_empty() {
+            return Err(cut_off);
+        }
         if let Object::Role(role) = &object {
             rules::check_words(role)?;
         } else if let Some(secret) = object.secret() {

@@ -22,7 +22,8 @@ pub struct AddOptions {
         long = "mac",
         value_name = "MAC",
         required = true,
-        value_delimiter = ','
+        value_delimiter = ',',
+        value_parser = muster_input::macs::typed
     )]
     macs: Vec<Mac>,
     /// Give it this profile. Can be given several times.

@@ -37,6 +37,7 @@ pub struct InstallOptions {
         long = "mac",
         value_name = "MAC",
         value_delimiter = ',',
+        value_parser = muster_input::macs::typed,
         conflicts_with = "selector"
     )]
     macs: Vec<Mac>,
