@@ -193,16 +193,18 @@ export const remove = (names: string[]): Plan => ({
 /** So many machines are read by their names. For more, all are read. */
 const NAMED_MAX = 100;
 
-async function readProfiles(names: string[]) {
+/** One field of these machines, without what they inherit. */
+export async function readOwn(names: string[], field: 'params' | 'profiles') {
   const where = names.length > NAMED_MAX ? undefined : named(names);
-  const { items } = await readAll<Schema['Machine']>('/search/machines', { where, fields: 'name,profiles' });
-  return new Map(items.map(({ name, profiles }) => [name, profiles]));
+  const { items } = await readAll<Schema['Machine']>('/search/machines', { where, fields: `name,${field}` });
+  const chosen = new Set(names);
+  return items.filter(({ name }) => chosen.has(name));
 }
 
 /** Gives a profile or takes it away. A patch replaces the whole list, so each run reads the present ones. */
 export function profiled(names: string[], profile: string, isGiven: boolean): Plan {
   async function run(how: Run) {
-    const stored = await readProfiles(names);
+    const stored = new Map((await readOwn(names, 'profiles')).map(({ name, profiles }) => [name, profiles]));
     const patchOf = (name: string) => ({ profiles: withProfile(stored.get(name) ?? [], profile, isGiven) });
     const patchAll = each(names, (name) => ({ method: 'PATCH', path: path`/machines/${name}`, body: patchOf(name) }));
     const alike = groupBy(names, (name) => `profiles: ${JSON.stringify(patchOf(name).profiles)}`);

@@ -3,7 +3,7 @@
   import { onMount } from 'svelte';
   import { read, readAll } from '../../api/request';
   import type { Fields, Schema } from '../../api/types';
-  import { setParams } from '../../change/machines';
+  import { readOwn, setParams } from '../../change/machines';
   import { sparing } from '../../change/maintenance';
   import { propose } from '../../change/plan.svelte';
   import { findFaults, type Fault } from '../../edit/faults';
@@ -40,6 +40,9 @@
     on: ['machine', 'profile', 'param'],
     keeps: true,
   });
+  // `values` are those of the first machine only.
+  const own = query(() => names.length > 1 && (() => readOwn(names, 'params')), { on: ['machine'], isCostly: true });
+  const setByAny = $derived(new Set(own.value?.flatMap(({ params }) => Object.keys(params ?? {}))));
   const readsTemplates = $derived(Boolean(bootenv) && session.may('read', 'templates'));
   const templates = query(() => readsTemplates && (() => readAll<Schema['Template']>('/templates')), {
     on: ['template', 'content'],
@@ -134,13 +137,14 @@
 {#snippet inputs(list: Field[])}
   {#each list as field (field.name)}
     {const value = $derived(valueOf(field.name))}
+    {const offersUnset = $derived(value?.from.startsWith('machine ') && (names.length > 1 || field.isSecret))}
     <FieldInput {field} bind:texts bind:faults>
       {#snippet note()}
         {#if value}
           {names.length > 1 ? `${first} has ${line(value.value).slice(0, 60)}` : 'Set'}
           <Said text=" by {value.from}." />
         {/if}
-        {#if value?.from.startsWith('machine ') && session.isWritable && (names.length > 1 || field.isSecret)}
+        {#if session.isWritable && (offersUnset || setByAny.has(field.name))}
           <button type="button" class="quiet" onclick={() => propose(forMachines({ [field.name]: undefined }))}>
             Unset…
           </button>
