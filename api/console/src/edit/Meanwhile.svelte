@@ -6,6 +6,7 @@
   import { actorName } from '../site/actors';
   import { query } from '../site/query.svelte';
   import { groupBy, some } from '../site/words';
+  import { nounOf } from './words';
 
   const VERSIONS_MAX = 50;
   const { kind, key, since }: { kind: Kind; key: string; since: number } = $props();
@@ -26,7 +27,7 @@
   }
 </script>
 
-<p>This {kind.one} has changed since you began.</p>
+<p>This {nounOf(kind.one)} has changed since you began.</p>
 {#each groupBy(versions, ({ actor }) => (actor ? `\`${actorName(actor)}\`` : 'Somebody')) as [who, own] (who)}
   <p><Said text="{who} has {deedsOf(own)}." /></p>
 {/each}

@@ -25,6 +25,7 @@
   import { addedParams, schemaOfParams, withUnreadable } from './params';
   import { changedFields, changedValues, fieldsOf } from './parts';
   import { SECRET, masked, maskedAs, unmasked } from './secrets';
+  import { nounOf } from './words';
   import { parse, yaml } from './yaml';
 
   /** A form with so few fields shows them all. So do the settings, where people look for what can be set. */
@@ -40,6 +41,7 @@
   }
 
   const { kind, stored, mayWrite, canWrite }: Props = $props();
+  const noun = $derived(nounOf(kind.one));
   const given = $derived(schemas[kind.plural] ?? {});
   /** The version that is being edited. */
   let base = $state.raw(untrack(() => stored));
@@ -126,7 +128,7 @@
   function whole(): Fields | undefined {
     const { object, faults: unread } = collect();
     const unknown = Object.keys(object ?? {}).filter((it) => !(it in (schema.properties ?? {})));
-    faults = [...unread, ...unknown.map((path) => ({ path, text: `A ${kind.one} has no such field.` }))];
+    faults = [...unread, ...unknown.map((path) => ({ path, text: `This ${noun} has no such field.` }))];
     return faults.length ? undefined : object;
   }
 
@@ -196,7 +198,7 @@
   {:else}
     {#key round}
       <Editor
-        label="The {kind.one} as YAML"
+        label="The {noun} as YAML"
         {schema}
         bind:text={source}
         isReadOnly={!mayWrite}

@@ -10,6 +10,7 @@ import { replacing } from '../change/machines';
 import { single, type Plan, type Run } from '../change/plan.svelte';
 import { command, count, line, withInput } from '../site/words';
 import { masked, maskedAs } from './secrets';
+import { nounOf } from './words';
 import { yaml } from './yaml';
 
 const USUAL: Record<string, string[]> = {
@@ -81,8 +82,8 @@ export function save(kind: Kind, object: Fields, before?: Fields, shown = masked
       applying || addCommand(kind, object) || withInput(command(kind.plural, 'create', '-f', '-'), yaml(shown));
     const run = single(key, { method: 'POST', path: `/${kind.plural}`, body: object });
     return {
-      title: `Create ${kind.one} ${key}`,
-      did: () => `Created ${kind.one} ${key}`,
+      title: `Create ${nounOf(kind.one)} ${key}`,
+      did: () => `Created ${nounOf(kind.one)} ${key}`,
       verb: 'Create',
       command: text,
       run,
@@ -97,8 +98,8 @@ export function save(kind: Kind, object: Fields, before?: Fields, shown = masked
   });
   const text = applying || command(kind.plural, 'patch', key, '-p', toJson(maskedAs(patch, shown)));
   return {
-    title: `Change ${kind.one} ${key}`,
-    did: () => `Saved ${kind.one} ${key}`,
+    title: `Change ${nounOf(kind.one)} ${key}`,
+    did: () => `Saved ${nounOf(kind.one)} ${key}`,
     verb: 'Save',
     command: text,
     run,
@@ -128,8 +129,8 @@ export function createAll(title: string, objects: Fields[]): Plan {
 }
 
 export const remove = ({ one, plural }: Kind, key: string): Plan => ({
-  title: `Delete ${one} ${key}`,
-  did: () => `Deleted ${one} ${key}`,
+  title: `Delete ${nounOf(one)} ${key}`,
+  did: () => `Deleted ${nounOf(one)} ${key}`,
   verb: 'Delete',
   command: command(plural, plural === 'content' ? 'remove' : 'delete', key),
   run: single(key, { method: 'DELETE', path: `/${plural}` + path`/${key}` }),
@@ -138,8 +139,8 @@ export const remove = ({ one, plural }: Kind, key: string): Plan => ({
 });
 
 export const undelete = ({ one, plural }: Kind, key: string, withSecrets = false): Plan => ({
-  title: `Bring back ${one} ${key}`,
-  did: () => `Brought back ${one} ${key}`,
+  title: `Bring back ${nounOf(one)} ${key}`,
+  did: () => `Brought back ${nounOf(one)} ${key}`,
   verb: 'Bring back',
   command: command('undelete', one, key, ...(withSecrets ? ['--with-secrets'] : [])),
   run: single(key, {
@@ -151,8 +152,8 @@ export const undelete = ({ one, plural }: Kind, key: string, withSecrets = false
 });
 
 export const revert = ({ one, plural }: Kind, key: string, to: number): Plan => ({
-  title: `Revert ${one} ${key}`,
-  did: () => `Reverted ${one} ${key}`,
+  title: `Revert ${nounOf(one)} ${key}`,
+  did: () => `Reverted ${nounOf(one)} ${key}`,
   verb: 'Revert',
   command: command('revert', one, key, '--to', String(to)),
   run: single(key, { method: 'POST', path: `/revert/${plural}` + path`/${key}`, body: { to } }),

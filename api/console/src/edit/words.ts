@@ -64,3 +64,10 @@ export const rowWord = (name: string) => ROWS.get(name) ?? name.replace(/s$/, ''
 export const choiceWord = (choice: unknown) => (choice === true ? 'Yes' : choice === false ? 'No' : String(choice));
 
 export const withArticle = (word: string) => `${/^[aeio]/i.test(word) ? 'an' : 'a'} ${word}`;
+
+/** The kinds whose words in the API are not nouns. */
+const NOUNS: Record<string, string> = { content: 'content pack', expected: 'expected machine', subnet6: 'IPv6 subnet' };
+
+/** What people call one object of a kind, and several. */
+export const nounOf = (one: string) => NOUNS[one] ?? one;
+export const pluralOf = ({ one, plural }: { one: string; plural: string }) => (NOUNS[one] ? `${NOUNS[one]}s` : plural);

@@ -4,7 +4,7 @@
   import { isMap } from '../api/fields';
   import type { Fields, Kind } from '../api/types';
   import { fieldNames } from '../edit/objects';
-  import { labelOf, withArticle } from '../edit/words';
+  import { labelOf, nounOf, pluralOf, withArticle } from '../edit/words';
   import DataTable from '../parts/DataTable.svelte';
   import Empty from '../parts/Empty.svelte';
   import Lacking from '../parts/Lacking.svelte';
@@ -65,19 +65,12 @@
       { ...columnOf('updated_at'), title: 'Changed', isTime: true, isWide: true },
     ];
   });
-  /** The kinds whose names are not nouns. */
-  const NOUNS: Record<string, [string, string]> = {
-    content: ['content pack', 'content packs'],
-    expected: ['expected machine', 'expected machines'],
-    subnet6: ['IPv6 subnet', 'IPv6 subnets'],
-  };
-  const [one, several] = $derived(NOUNS[kind.one] ?? [kind.one, kind.plural]);
   const mayAdd = $derived(kind.isCreated && kind.plural !== 'settings' && session.offers('write', `${kind.plural}.*`));
 </script>
 
 {#snippet add(isFirst: boolean)}
   {#if mayAdd}<a class={['button', { primary: isFirst }]} href={to(['objects', kind.plural], { new: 1 })}>
-      Add {withArticle(one)}
+      Add {withArticle(nounOf(kind.one))}
     </a>{/if}
 {/snippet}
 
@@ -113,7 +106,7 @@
         {#if !isWhole}<p><button onclick={list.more}>Show more</button></p>{/if}
       {:else}
         <Empty
-          text="There are no {several} yet. {schemas[kind.plural]?.description?.split(/(?<=\.)\s/, 1)[0] ?? ''}"
+          text="There are no {pluralOf(kind)} yet. {schemas[kind.plural]?.description?.split(/(?<=\.)\s/, 1)[0] ?? ''}"
           command="muster explain {kind.one}"
         >
           {@render add(true)}

@@ -11,6 +11,7 @@
   import { remove } from '../edit/objects';
   import Stored from '../edit/Stored.svelte';
   import TemplateEditor from '../edit/TemplateEditor.svelte';
+  import { nounOf } from '../edit/words';
   import Heading from '../parts/Heading.svelte';
   import Lacking from '../parts/Lacking.svelte';
   import Notice from '../parts/Notice.svelte';
@@ -40,7 +41,7 @@
   const onclose = () => (dialog = undefined);
 </script>
 
-<Heading title={key ?? `New ${kind.one}`} above={[titleOf(kind.plural), list]}>
+<Heading title={key ?? `New ${nounOf(kind.one)}`} above={[titleOf(kind.plural), list]}>
   {#if stored.value && mayRun}<button onclick={() => (dialog = 'run')}>Run…</button>{/if}
   {#if stored.value && mayCopy}<button onclick={() => (dialog = 'copy')}>Copy…</button>{/if}
   {#if key && stored.problem?.status === 404}<BringBack {kind} {key} />{/if}
@@ -51,7 +52,7 @@
 <Lacking verb="write" kind={kind.plural} {thing} />
 
 {#if key}
-  <Stored one={kind.one} answer={stored}>
+  <Stored one={nounOf(kind.one)} answer={stored}>
     {#snippet children(value)}
       {#if owner}<Notice
           tone="off"
