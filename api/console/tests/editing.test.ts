@@ -80,9 +80,17 @@ test.each<[string, unknown, unknown, unknown, unknown]>([
   ['each removes an item', ['a', 'b', 'c'], ['b', 'c'], ['a', 'b'], ['b']],
   ['I empty a list', ['a'], undefined, ['a', 't'], ['t']],
   ['I empty a map', { a: 1 }, undefined, { a: 1, t: 2 }, { t: 2 }],
-  ['both change a row', [{ a: 1, b: 1 }], [{ a: 2, b: 1 }, { m: 1 }], [{ a: 1, b: 2 }], [{ a: 2, b: 2 }, { m: 1 }]],
+  ['each changes another row', [{ a: 1 }, { b: 1 }], [{ a: 2 }, { b: 1 }], [{ a: 1 }, { b: 2 }], [{ a: 2 }, { b: 2 }]],
 ])('nothing is lost if %s', (_, base, mine, theirs, merged) => {
   expect(merge({ it: base }, { it: mine }, { it: theirs })).toEqual({ merged: { it: merged }, clashes: [] });
+});
+
+test.each([
+  ['change one row', [{ a: 1, b: 1 }], [{ a: 2, b: 1 }], [{ a: 1, b: 2 }]],
+  ['enlarge one pool', ['1-5'], ['1-7'], ['1-9']],
+  ['move and remove one item', ['a', 'b', 'c'], ['b', 'c', 'a'], ['b', 'c']],
+])('if two people %s, their changes are not mixed', (_, base, mine, theirs) => {
+  expect(merge({ it: base }, { it: mine }, { it: theirs })).toEqual({ merged: { it: mine }, clashes: ['it[0]'] });
 });
 
 test('where both have changed the same, mine counts, and that is told', () => {

@@ -2,6 +2,7 @@
   import { tick, untrack } from 'svelte';
   import { link } from '../api/link.svelte';
   import { problemOf, type Refusal } from '../api/request';
+  import { SECRET } from '../edit/secrets';
   import Command from '../parts/Command.svelte';
   import Dialog from '../parts/Dialog.svelte';
   import Names from '../parts/Names.svelte';
@@ -15,7 +16,7 @@
   import { Outdated, carryOut, rehearse, type Shown } from './hold';
   import JobPreview from './JobPreview.svelte';
   import Outside from './Outside.svelte';
-  import { SECRET, review, summary, type Outcome, type Plan } from './plan.svelte';
+  import { review, summary, type Outcome, type Plan } from './plan.svelte';
 
   const CAUSES_SHOWN = 3;
 

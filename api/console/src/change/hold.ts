@@ -62,12 +62,19 @@ async function verify(plan: Plan, { outcome, options, since }: Shown) {
 
 export const isOutdated = ({ code }: { code?: string }) => code === 'plan_changed' || code === 'stale';
 
-/** What a review says will happen. Its warnings are left out, because they may have the present time. */
+/** What a review says will happen. The words of warnings are left out, because they may have the time or count leases. */
 function promises({ done, changes, effects = [], hurts = [], notes, danger, job, basis }: Outcome): string {
   const sorted = (items: unknown[]) => items.map((it) => toJson(it)).sort();
   const lost = effects.map(({ machine, effect, digest, erases }) => [machine, effect, digest, erases]);
   const disks = (job?.preview ?? []).map(({ machine, disks }) => [machine, disks]);
-  return toJson([[done, changes.map(essence), lost, disks, hurts].map(sorted), notes, danger, job?.steps, basis]);
+  return toJson([
+    [done, changes.map(essence), lost, disks].map(sorted),
+    hurts.length,
+    notes,
+    danger,
+    job?.steps,
+    basis,
+  ]);
 }
 
 /** A change, with what it is made to. Of its new values, only those that people write are the same in each dry run. */

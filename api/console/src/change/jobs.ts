@@ -30,7 +30,7 @@ function withControl(error: unknown): never {
   const { advice, ...problem } = problemOf(error);
   if (problem.code !== 'conflict' || !advice) throw error;
   const remedy = `To run it on the others, close this review and tick “${SKIP_UNAVAILABLE}”.`;
-  throw new Refusal({ ...problem, detail: `${problem.detail.replace(advice, '')}\n${remedy}` });
+  throw new Refusal({ ...problem, detail: `${problem.detail}\n${remedy}` });
 }
 
 /** Orders a job. The write skips the machines that its review has skipped, and no others. */

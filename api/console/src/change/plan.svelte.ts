@@ -10,8 +10,6 @@ import { number } from '../site/words';
 const PIECE = 256;
 const AT_ONCE = 8;
 
-export { SECRET } from '../edit/secrets';
-
 export type Effect = Schema['PlannedMachine'];
 
 /** Whether a machine loses an OS or other known data. */

@@ -64,7 +64,7 @@
   const schema = $derived.by(() => {
     const stored = Object.keys(base?.params ?? {});
     const added = [...addedParams(texts), ...Object.keys(draft.params ?? {})].filter((it) => !stored.includes(it));
-    const isReadable = (name: string) => session.may('read', 'params', { name });
+    const isReadable = (name: string) => Boolean(declared.value) && session.may('read', 'params', { name });
     const params = given.properties?.params && {
       ...given.properties.params,
       ...schemaOfParams(withUnreadable(declared.value?.items ?? [], added, isReadable)),

@@ -2,11 +2,11 @@
 <script lang="ts">
   import { call, path, problemOf, type Refusal } from '../api/request';
   import type { Schema } from '../api/types';
-  import { SECRET } from '../change/plan.svelte';
   import Lacking from '../parts/Lacking.svelte';
   import Notice from '../parts/Notice.svelte';
   import { query } from '../site/query.svelte';
   import { session } from '../site/session.svelte';
+  import { SECRET } from './secrets';
 
   type Problem = Refusal['problem'];
 

@@ -6,22 +6,20 @@ import type { Fields } from '../api/types';
 
 const isSame = (one: unknown, other: unknown) => JSON.stringify(one) === JSON.stringify(other);
 
-/** What has become of each item of a list, and what is new before each item and after the last. */
+/** Which items of a list are gone, and what is new before each item and after the last. A changed item is gone and new. */
 function editsOf(base: unknown[], edited: unknown[]) {
-  const items: unknown[] = [];
+  const isGone: boolean[] = [];
   const added = [...base, undefined].map((): unknown[] => []);
-  let gone: number[] = [];
   for (const part of diffArrays(base, edited, { comparator: isSame })) {
-    if (!part.added) gone = part.removed ? part.value.map((_, at) => items.length + at) : [];
-    for (const item of part.value) {
-      // A row that stands in place of another is that row, changed.
-      const changed = part.added && isMap(item) ? gone.shift() : undefined;
-      if (changed !== undefined) items[changed] = item;
-      else if (part.added) added[items.length]?.push(item);
-      else items.push(part.removed ? undefined : item);
-    }
+    if (part.added) added[isGone.length]?.push(...part.value);
+    else isGone.push(...part.value.map(() => part.removed));
   }
-  return { items, added };
+  /** What stands for an item that is gone: itself if it was moved, or else what is new in its place. */
+  const successors = (at: number) => {
+    const moved = added.flat().filter((it) => isSame(it, base[at]));
+    return moved.length ? moved : (added[at + 1] ?? []);
+  };
+  return { isGone, added, successors };
 }
 
 /** The object with the changes of both. Where they clash, mine count, and `clashes` has the paths. */
@@ -38,20 +36,25 @@ export function merge(base: Fields, mine: Fields, theirs: Fields): { merged: Fie
 
   function ofLists(path: string, base: unknown[], mine: unknown[], theirs: unknown[]): unknown[] {
     const [my, their] = [editsOf(base, mine), editsOf(base, theirs)];
-    const myNew = my.added.flat();
+    // Nobody can tell whether two changes of one item fit together, so none are mixed.
+    const overruled = base.flatMap((_, at) => {
+      if (!my.isGone[at] || !their.isGone[at] || isSame(my.successors(at), their.successors(at))) return [];
+      clashes.push(`${path}[${at}]`);
+      return their.successors(at);
+    });
+    const leftOut = [...my.added.flat(), ...overruled];
     return my.added.flatMap((added, at) => {
-      const theirNew = their.added[at]?.filter((item) => !myNew.some((it) => isSame(it, item))) ?? [];
-      const item = ofValues(`${path}[${at}]`, base[at], my.items[at], their.items[at], true);
-      return [...theirNew, ...added, ...(item === undefined ? [] : [item])];
+      const theirNew = their.added[at]?.filter((item) => !leftOut.some((it) => isSame(it, item))) ?? [];
+      return [...theirNew, ...added, ...(at < base.length && !my.isGone[at] && !their.isGone[at] ? [base[at]] : [])];
     });
   }
 
-  function ofValues(path: string, base: unknown, mine: unknown, theirs: unknown, isRow = false): unknown {
+  function ofValues(path: string, base: unknown, mine: unknown, theirs: unknown): unknown {
     if (isSame(base, mine) || isSame(mine, theirs)) return theirs;
     if (isSame(base, theirs)) return mine;
-    // An absent list or map is an empty one, but an absent row was removed.
+    // An absent list or map is an empty one.
     const all = [base, mine, theirs];
-    const [lists, maps] = [all.map((it) => it ?? []), all.map((it) => it ?? (isRow ? undefined : {}))];
+    const [lists, maps] = [all.map((it) => it ?? []), all.map((it) => it ?? {})];
     if (lists.every(Array.isArray)) return ofLists(path, ...(lists as [unknown[], unknown[], unknown[]]));
     if (maps.every(isMap)) return ofMaps(path, ...(maps as [Fields, Fields, Fields]));
     clashes.push(path);

@@ -37,10 +37,15 @@ export function masked(value: unknown, schema: JsonSchema = {}): unknown {
   return mapped(value, (name, it) => masked(it, schemaAt(schema, name, beside)));
 }
 
+/** Rows may have been reordered, so one with a name is known by that. */
+const counterpart = (row: unknown, at: number, rows: unknown[]) =>
+  (isMap(row) && row.name !== undefined && rows.find((it) => isMap(it) && it.name === row.name)) || rows[at];
+
 /** The value, with some of its parts taken from the same places in `other`. */
 function mixed(value: unknown, other: unknown, takes: (own: unknown, other: unknown) => boolean): unknown {
   if (takes(value, other)) return other;
-  if (Array.isArray(value) && Array.isArray(other)) return value.map((it, at) => mixed(it, other[at], takes));
+  if (Array.isArray(value) && Array.isArray(other))
+    return value.map((it, at) => mixed(it, counterpart(it, at, other), takes));
   return isMap(value) && isMap(other) ? mapped(value, (name, it) => mixed(it, other[name], takes)) : value;
 }
 

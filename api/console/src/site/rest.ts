@@ -17,8 +17,10 @@ export function paced(work: () => Promise<void>, restMs: () => number): () => vo
     if (isBusy) return;
     for (isBusy = true; isDue;) {
       isDue = false;
+      const begun = Date.now();
       await work();
-      await new Promise((resolve) => setTimeout(resolve, restMs()));
+      // The work may cost a node more than its answer suggests, but somebody is waiting for the next one.
+      await new Promise((resolve) => setTimeout(resolve, restMs() + 2 * (Date.now() - begun)));
     }
     isBusy = false;
   };

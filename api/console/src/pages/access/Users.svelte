@@ -1,7 +1,8 @@
 <script lang="ts">
   import { path, readAll } from '../../api/request';
   import type { Fields, Schema } from '../../api/types';
-  import { SECRET, propose, single, type Plan } from '../../change/plan.svelte';
+  import { propose, single, type Plan } from '../../change/plan.svelte';
+  import { SECRET } from '../../edit/secrets';
   import Entry from '../../edit/Entry.svelte';
   import { findFaults, type Fault } from '../../edit/faults';
   import Mistakes from '../../edit/Mistakes.svelte';

@@ -35,7 +35,10 @@
   });
 
   // An empty list turns off the layout of a profile.
-  const remove = () => propose({ ...planOf(isOwn ? undefined : [], 'Remove', 'Removed'), verb: 'Remove' });
+  function remove() {
+    const doubts = isOwn ? ['If a profile of the machine has a layout, that one applies from now on.'] : [];
+    propose({ ...planOf(isOwn ? undefined : [], 'Remove', 'Removed'), verb: 'Remove', doubts });
+  }
   const inherit = () => propose(planOf(undefined, 'Reset', 'Reset'));
 </script>
 

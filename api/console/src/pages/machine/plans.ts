@@ -3,7 +3,8 @@
 import { path } from '../../api/request';
 import type { Schema } from '../../api/types';
 import { UNSAVED } from '../../change/machines';
-import { SECRET, inTurn, single, type Plan } from '../../change/plan.svelte';
+import { inTurn, single, type Plan } from '../../change/plan.svelte';
+import { SECRET } from '../../edit/secrets';
 import { command, withInput } from '../../site/words';
 
 const patch = (name: string, body: object) => single(name, { method: 'PATCH', path: path`/machines/${name}`, body });
