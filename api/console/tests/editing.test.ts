@@ -119,3 +119,15 @@ test('a key that is taken is told at its field, whatever its name', async () => 
     { path: 'address', text: 'This address is taken.' },
   ]);
 });
+
+test.each([
+  ['Welcome: rack #12', 'Welcome: rack #12'],
+  ['one\ntwo', 'one\ntwo'],
+  ['{{ machine.name }}', '{{ machine.name }}'],
+  ['007', '007'],
+  ['7', 7],
+  ['[vim, git]', ['vim', 'git']],
+])('%j for a param without a schema is stored as %j', (typed, stored) => {
+  const field = paramField('motd', {}, undefined);
+  expect(changedValues([field], { [field.id]: typed }).values).toEqual({ motd: stored });
+});

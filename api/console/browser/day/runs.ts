@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { USER_PASSWORD, addUser, agentOf, api, uploadAgent, type Tab } from '../lab.ts';
 
 let lastMac = 0;
-const nextMac = () => `52:54:00:87:00:${(++lastMac).toString(16).padStart(2, '0')}`;
+const nextMac = () => `52:54:00:97:00:${(++lastMac).toString(16).padStart(2, '0')}`;
 const addMachines = (...names: string[]) =>
   api(
     'POST',

@@ -34,7 +34,7 @@
     <input type="checkbox" bind:checked={() => hours === null, (isEndless) => (hours = isEndless ? null : proposed)} />
     Never expire
   </label>
-  {#if hours}<p class="muted">
+  {#if hours && hours >= 1}<p class="muted">
       It then expires on {exact(time.now + hours * HOUR_MS)}, and its machines are released and erased.
     </p>{/if}
   {#snippet buttons()}<button class="primary">Review…</button>{/snippet}

@@ -135,7 +135,9 @@ export const claim = (body: Schema['NewClaim']): Plan => ({
     const notes = [`\`${body.holder}\` would get ${some(done)}.`];
     return { ...nothing(), done, effects: plan, notes, warnings: warnings ?? [] };
   }),
-  danger: body.bootenv ? `The install of ${body.bootenv} erases a disk of each new machine.` : undefined,
+  danger: body.bootenv
+    ? `The install of ${body.bootenv} erases the disks that it uses on each new machine.`
+    : undefined,
 });
 
 export const rebuild = (body: Schema['Rebuild'] & { pool: string; machines: string[] }): Plan => ({

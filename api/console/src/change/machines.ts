@@ -82,8 +82,8 @@ export function install(names: string[], { bootenv, reinstall, atOnce, byMedia }
     // With `--reinstall`, the command must not name a machine that is skipped for its OS.
     run: erasing(reinstall ? run : keepingSameOs(run), (machines) => commandFor(machines, '--reinstall')),
     danger: atOnce
-      ? `The install begins now, and erases a disk. ${UNSAVED}`
-      : 'The install begins at the next network boot, and erases a disk.',
+      ? `The install begins now, and erases the disks that it uses. ${UNSAVED}`
+      : 'The install begins at the next network boot, and erases the disks that it uses.',
   };
 }
 

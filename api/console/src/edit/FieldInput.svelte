@@ -12,6 +12,12 @@
   import { SECRET } from './secrets';
   import Ticks from './Ticks.svelte';
 
+  const HINTS: Partial<Record<Field['control'], string>> = {
+    lines: 'One on each line.',
+    yaml: 'As YAML.',
+    any: 'A text, or YAML as in [vim, git] or {serial: S123}.',
+  };
+
   interface Props {
     field: Field;
     texts: Texts;
@@ -36,7 +42,7 @@
   const chosen = $derived(text.split('\n').filter(Boolean));
   const isGroup = $derived(Boolean(shape || ticks));
   const about = $derived(schema.description?.replace(/\s+/g, ' ') ?? '');
-  const how = $derived(isGroup ? '' : control === 'lines' ? 'One on each line.' : control === 'yaml' ? 'As YAML.' : '');
+  const how = $derived(isGroup ? '' : (HINTS[control] ?? ''));
   const example = $derived(isGroup || offered || isReadOnly ? '' : exampleOf(field));
   const meaning = $derived(schema['x-enum-descriptions']?.[schema.enum?.indexOf(text || schema.default) ?? -1]);
   const isRemoved = $derived(Boolean(texts[removalId(field)]));

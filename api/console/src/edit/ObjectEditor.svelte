@@ -61,8 +61,10 @@
     () => !!given.properties?.params && session.may('read', 'params') && (() => readAll<Schema['Param']>('/params')),
     { on: ['param', 'content'] },
   );
+  /** The params that a dry run has shown with their values, and that are therefore no secrets. */
+  let plainParams = $state.raw<string[]>([]);
   const schema = $derived.by(() => {
-    const stored = Object.keys(base?.params ?? {});
+    const stored = [...Object.keys(base?.params ?? {}), ...plainParams];
     const added = [...addedParams(texts), ...Object.keys(draft.params ?? {})].filter((it) => !stored.includes(it));
     const isReadable = (name: string) => Boolean(declared.value) && session.may('read', 'params', { name });
     const params = given.properties?.params && {
@@ -157,6 +159,8 @@
     faults = object ? await findFaults(object, trial, unread, kind.key) : unread;
     isChecking = false;
     if (!object || faults.length) return;
+    const shown = isMap(told) && isMap(told.params) ? Object.entries(told.params) : [];
+    plainParams = shown.filter(([, value]) => value !== SECRET).map(([name]) => name);
     const after = () => {
       begin(base);
       if (!base) route.go(to(pageOf(kind.plural, line(object[kind.key]))));

@@ -8,10 +8,10 @@
 
   const { one, answer, children }: { one: string; answer: Answer<T>; children: Snippet<[T]> } = $props();
   let last = $state.raw<T>();
-  const isKept = $derived(answer.value === undefined && last !== undefined);
+  const isKept = $derived(answer.value === undefined && last !== undefined && route.isUnsaved);
 
   $effect(() => {
-    if (answer.value !== undefined || !route.isUnsaved) last = answer.value;
+    if (answer.value !== undefined) last = answer.value;
   });
 </script>
 

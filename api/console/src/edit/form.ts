@@ -7,7 +7,8 @@ import { SECRET, asSecret, isSecret, isText } from './secrets';
 import { labelOf } from './words';
 import { parse, yaml } from './yaml';
 
-export type Control = 'choice' | 'word' | 'number' | 'lines' | 'text' | 'yaml';
+/** `any` is for a new value without a type. */
+export type Control = 'choice' | 'word' | 'number' | 'lines' | 'text' | 'yaml' | 'any';
 
 /** The schema without the `null` of an optional field. */
 export const essence = (schema: JsonSchema): JsonSchema => {
@@ -44,6 +45,9 @@ export function textOf(control: Control, value: unknown): string {
 /** Such as `1.10`, and too short to be rounded. */
 const DECIMAL = /^(?=.{3,16}$)-?\d+\.\d+$/;
 
+/** A list, a map, an integer or a truth value. Two braces begin a template. */
+const NO_TEXT = /^(\[|\{(?!\{)|(0|-?[1-9]\d*|true|false)$)/;
+
 /** Undefined for an empty text. Throws if the text cannot be read. */
 export function valueOf(control: Control, schema: JsonSchema, text: string): unknown {
   const word = text.trim();
@@ -61,6 +65,8 @@ export function valueOf(control: Control, schema: JsonSchema, text: string): unk
         .filter((it) => it && !it.startsWith('#'));
     case 'yaml':
       return parse(text, schema);
+    case 'any':
+      return NO_TEXT.test(word) ? parse(text, schema) : text;
     case 'word':
       return word;
     case 'text':

@@ -42,7 +42,12 @@ export function shapedField(name: string, schema: JsonSchema, value: unknown): F
 export function paramField(name: string, schema: JsonSchema, value: unknown): Field {
   const field = fieldOf(name, schema, value);
   const shape = field.isSecret ? shapeOfSecret(field) : undefined;
-  return { ...field, path: `params.${name}`, label: spelled(name), shape, isParam: true };
+  const param = { ...field, path: `params.${name}`, label: spelled(name), shape, isParam: true };
+  // YAML would cut a text such as `Welcome: rack #12`, and no schema says that it is none.
+  const isUntyped = Object.keys(schema).every((it) => it === 'description' || schema[it as keyof JsonSchema] == null);
+  if (field.isSecret || !isUntyped) return param;
+  if (value === undefined) return { ...param, control: 'any' };
+  return isString(value) ? { ...param, control: 'text', original: value } : param;
 }
 
 /** Some fields of an object, or of its field `outer`. */

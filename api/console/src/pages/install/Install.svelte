@@ -174,7 +174,8 @@
         {/if}
         <Effects effects={checked.value?.effects} />
         {#if !system.system}<p class="muted">
-            This bootenv is the site's own. The list is correct only if its installer follows <code>install-disk</code>.
+            This bootenv is the site's own. The list is correct only if its installer follows <code>install-disk</code>
+            and the storage layout.
           </p>{/if}
         <Loaded answer={disks}>
           {#snippet children(described)}

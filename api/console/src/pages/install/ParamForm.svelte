@@ -71,6 +71,7 @@
     fields.filter((field) => showsAll || !used || used.has(field.name) || field.id in texts || changed.includes(field)),
   );
   const layout = $derived(fields.find((field) => field.name === 'install-layout'));
+  const hasLayout = $derived([valueOf('install-storage')?.value ?? []].flat().length > 0);
   const isRaid = $derived(((layout && textIn(texts, layout)) || valueOf('install-layout')?.value) === 'raid1');
   /** The site's own templates often cannot do without the params that the site declares. */
   const isOwn = (name: string) =>
@@ -156,7 +157,9 @@
         {/if}
       {/snippet}
     </FieldInput>
-    {#if field.name === 'install-disk' && field.control === 'yaml'}
+    {#if field.name === 'install-disk' && hasLayout}
+      <p class="muted">A storage layout is set. This param counts only for a group of it that names no disks.</p>
+    {:else if field.name === 'install-disk' && field.control === 'yaml'}
       <DiskPicker {names} {isRaid} text={textIn(texts, field)} onchange={(text) => (texts[field.id] = text)} />
     {/if}
   {/each}

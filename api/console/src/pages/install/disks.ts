@@ -6,7 +6,7 @@ import { groupBy, named } from '../../site/words';
 
 const PARAM = 'install-disk';
 const LAYOUT = 'install-storage';
-const HIDDEN = 'the disks that a profile names, which you may not read';
+const HIDDEN = 'the disks that its params select; you may not read all of these params';
 const UNLESS_LAYOUT = ', unless a profile that you may not read has a storage layout';
 
 export function inWords(disk: unknown): string {

@@ -29,7 +29,7 @@
         {/each}
       </Table>
     {:else}
-      <p class="muted">No param has a value for this machine.</p>
+      <p class="muted">No param that you may read has a value for this machine.</p>
     {/if}
   {/snippet}
 </Loaded>
