@@ -167,7 +167,7 @@ async function masksTheSecretsOfEachKind(tab: Tab) {
 async function keepsBiosPasswordsOutOfCommands(tab: Tab) {
   await withObjects(tab, [['profiles', { name: 'editor-bios' }]], async () => {
     await tab.go('/console/objects/profiles/editor-bios');
-    await (await addParam(tab, 'bios-settings')).fill('AdminPassword: Passw0rd');
+    await (await addParam(tab, 'bios-settings')).fill('{AdminPassword: Passw0rd}');
     await saves(tab);
   });
 }
@@ -287,6 +287,8 @@ async function keepsTheLineEndsOfATemplate(tab: Tab) {
     await saves(tab);
     assert.equal(await contents(), 'one\r\ntwo\r\nthree\r\n');
     await tab.go('/console/objects/templates/editor-crlf?tab=fields');
+    // The form begins with the version that the page had, and then gets the saved one.
+    await tab.page.waitForFunction(() => document.querySelector('textarea')?.value.includes('three'));
     await field(tab, 'Text').fill('one\nfour\n');
     await saves(tab);
     assert.equal(await contents(), 'one\r\nfour\r\n');
