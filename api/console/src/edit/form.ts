@@ -45,8 +45,8 @@ export function textOf(control: Control, value: unknown): string {
 /** Such as `1.10`, and too short to be rounded. */
 const DECIMAL = /^(?=.{3,16}$)-?\d+\.\d+$/;
 
-/** A list, a map, an integer or a truth value. Two braces begin a template. */
-const NO_TEXT = /^(\[|\{(?!\{)|(0|-?[1-9]\d*|true|false)$)/;
+/** A list, a map, or an integer or truth value, which quotes make a text. Two braces begin a template. */
+const AS_YAML = /^(\[|\{(?!\{)|("?)(0|-?[1-9]\d*|true|false)\2$)/;
 
 /** Undefined for an empty text. Throws if the text cannot be read. */
 export function valueOf(control: Control, schema: JsonSchema, text: string): unknown {
@@ -66,7 +66,7 @@ export function valueOf(control: Control, schema: JsonSchema, text: string): unk
     case 'yaml':
       return parse(text, schema);
     case 'any':
-      return NO_TEXT.test(word) ? parse(text, schema) : text;
+      return AS_YAML.test(word) ? parse(text, schema) : text;
     case 'word':
       return word;
     case 'text':
