@@ -72,12 +72,12 @@ export const withdraw = (machines: string[]): Plan => ({
 export const HOUR_SECS = 3600;
 const ttlFlag = (secs: number) => `${secs / HOUR_SECS}h`;
 
-/** Each warning says what a user loses: time, or the claim. As `hurts`, it must be the same at the write. */
+/** Each warning says what a user loses: time, or the claim. So it must be the same at the write. */
 async function changeClaim(path: string, body: Schema['ClaimExtension'] | Schema['ClaimTransfer'], how: Run) {
   const { items, warnings = [] } = await post<Schema['PooledMachinePage']>(path, body, how);
   const done = namesOf(items);
   const notes = [`\`${body.holder}\` then holds ${some(done)}, for user \`${items[0]?.user}\`.`];
-  return { ...nothing(), warnings, hurts: warnings, done, notes };
+  return { ...nothing(), warnings, hurts: warnings, basis: warnings, done, notes };
 }
 
 /** Without `ttlSecs`, the claim no longer expires. */
