@@ -206,8 +206,10 @@ async fn odd_tftp_requests_hurt_nobody() {
         (b"\0\x02\xe9\0octet\0".to_vec(), 5),
     ];
     asked.push((rrq(&[&b"x".repeat(400)[..], b"\0octet\0"].concat()), 5));
-    for (packet, code) in asked {
-        let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
+    for (host, (packet, code)) in (1..).zip(asked) {
+        // Abandoned transfers send their blocks again, so each request has an address that no other one had.
+        let own = std::net::Ipv4Addr::new(127, 69, 0, host);
+        let socket = UdpSocket::bind((own, 0)).await.unwrap();
         socket.send_to(&packet, server).await.unwrap();
         let mut buffer = [0; 2000];
         let answer = timeout(Duration::from_secs(5), socket.recv_from(&mut buffer)).await;
