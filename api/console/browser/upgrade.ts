@@ -3,6 +3,8 @@
 import assert from 'node:assert/strict';
 import { PASSWORD, Tab, api, lab, step, withBrowser } from './lab.ts';
 import { OUTAGE, liveVia } from './nodes.ts';
+import { FINALIZE } from './reviews/cluster.ts';
+import { checkAll } from './reviews/held.ts';
 
 interface Progress {
   to: string;
@@ -83,8 +85,7 @@ async function finishes(tab: Tab) {
   await tab.sees('The cluster still uses the old schema, so you can go back.');
   await tab.isAccessible();
   assert.equal((await api<Progress>('GET', '/cluster/upgrade')).schema, OLD_SCHEMA);
-  await tab.press('Finish the upgrade…');
-  await tab.confirms('Finish', 'older versions do not start', 'muster cluster finalize');
+  await checkAll(tab, [FINALIZE], OUTAGE);
   await tab.sees(`All nodes run ${NEW}. Type a newer version`);
   const { schema, supported_schema } = await api<Progress>('GET', '/cluster/upgrade');
   assert.ok(schema > OLD_SCHEMA && schema === supported_schema, `the schema is ${schema}`);

@@ -101,6 +101,7 @@ impl Wishes<'_> {
                 let client = LabDhcpClient::numbered(8, number.parse()?);
                 self.racks()?.install(client)?;
             }
+            ["start", name] => self.node(name)?.start()?,
             ["kill", name] => drop(self.node(name)?.kill()?),
             ["stop", name] => {
                 let status = self.node(name)?.stop(TIMEOUT)?;

@@ -21,6 +21,7 @@ export interface Case {
 }
 
 export const REVIEWER = 'rv-reviewer';
+const REFUSED = /status of 4\d\d/;
 const READS = /\/dry-run\/|\/render$|\/uploads|\/setup\/site-file$/;
 
 let lastNumber = 0;
@@ -59,7 +60,7 @@ export async function signInAsReviewer(tab: Tab) {
   await (reviewer ??= addUser(REVIEWER, ['admin']));
   await tab.signOut();
   await tab.signIn(REVIEWER, USER_PASSWORD);
-  tab.expected = /status of 4\d\d/;
+  tab.expected = REFUSED;
 }
 
 async function check(tab: Tab, { open, meddle, did, says }: Case, name: string) {
@@ -91,9 +92,10 @@ async function check(tab: Tab, { open, meddle, did, says }: Case, name: string) 
   }
 }
 
-/** A case that fails does not stop the others. */
-export async function checkAll(tab: Tab, cases: Case[]) {
+/** A case that fails does not stop the others. `mayFail` matches the requests that may fail beside refused ones. */
+export async function checkAll(tab: Tab, cases: Case[], mayFail?: RegExp) {
   await signInAsReviewer(tab);
+  if (mayFail) tab.expected = RegExp(`${REFUSED.source}|${mayFail.source}`);
   const failures = [];
   for (const one of cases) {
     const name = newName();

@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { BMC_PASSWORD, addBmc, busy, controllerOf } from '../controllers.ts';
-import { HOME, PASSWORD, api, type Tab } from '../lab.ts';
+import { startFlashingBmc } from '../flashing.ts';
+import { HOME, PASSWORD, PATIENCE_MS, api, type Tab } from '../lab.ts';
 import { addMachine, describes, fills, fromMenu, fromPage, type Case } from './held.ts';
 
 const bulk = (action: string, name: string, more = {}) =>
@@ -242,5 +243,19 @@ export const BMCS = [
     },
     meddle: (name) => uploadFirmware(name, 'another image'),
     did: 'Requested the update of bios of NAME',
+  }),
+  ofMachine({
+    plan: 'change/firmware.ts confirmFlashEnded',
+    async prepare(name) {
+      await api('PUT', `/machines/${name}/bmc`, await startFlashingBmc());
+      await uploadFirmware(name, 'an image');
+      await bulk('firmware', name, { update: { artifact: `${name}.bin`, component: 'bios', version: '2.0' } });
+    },
+    async open(tab, name) {
+      await tab.go(`/console/machines/${name}`);
+      // Nodes first look at an update after ten seconds.
+      await tab.page.getByRole('button', { name: 'It has ended…' }).click({ timeout: PATIENCE_MS });
+    },
+    did: 'Confirmed that the update of NAME has ended',
   }),
 ];

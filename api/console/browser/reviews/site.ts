@@ -2,6 +2,7 @@
 
 import { lease } from '../dhcp.ts';
 import { api, report, type Tab } from '../lab.ts';
+import { setDraining } from './cluster.ts';
 import { addMachine, describes, fills, fromPage, macOf, type Case } from './held.ts';
 
 const appear = (name: string, mac = macOf(name)) =>
@@ -95,11 +96,6 @@ export const DISCOVERED: Case[] = [
 
 let address = '';
 
-async function order(path: string, draining: boolean) {
-  await api('POST', `/cluster/${path}`, { node: 'n3' });
-  await api('GET', `/wait/nodes/n3?for=draining=${draining}`);
-}
-
 const ofNode = (button: string) => async (tab: Tab) => {
   await tab.go('/console');
   await tab.page.getByRole('row', { name: /^n3/ }).getByRole('button', { name: button, exact: true }).click();
@@ -117,13 +113,13 @@ export const SITE: Case[] = [
   {
     plan: 'change/cluster.ts drain',
     open: ofNode('Drain…'),
-    meddle: () => order('drain', true),
+    meddle: () => setDraining('n3', true),
     says: 'This is done already.',
   },
   {
     plan: 'change/cluster.ts endDrain',
     open: ofNode('End the drain…'),
-    meddle: () => order('end-drain', false),
+    meddle: () => setDraining('n3', false),
     says: 'This is done already.',
   },
 ];
