@@ -87,6 +87,12 @@ async function startJob(name: string) {
   job = (await api<{ id: number }>('POST', '/jobs', { run: name, machines: [name] })).id;
 }
 
+async function failJob(name: string) {
+  const nextScript = await withAgent(name);
+  job = (await api<{ id: number }>('POST', '/jobs', { run: name, machines: [name] })).id;
+  await (await nextScript()).ends('', 'exit code 1');
+}
+
 async function choosesToRun(tab: Tab, name: string, run: string) {
   await fromMenu('Run…')(tab, name);
   await tab.page.getByLabel('Task or workflow').selectOption(run);
@@ -125,6 +131,34 @@ export const JOBS: Case[] = [
     open: ofJob('Cancel job…'),
     meddle: steer('pause'),
     did: 'Cancelled job',
+  },
+  {
+    plan: 'change/jobs.ts steer',
+    prepare: startJob,
+    open: ofJob('Pause…'),
+    meddle: steer('cancel'),
+    says: 'has ended',
+  },
+  {
+    plan: 'change/jobs.ts steer',
+    prepare: (name) => startJob(name).then(steer('pause')),
+    open: ofJob('Resume…'),
+    meddle: steer('cancel'),
+    says: 'has ended',
+  },
+  {
+    plan: 'change/jobs.ts steer',
+    prepare: failJob,
+    open: ofJob('Retry all…'),
+    meddle: steer('skip'),
+    says: 'Nothing changes for job',
+  },
+  {
+    plan: 'change/jobs.ts steer',
+    prepare: failJob,
+    open: ofJob('Skip all…'),
+    meddle: steer('retry'),
+    says: 'Nothing changes for job',
   },
   {
     plan: 'change/jobs.ts wordsFor',
