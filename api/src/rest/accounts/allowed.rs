@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use axum::{Json, extract};
 use muster_storage::State;
 use muster_storage::access::{AccessTarget, Permissions, Scope, TargetPart, Verb};
-use muster_storage::model::Role;
+use muster_storage::model::{Machine, Role};
 use muster_types::access::{self as api, AllowedOn, AllowedVerbs};
 use muster_types::fields::{LOCKED, MAINTENANCE, RETIRED};
 
@@ -36,7 +36,12 @@ async fn list(
     access: Access,
 ) -> Json<AllowedVerbs> {
     let permissions = &access.permissions;
-    let items = app.cluster.read(|state| {
+    // Each limited permission is checked on each machine, and writes must not wait for that.
+    let machines = match permissions.is_administrator() {
+        true => 0,
+        false => app.cluster.read(|state| state.all::<Machine>().count()),
+    };
+    let items = app.read_for(machines, |state| {
         let mut items = Vec::new();
         for scope in Scope::all() {
             if permissions.sees(&AccessTarget::any(scope)) {
@@ -57,25 +62,25 @@ async fn list(
 
 /// On which things something is allowed.
 #[derive(PartialEq)]
-enum Extent {
+enum AllowedKeys {
     Nothing,
     /// On these now, and maybe on others later.
     Keys(Vec<String>),
     Everything,
 }
 
-fn item<'a>(kind: String, verbs: impl IntoIterator<Item = (&'a str, Extent)>) -> AllowedOn {
+fn item<'a>(kind: String, verbs: impl IntoIterator<Item = (&'a str, AllowedKeys)>) -> AllowedOn {
     let mut item = AllowedOn {
         kind,
         ..AllowedOn::default()
     };
-    for (verb, extent) in verbs {
-        match extent {
-            Extent::Nothing => {}
-            Extent::Keys(keys) => {
+    for (verb, allowed) in verbs {
+        match allowed {
+            AllowedKeys::Nothing => {}
+            AllowedKeys::Only(keys) => {
                 item.on_some.insert(verb.to_owned(), keys);
             }
-            Extent::Everything => item.on_all.push(verb.to_owned()),
+            AllowedKeys::Everything => item.on_all.push(verb.to_owned()),
         }
     }
     item
@@ -96,7 +101,7 @@ impl Kind<'_> {
 
     /// Where whole objects and single fields may be written. Empty unless `write` is limited to some fields.
     fn fields(&self) -> Vec<AllowedOn> {
-        let whole = self.extent(|target| self.permissions.may(Verb::Write, target));
+        let whole = self.keys_where(|target| self.permissions.may(Verb::Write, target));
         if whole == self.on_any_field(Verb::Write) {
             return Vec::new();
         }
@@ -104,25 +109,25 @@ impl Kind<'_> {
         if self.scope == Scope::MACHINES {
             fields.extend(MACHINE_FIELDS.map(|field| (field, self.on_part_of(field))));
         }
-        let items = fields.into_iter().map(|(field, extent)| {
+        let items = fields.into_iter().map(|(field, allowed)| {
             let kind = format!("{}.{field}", self.scope);
-            item(kind, [(Verb::Write.word(), extent)])
+            item(kind, [(Verb::Write.word(), allowed)])
         });
         items.collect()
     }
 
-    fn on_any_field(&self, verb: Verb) -> Extent {
-        self.extent(|target| self.permissions.may(verb, &target.any_field()))
+    fn on_any_field(&self, verb: Verb) -> AllowedKeys {
+        self.keys_where(|target| self.permissions.may(verb, &target.any_field()))
     }
 
     /// Where a field may be written, or at least one of its entries, such as `labels.owner`.
-    fn on_part_of(&self, field: &str) -> Extent {
+    fn on_part_of(&self, field: &str) -> AllowedKeys {
         let rules = self.state.all::<Role>().flat_map(|role| &role.rules);
         let named = rules.flat_map(|rule| rule.fields.iter().flatten());
         let prefix = format!("{field}.");
         let entries = named.filter(|name| name.starts_with(&prefix));
         let parts = BTreeSet::from_iter(entries.map(String::as_str).chain([field]));
-        self.extent(|target| {
+        self.keys_where(|target| {
             parts.iter().any(|part| {
                 let part = target.field((*part).to_owned());
                 self.permissions.may(Verb::Write, &part)
@@ -131,17 +136,17 @@ impl Kind<'_> {
     }
 
     /// It names only objects that the user sees.
-    fn extent(&self, may: impl Fn(&AccessTarget<'_>) -> bool) -> Extent {
+    fn keys_where(&self, may: impl Fn(&AccessTarget<'_>) -> bool) -> AllowedKeys {
         let all = AccessTarget::all(self.scope);
         if may(&all) {
-            return Extent::Everything;
+            return AllowedKeys::Everything;
         }
         let any = AccessTarget {
             key: TargetPart::Any,
             ..all
         };
         if !may(&any) {
-            return Extent::Nothing;
+            return AllowedKeys::Nothing;
         }
         let mut keys = Vec::new();
         if let Scope::Objects(kind) = self.scope {
@@ -152,6 +157,6 @@ impl Kind<'_> {
                 }
             }
         }
-        Extent::Keys(keys)
+        AllowedKeys::Only(keys)
     }
 }

@@ -8,7 +8,7 @@ use muster_storage::model::{LOCAL, Machine, MachineClaim, MachinePool, Pooled};
 use muster_storage::{Command, State};
 use muster_types::access::AllowedOn;
 
-use super::{Extent, item};
+use super::{AllowedKeys, item};
 
 /// An action, and what lists the names of the machines for which it is allowed.
 type Action = (&'static str, fn(&Asker<'_>) -> Vec<String>);
@@ -30,11 +30,11 @@ pub fn actions(permissions: &Permissions, state: &State) -> Option<AllowedOn> {
     }
     let asker = Asker { permissions, state };
     let actions = ACTIONS.map(|(action, machines)| match permissions.is_administrator() {
-        true => (action, Extent::Everything),
+        true => (action, AllowedKeys::Everything),
         false => {
             let mut names = machines(&asker);
             names.sort();
-            (action, Extent::Keys(names))
+            (action, AllowedKeys::Only(names))
         }
     });
     Some(item("pooled".to_owned(), actions))
