@@ -220,7 +220,7 @@ async function extendsAndTransfersAClaim(tab: Tab) {
   await fills(tab, 'Hours from now', '48');
   await tab.isAccessible();
   await tab.press('Review…');
-  await tab.confirms('Extend', 'muster machines extend --pool timed --holder demo --ttl 48h');
+  await tab.confirms('Extend', 'muster machines extend --pool timed --holder demo --ttl 48h --shorten');
   await tab.sees('The claim is due to expire');
 
   await tab.acts('Transfer…');

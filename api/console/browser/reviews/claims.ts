@@ -45,7 +45,7 @@ export const CLAIMS: Case[] = [
     plan: 'change/claims.ts extend',
     prepare: claim,
     open: overriding(fromMenu('Extend…', { 'Hours from now': '48' })),
-    meddle: (name) => api('POST', '/claims/extend', { pool: name, holder: name, ttl_secs: 720 * 3600 }),
+    meddle: (name) => api('POST', '/claims/extend', { pool: name, holder: name, ttl_secs: 720 * 3600, shorten: true }),
     did: 'The claim of NAME expires in 48 hours',
   },
   {

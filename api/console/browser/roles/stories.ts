@@ -100,7 +100,7 @@ const extend: Story = {
   button: 'Extend…',
   about: ({ user, lent }) => ({
     page: `machines/${lent}`,
-    request: ['POST', '/claims/extend', { pool: user, holder: user, ttl_secs: 7200 }],
+    request: ['POST', '/claims/extend', { pool: user, holder: user, ttl_secs: 7200, shorten: true }],
   }),
   async goesOn({ tab }) {
     await tab.page.getByLabel('Never expire').uncheck();

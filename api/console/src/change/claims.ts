@@ -83,15 +83,19 @@ async function changeClaim(path: string, body: Schema['ClaimExtension'] | Schema
 /** Without `ttlSecs`, the claim no longer expires. */
 export function extend(pool: string, holder: string, ttlSecs?: number): Plan {
   const flags = ttlSecs ? ['--ttl', ttlFlag(ttlSecs)] : ['--never'];
+  const words = ['machines', 'extend', '--pool', pool, '--holder', holder, ...flags];
   const ends = ttlSecs ? `expires in ${count(ttlSecs / HOUR_SECS, 'hour')}` : 'never expires';
+  // The review warns of an earlier end, and the write is held to that.
+  const body = { pool, holder, ttl_secs: ttlSecs, never: !ttlSecs, shorten: Boolean(ttlSecs) };
   return {
     title: `Extend the claim of ${holder}`,
     did: () => `The claim of ${holder} ${ends}`,
     verb: 'Extend',
-    command: command('machines', 'extend', '--pool', pool, '--holder', holder, ...flags),
+    command: command(...words),
     async run(how) {
-      const outcome = await changeClaim('/claims/extend', { pool, holder, ttl_secs: ttlSecs, never: !ttlSecs }, how);
-      return { ...outcome, notes: [...outcome.notes, `The claim ${ends}.${ttlSecs ? ` ${AT_EXPIRY}` : ''}`] };
+      const outcome = await changeClaim('/claims/extend', body, how);
+      const notes = [...outcome.notes, `The claim ${ends}.${ttlSecs ? ` ${AT_EXPIRY}` : ''}`];
+      return { ...outcome, notes, command: outcome.warnings.length ? command(...words, '--shorten') : undefined };
     },
   };
 }
