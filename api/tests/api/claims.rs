@@ -584,7 +584,7 @@ async fn a_claim_is_extended_and_transferred_and_the_audit_log_says_so() {
         .by(
             &ana,
             "POST /claims/extend",
-            order("a", json!({"ttl_secs": 3600})),
+            order("a", json!({"ttl_secs": 3600, "shorten": true})),
         )
         .await;
     assert!(shorter.expect(200).text.contains("shortens"));
@@ -615,18 +615,51 @@ async fn a_claim_is_extended_and_transferred_and_the_audit_log_says_so() {
 }
 
 #[tokio::test]
-async fn an_extension_warns_if_it_gives_an_endless_claim_an_end() {
+async fn an_extension_ends_a_claim_sooner_only_on_request() {
     let api = site(1).await;
     claim(&api, "a", json!({})).await.expect(200);
-    for (asked, is_warned) in [
-        (json!({"never": true}), false),
-        (json!({"ttl_secs": 3600}), true),
-        (json!({"ttl_secs": 7200}), false),
-        (json!({"never": true}), false),
+    let expiry = async || api.get("/api/v1/claims").await.json()["items"][0]["expires_at"].clone();
+    for (ttl_secs, loss) in [(7200, "had none"), (3600, "shortens")] {
+        let (before, body) = (expiry().await, order("a", json!({"ttl_secs": ttl_secs})));
+        for path in ["/api/v1/dry-run/claims/extend", "/api/v1/claims/extend"] {
+            let (code, detail) = api.post(path, &body).await.problem(409);
+            assert_eq!(code, "conflict", "{detail}");
+            assert!(
+                detail.contains(loss) && detail.contains("--shorten"),
+                "{detail}"
+            );
+        }
+        assert_eq!(expiry().await, before);
+        let body = order("a", json!({"ttl_secs": ttl_secs, "shorten": true}));
+        let answer = api.post("/api/v1/claims/extend", &body).await.expect(200);
+        assert!(answer.text.contains(loss), "{}", answer.text);
+        assert_ne!(expiry().await, before);
+    }
+    for asked in [
+        json!({"ttl_secs": 3600}),
+        json!({"ttl_secs": 7200}),
+        json!({"never": true}),
     ] {
         let body = order("a", asked);
         let answer = api.post("/api/v1/claims/extend", &body).await.expect(200);
-        assert_eq!(answer.text.contains("had none"), is_warned, "{body}");
+        assert!(answer.json()["warnings"][0].is_null(), "{}", answer.text);
+    }
+}
+
+#[tokio::test]
+async fn an_extension_that_cannot_succeed_is_not_advised_to_shorten() {
+    let api = site(1).await;
+    let (ana, bob) = (claimer(&api, "ana").await, claimer(&api, "bob").await);
+    let made = api.by(&ana, "POST /claims", order("a", json!({}))).await;
+    made.expect(200);
+    for (user, asked, status) in [
+        (&bob, json!({"ttl_secs": 3600}), 403),
+        (&ana, json!({"ttl_secs": 1}), 422),
+        (&ana, json!({"ttl_secs": 3600, "claim": 1}), 409),
+    ] {
+        let answer = api.by(user, "POST /claims/extend", order("a", asked)).await;
+        let (_, detail) = answer.problem(status);
+        assert!(!detail.contains("shorten"), "{detail}");
     }
 }
 

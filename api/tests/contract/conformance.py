@@ -47,7 +47,7 @@ INSTALL = ("POST", "machines/m1/install", {"bootenv": "debian"})
 UNRESERVE = ("DELETE", "reservations/10.77.0.50", None)
 UNUSE = ("PUT", "bootenvs/debian", {})
 OFFER = ("POST", "pooled/offer", {"pool": "ci", "machines": ["m1"]})
-CLAIM = ("POST", "claims", {"pool": "ci", "holder": "build-42"})
+CLAIM = ("POST", "claims", {"pool": "ci", "holder": "build-42", "ttl_secs": 3600})
 WITH_CLAIM = ["release_machines", "finish_claim", "extend_claim", "transfer_claims", "list_claims", "list_pooled"]
 WITH_CLAIM += ["rebuild_claim"]
 # What must be done before an example can succeed, or has something to show.

@@ -154,12 +154,15 @@ pub struct ClaimExtension {
     pub pool: String,
     /// Its holder.
     pub holder: String,
-    /// It expires so many seconds from now, even if that is sooner than before.
+    /// It expires so many seconds from now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl_secs: Option<u64>,
     /// It no longer expires.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub never: bool,
+    /// It may end sooner than before, or get an end although it had none. Otherwise that is refused.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub shorten: bool,
     /// Only if it has this `id`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub claim: Option<u64>,

@@ -66,11 +66,9 @@ fn a_claim_gets_an_expiry_and_another_user() {
     let (user, _site) = offered();
     user.done("machines claim --pool ci --holder db --ttl 8h");
     user.check("machines claims", 0, "EXPIRES");
-    user.check(
-        "machines extend --pool ci --holder db --ttl 1h",
-        0,
-        "shortens",
-    );
+    let sooner = "machines extend --pool ci --holder db --ttl 1h";
+    user.check(sooner, 4, "add --shorten");
+    user.check(&format!("{sooner} --shorten"), 0, "shortens");
     assert!(
         !user
             .done("machines extend --pool ci --holder db --never")

@@ -8,14 +8,14 @@ use muster_input::params::ssh_keys;
 use muster_site::visible;
 use muster_storage::Revision;
 use muster_storage::command::ClaimCommand;
-use muster_storage::model::{Feature, MachineClaim, Timestamp};
+use muster_storage::model::{ClaimExpiry, Feature, MachineClaim, Timestamp};
 use muster_types::claims::{Claim, ClaimExtension, ClaimTransfer, NewClaim, PooledMachinePage};
 use muster_types::{Code, Problem};
 use serde_json::json;
 
 use super::changed;
 use crate::rest::request::body::Document;
-use crate::rest::write::{AuthenticatedCaller, Caller, write};
+use crate::rest::write::{AuthenticatedCaller, Caller, checked, write};
 use crate::{App, SharedApp};
 
 /// The most SSH keys of a transfer. They go into the log before the size of the claim is checked.
@@ -26,40 +26,53 @@ pub(super) async fn extend(
     AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<ClaimExtension>,
 ) -> Result<Json<PooledMachinePage>, Problem> {
-    let ClaimExtension {
-        pool,
-        holder,
-        ttl_secs,
-        never,
-        claim,
-    } = body.read()?;
-    if never == ttl_secs.is_some() {
+    let asked: ClaimExtension = body.read()?;
+    if asked.never == asked.ttl_secs.is_some() {
         return Err(Problem::invalid("ttl_secs", "give either this or `never`"));
     }
-    let expiry = |state: &muster_storage::State| Some(state.claim(&holder, &pool)?.expiry?.at);
-    let before = app.cluster.read(expiry);
     let command = ClaimCommand::Extend {
-        holder: holder.clone(),
-        pool: pool.clone(),
-        ttl_secs,
-        id: claim.map(Revision),
+        holder: asked.holder.clone(),
+        pool: asked.pool.clone(),
+        ttl_secs: asked.ttl_secs,
+        id: asked.claim.map(Revision),
     };
-    write(&app, caller.clone(), None, command.into()).await?;
-    let mut answer = held(&app, &caller, &holder, Some(pool.as_str()));
-    let after = caller.read_written(&app, expiry);
-    answer.warnings.extend(shortening(before, after));
+    // Permissions come first, because the refusal below says when the claim ends.
+    let extension = checked(&app, &caller, None, command.into())?;
+    let now = app.cluster.now();
+    let shortening = app
+        .cluster
+        .read(|state| shortening(state, &asked, now).filter(|_| !caller.repeats_in(state)));
+    if let Some(loss) = shortening.as_ref().filter(|_| !asked.shorten) {
+        let refusal = Problem::new(Code::Conflict, format!("nothing was changed: {loss}"));
+        return Err(refusal.advising("; if you mean that, add --shorten, or `shorten` in the API"));
+    }
+    extension.send(&app).await?;
+    let mut answer = held(&app, &caller, &asked.holder, Some(asked.pool.as_str()));
+    answer.warnings.extend(shortening);
     Ok(Json(answer))
 }
 
-/// Says so if a claim ends sooner than it was to.
-fn shortening(before: Option<Timestamp>, after: Option<Timestamp>) -> Option<String> {
-    match (before, after?) {
-        (None, _) => Some(
+/// Says so if a claim would end sooner than it is to. None also if the cluster will refuse the `id` or the time.
+fn shortening(
+    state: &muster_storage::State,
+    asked: &ClaimExtension,
+    now: Timestamp,
+) -> Option<String> {
+    let claim = state.claim(&asked.holder, &asked.pool)?;
+    let is_meant = asked.claim.is_none_or(|id| id == claim.id.0);
+    let ttl_secs = asked
+        .ttl_secs
+        .filter(|secs| is_meant && ClaimExpiry::TTL_SECS.contains(secs))?;
+    // The same TTL again is never sooner, even if this node's clock is a little behind the leader's.
+    let end = now.max(state.time()).plus_secs(ttl_secs);
+    match claim.expiry {
+        None => Some(
             "this sets an end for a claim that had none; its machines are released and erased then"
                 .to_owned(),
         ),
-        (Some(before), after) => (after < before)
-            .then(|| format!("this shortens the claim, which was to expire at {before}")),
+        Some(ClaimExpiry { at, .. }) => {
+            (end < at).then(|| format!("this shortens the claim, which was to expire at {at}"))
+        }
     }
 }
 
@@ -138,13 +151,19 @@ fn held(app: &App, caller: &Caller, holder: &str, pool: Option<&str>) -> PooledM
 
 /// Says so if a claim expires although its request did not ask for that, or the other way round.
 pub(super) fn expiry_warning(new: &NewClaim, claim: &Claim) -> Option<String> {
-    let fact = match (new.ttl_secs, &claim.expires_at) {
-        (None, Some(at)) => format!("the claim expires at {at}, and its machines are erased then"),
-        (Some(_), None) => "the claim exists already, and does not expire".to_owned(),
+    let (fact, flags) = match (new.ttl_secs, &claim.expires_at) {
+        (None, Some(at)) => (
+            format!("the claim expires at {at}, and its machines are erased then"),
+            "--ttl TIME",
+        ),
+        (Some(_), None) => (
+            "the claim exists already, and does not expire".to_owned(),
+            "--ttl TIME --shorten",
+        ),
         (None, None) | (Some(_), Some(_)) => return None,
     };
     Some(format!(
-        "{fact}; to change that, run `muster machines extend --pool {} --holder {} --ttl TIME`",
+        "{fact}; to change that, run `muster machines extend --pool {} --holder {} {flags}`",
         claim.pool, claim.holder
     ))
 }

@@ -29,6 +29,9 @@ pub struct ExtendOptions {
     /// Remove the expiry.
     #[arg(long, conflicts_with = "ttl")]
     never: bool,
+    /// Let the claim end sooner than before, or give an end to one that has none. Its machines are erased then.
+    #[arg(long, conflicts_with = "never")]
+    shorten: bool,
     #[command(flatten)]
     mode: Mode,
 }
@@ -55,6 +58,7 @@ pub async fn extend(context: &Context, options: ExtendOptions) -> Result<(), Cli
         holder: options.holder,
         ttl_secs: options.ttl.map(|ttl| ttl.as_secs()),
         never: options.never,
+        shorten: options.shorten,
         claim: None,
     };
     let call = ApiCall::to(&EXTEND_CLAIM, &[]).body(&extension);

@@ -149,6 +149,8 @@ pub async fn extend(client: &ApiClient, planned: &Value) -> Result<Applied, Stri
         holder: holder.to_owned(),
         ttl_secs,
         never: ttl_secs.is_none(),
+        // The plan has shown the new `ttl`.
+        shorten: ttl_secs.is_some(),
         claim: Some(claim.id),
     };
     let call = ApiCall::to(&EXTEND_CLAIM, &[]).body(&extension);
