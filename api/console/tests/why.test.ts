@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { filtered } from '../src/site/filter';
 import { detailOf, isHeld, stateOf, type Machine, type Step } from '../src/site/machine';
 import { Runs, type ReadJob } from '../src/site/runs';
-import { causesOf, type Card, type Plan } from '../src/site/why';
+import { causesOf, isToldBy, type Card, type Plan } from '../src/site/why';
 
 const START = Date.parse('2026-01-01T00:00:00Z');
 const at = (secs: number) => new Date(START + secs * 1000).toISOString();
@@ -166,4 +166,14 @@ test('another boot server is a cause until the machine fetches its script', () =
   expect(told(ordered(step('offered', 10)), [], plan)).toEqual(['elsewhere']);
   expect(told(ordered(step('script', 10, 'debian')), [], plan)).toEqual([]);
   expect(told(machine(), [], plan)).toEqual([]);
+});
+
+test('the timeline repeats no cause, and keeps the reason of an earlier wait', () => {
+  const waited = (why: string) => ({ ...step('script', 1, 'debian'), why });
+  const broken = 'files.answers: template `t`: line 1: `machine.nmae` is unknown';
+  const plan = { target: 'install', files_problem: broken } as Plan;
+  const causes = causesOf(ordered(waited(broken)), [], plan, START);
+  expect(isToldBy(causes, waited(broken))).toBe(true);
+  expect(isToldBy(causes, waited('the install cannot start without a quorum'))).toBe(false);
+  expect(isToldBy([], waited(broken))).toBe(false);
 });

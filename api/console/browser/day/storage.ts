@@ -65,9 +65,14 @@ async function tellsOfABrokenTemplateOnce(tab: Tab) {
   await tab.sees('Its files cannot be rendered.');
   const causes = await tab.page.getByRole('region', { name: 'Why store-broken does not boot' }).innerText();
   assert.equal(causes.match(/files\.answers/g)?.length, 1, causes);
+  await tab.sees('told to wait, for the reason above');
+  assert.equal(await tab.page.getByRole('listitem').filter({ hasText: 'nmae' }).count(), 0);
   tab.expected = /422.*\/render/;
   await tab.press('See its files');
   await tab.page.getByRole('alert').filter({ hasText: 'nmae' }).waitFor();
+  await tab.go('/console/objects/templates/store-broken?machine=store-broken');
+  await tab.sees('Show secrets');
+  assert.equal(await tab.page.locator('.notice').filter({ hasText: 'nmae' }).count(), 1);
 
   await tab.go('/console/machines');
   assert.equal(await attemptsAfterBootWith('mended'), 1);

@@ -17,12 +17,14 @@
     bootenv?: string;
     /** A text to render in place of the stored one. */
     draft?: string;
+    /** The errors that the page shows above. */
+    above?: string[];
     on: () => string[];
     onproblem?: (problem?: Problem) => void;
   }
 
   const props: Props = $props();
-  const { label, machine, template, bootenv, draft } = $derived(props);
+  const { label, machine, template, bootenv, draft, above } = $derived(props);
   const may = $derived(session.may('render', 'machines', { name: machine }));
   const request = $derived({
     path: path`/machines/${machine}/render`,
@@ -59,7 +61,9 @@
 </script>
 
 <Lacking verb="render" kind="machines" thing={{ name: machine }} />
-{#if problem}
+{#if problem && above?.some((text) => problem.detail.includes(text))}
+  <p class="muted">There is no preview, because of the error above.</p>
+{:else if problem}
   <Notice tone="failed" text={problem.detail} />
 {:else if value !== undefined}
   <!-- svelte-ignore a11y_no_noninteractive_tabindex (It scrolls.) -->

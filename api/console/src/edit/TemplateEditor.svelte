@@ -118,6 +118,7 @@
           template={name}
           {bootenv}
           {draft}
+          above={stored.problems}
           on={() => ['template', 'param', 'profile']}
           onproblem={(found) => (problem = found)}
         />

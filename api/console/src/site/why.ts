@@ -6,10 +6,12 @@ import {
   isForeignLease,
   isHeld,
   isOpen,
+  isWait,
   stateOf,
   stepsOf,
   type Machine,
   type State,
+  type Step,
   type Tone,
 } from './machine';
 
@@ -118,6 +120,13 @@ export function causesOf(machine: Machine, cards: Card[], plan: Plan | undefined
   const ofDhcp = refusal(machine, cards, now) ?? foreseenSilence(machine, cards);
   const ofBoot = plan ? [redirect(machine, plan), ...ofPlan(machine, plan)] : [];
   return [failedRestart(machine), ofDhcp, ...ofBoot].filter((it) => it !== undefined);
+}
+
+/** Whether a step told the machine to wait for one of these causes. One text may hold only a part of the other. */
+export function isToldBy(causes: Cause[], step: Step): boolean {
+  const { why } = step;
+  if (!why || !isWait(step)) return false;
+  return causes.some(({ text }) => text !== '' && (why.includes(text) || text.includes(why)));
 }
 
 /** Boot data that keeps an install from beginning, unless the machine has fetched its boot script all the same. */

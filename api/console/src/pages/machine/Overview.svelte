@@ -93,13 +93,13 @@
     </div>
     <div class="sections">
       <Power {machine} {on} />
-      {#if isOpen(machine) || hasFailedInstall}<Timeline {machine} isHindered={ofBoot.length > 0} />{/if}
+      {#if isOpen(machine) || hasFailedInstall}<Timeline {machine} causes={ofBoot} />{/if}
     </div>
   </div>
 {:else}
   <div class="columns">
     <div class="stack">
-      <Timeline {machine} isHindered={ofBoot.length > 0} />
+      <Timeline {machine} causes={ofBoot} />
       {#if cards.value?.length}
         <Dhcp cards={cards.value} />
       {:else if cards.problem}

@@ -13,11 +13,12 @@
     type Step,
     type Tone,
   } from '../../site/machine';
+  import { isToldBy, type Cause } from '../../site/why';
   import { capital, clock, count, exact } from '../../site/words';
   import { latestBoot } from '../lane';
 
-  /** `isHindered` says that the page names a cause, so that waiting is of no use. */
-  const { machine, isHindered }: { machine: Machine; isHindered: boolean } = $props();
+  /** `causes` are those that the page names above. While there is one, waiting is of no use. */
+  const { machine, causes }: { machine: Machine; causes: Cause[] } = $props();
   const all = $derived(machine.steps ?? []);
   const start = $derived(latestBoot(machine)[0]);
   const cut = $derived(start ? all.indexOf(start) : all.length);
@@ -45,11 +46,12 @@
 
 {#snippet steps(list: Step[])}
   {#each list as step, at (at)}
+    {const detail = $derived(isToldBy(causes, step) ? 'told to wait, for the reason above' : stepDetail(step))}
     <li>
       <time class="muted" datetime={step.at} title={exact(step.at)}>{clock(step.at)}</time>
       <Status tone={toneOf(step)}><span class="word">{step.phase ? capital(step.phase) : stepWord(step)}</span></Status>
       <span class="muted">
-        <Said text=" {stepDetail(step)}" />{#if step.times > 1}{stepDetail(step) ? ', ' : ''}{step.times} times, last <Ago
+        <Said text=" {detail}" />{#if step.times > 1}{detail ? ', ' : ''}{step.times} times, last <Ago
             time={step.until}
           />{/if}
       </span>
@@ -69,7 +71,7 @@
         <li>
           <span></span>
           <span class="awaited">
-            {#if isHindered}
+            {#if causes.length}
               <Status tone="late">It cannot go on, for the reason above</Status>
             {:else}
               <Status tone={stateOf(machine) === 'late' ? 'late' : 'unknown'}>Waiting for {awaited}</Status>
