@@ -91,10 +91,7 @@ pub enum ClusterError {
     )]
     NoRoom,
     /// Only one node or one room can store an artifact.
-    #[error(
-        "the file would be only {0}; bring that back, or run the command with --accept-single-copy (API: the header \
-         Muster-Accept-Single-Copy)"
-    )]
+    #[error("the file would be only {0}; bring that back")]
     SingleCopy(String),
     /// This node took itself out of service before.
     #[error("this node is out of service: {0}")]

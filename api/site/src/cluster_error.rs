@@ -15,7 +15,11 @@ pub fn problem(error: ClusterError) -> Problem {
         ClusterError::TokenRefused | ClusterError::BadToken => Code::TokenRefused,
         ClusterError::NoSuchNode(_) | ClusterError::NoSuchArtifact(_) => Code::NotFound,
         ClusterError::NoRoom => Code::NoSpace,
-        ClusterError::SingleCopy(_) => Code::SingleCopy,
+        ClusterError::SingleCopy(_) => {
+            return Problem::new(Code::SingleCopy, detail).advising(
+                ", or run the command with --accept-single-copy (API: the header Muster-Accept-Single-Copy)",
+            );
+        }
         ClusterError::Refused(_) | ClusterError::NotAdmitted(_) => Code::Conflict,
         other => {
             tracing::error!(error = %other, "request failed");

@@ -48,6 +48,14 @@ async fn a_lock_is_named_before_what_the_bootenv_lacks() {
         .post("/api/v1/machines/m1/install", &json!({"bootenv": "deb"}))
         .await;
     assert!(answer.text.contains("is locked"), "{}", answer.text);
+    let advice = ", with `muster machines unlock m1`";
+    let problem = answer.json();
+    assert_eq!(problem["advice"], advice);
+    let detail = problem["detail"].as_str().unwrap();
+    assert!(
+        detail.ends_with(&format!("; unlock it first{advice}")),
+        "{detail}"
+    );
 }
 
 #[tokio::test]

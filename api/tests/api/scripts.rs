@@ -90,7 +90,10 @@ async fn true_mistakes_are_refused_also_after_a_made_up_value() {
     let api = site().await;
     for (script, why) in [
         ("{{ outputs.n | int }}\n{{ params.typo }}", "line 2"),
-        ("{{ outputs.n | int + params.typo }}", "--param typo=VALUE"),
+        (
+            "{{ outputs.n | int + params.typo }}",
+            "give the job the param typo=VALUE",
+        ),
         ("{{ outputs.n | int }} {{ machine.typo }}", "machine.typo"),
         ("{% if outputs.n > 3 %}a{% endif %}", "Cannot compare"),
         (

@@ -313,6 +313,16 @@ impl From<Rejection> for Problem {
                 let detail = format!("{detail}; read it again before you write");
                 Self::new(Code::Stale, detail).with("current", current.0)
             }
+            // A failed release stores the text of the rejection, so that one cannot change.
+            Rejection::Locked { machine, reason } => {
+                let reason = match reason.is_empty() {
+                    true => reason,
+                    false => format!(" ({reason})"),
+                };
+                let detail = format!("machine `{machine}` is locked{reason}; unlock it first");
+                Self::new(problem.code, detail)
+                    .advising(&format!(", with `muster machines unlock {machine}`"))
+            }
             Rejection::Forgotten => Self::new(
                 problem.code,
                 "this request may already have been applied; read the object before you retry",
@@ -333,7 +343,6 @@ impl From<Rejection> for Problem {
             | Rejection::DataLoss { .. }
             | Rejection::PlanChanged
             | Rejection::InUse { .. }
-            | Rejection::Locked { .. }
             | Rejection::AddressTaken { .. }
             | Rejection::NotForClient { .. }
             | Rejection::TokenRefused

@@ -45,6 +45,8 @@ features! {
     TemporaryBootenvs = 10,
     /// Files of the journal from before a jump of the time count their age from that jump.
     AgeSinceJump = 10,
+    /// The refusal of a job, which a failed release or handover stores, asks for a param without naming a flag.
+    ParamAdviceWithoutFlag = 10,
 }
 
 impl State {

@@ -142,7 +142,7 @@ async fn activate(session: &mut IpmiSession, evict: bool) -> Result<Vec<u8>, Bmc
     let why = match code {
         0 => return activation(session).await,
         IN_USE | LIMIT_REACHED => {
-            "another program uses the console; close it, or use `--take-over`".to_owned()
+            "another program uses the console; close it, or take it over (`muster machines console --take-over`)".to_owned()
         }
         DISABLED => "Serial over LAN is disabled; enable it in the BMC for this user".to_owned(),
         code => format!("the BMC refuses Serial over LAN with the IPMI code 0x{code:02x}"),

@@ -222,9 +222,9 @@ async fn try_out(
         let chosen = state.choose(order, &caller.access.actor);
         chosen.map_err(
             |rejection| match rejected::problem(permissions, state, rejection) {
-                problem if problem.code == Code::NoMachines => {
-                    problem.with("matching", count_matching(state, order))
-                }
+                problem if problem.code == Code::NoMachines => problem
+                    .with("matching", count_matching(state, order))
+                    .advising(". To wait for machines, add --wait"),
                 problem => explained(order, problem),
             },
         )

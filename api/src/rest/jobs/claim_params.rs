@@ -43,7 +43,7 @@ pub fn warnings(permissions: &Permissions, state: &State, plan: &JobPlan) -> Vec
     }
     let warning = |(name, machines)| {
         format!(
-            "{}: a claim has set param `{name}`, but only the jobs of its holder get that value; this job gets the site's, unless you add --param {name}=VALUE",
+            "{}: a claim has set param `{name}`, but only the jobs of its holder get that value; this job gets the site's, unless you give it the param {name}=VALUE",
             some_of(machines, NAMED_MAX)
         )
     };

@@ -158,7 +158,7 @@ async fn render(
 fn obstacle(task: &Task, problem: &template::Problem) -> Option<String> {
     let advice = match &problem.param {
         Some(name) if task.needs.contains(name) => return None,
-        Some(name) => format!("; set it, or add --param {name}=VALUE"),
+        Some(name) => format!("; set it, or give the job the param {name}=VALUE"),
         None => String::new(),
     };
     let why = problem.to_string();

@@ -205,10 +205,10 @@ fn plan(
         (None, None) => match state.likeness(sighting) {
             Some(like) if !like.is_former => {
                 let why = format!(
-                    "{like}; if so, run `muster machines accept {mac} --same-as {}`, and if not, give it a --name",
+                    "{like}; if so, run `muster machines accept {mac} --same-as {}`, and if not, give it a name",
                     like.machine
                 );
-                return Err(Problem::new(Code::Conflict, why));
+                return Err(Problem::new(Code::Conflict, why).advising(" with --name"));
             }
             _ => plain,
         },

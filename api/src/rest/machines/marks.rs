@@ -8,8 +8,8 @@ use axum::extract::State;
 use muster_storage::access::{AccessTarget, Scope, Verb};
 use muster_storage::command::DiscoveryCommand;
 use muster_storage::model::{Mac, MarkSelection};
-use muster_types::Problem;
 use muster_types::discovery::{self as api, ForgottenMarks, MarkCount, MarkCounts, MarksToForget};
+use muster_types::{Code, Problem};
 
 use crate::SharedApp;
 use crate::access::Access;
@@ -83,7 +83,12 @@ async fn forget(
         selection,
         resume_rules,
     };
-    write(&app, caller, None, command.into()).await?;
+    let advised = |problem: Problem| match problem.code == Code::Conflict && !resume_rules {
+        true => problem.advising(", with --resume-rules (`resume_rules` in the API)"),
+        false => problem,
+    };
+    let written = write(&app, caller, None, command.into()).await;
+    written.map_err(advised)?;
     Ok(Json(ForgottenMarks {
         forgotten: forgotten as u64,
         remaining: (selected - forgotten) as u64,

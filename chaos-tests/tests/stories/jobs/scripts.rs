@@ -168,7 +168,7 @@ fn ran(site: &JobSite, line: &str) -> Result<Value> {
 fn secrets_stay_out_of_sight(site: &JobSite, machine: &Container) -> Result<()> {
     has(
         &site.muster("run leak m1")?.stderr,
-        "--param password=VALUE",
+        "give the job the param password=VALUE",
     )?;
     let order = "leak m1 --param password=seven-green-herons";
     has(

@@ -178,7 +178,7 @@ fn machines_with_different_images_show_different_oses() {
     let plan = desk.check(
         "machines install -l rack=r1 --bootenv own --dry-run",
         0,
-        "add --reinstall",
+        "ask for a reinstall",
     );
     assert!(
         plan.contains("Debian 12 (medium `own`, version 12.9)") && plan.contains("noble (medium"),

@@ -40,7 +40,7 @@ impl Keyboard {
             (Some(own), _) if input.sequence == own.sequence => return Ok(()),
             (None, Some(other)) if !input.take_over => {
                 return Err(format!(
-                    "`{other}` is typing on this console; wait, or use `--take-over`"
+                    "`{other}` is typing on this console; wait, or take it over (`muster machines console --take-over`)"
                 ));
             }
             _ => {}

@@ -100,7 +100,7 @@ impl SshConsole {
         }
         let advice = match commands.kill.is_empty() {
             true => "close that, or set `bmc.ssh.kill_command`",
-            false => "use `--take-over`",
+            false => "take it over (`muster machines console --take-over`)",
         };
         first_output.ok_or_else(|| failed(format!(
             "the BMC refuses the console; check that it is enabled; if another session has it, {advice}"

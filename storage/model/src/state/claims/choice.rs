@@ -312,7 +312,7 @@ fn too_few(pool: &str, missing: usize, fitting: usize, unfit: &BTreeMap<&str, us
     let mut counts = vec![format!("{fitting} free and fitting")];
     counts.extend(unfit.iter().map(|(why, count)| format!("{count} {why}")));
     Rejection::NoMachines(format!(
-        "pool `{pool}` has too few machines: {missing} needed, {}; wait with --wait, ask for less, or {offer}",
+        "pool `{pool}` has too few machines: {missing} needed, {}; try again later, ask for less, or {offer}",
         counts.join(", ")
     ))
 }

@@ -123,8 +123,7 @@ impl State {
         if self.is_overspent(Budget::Marks) && !resume_rules {
             return Err(Rejection::Conflict(
                 "the memory for `marks` is used up, so machines that were deleted since then are not remembered; with room \
-                 again, discovery rules may install those. Add them back or check your rules, then repeat this with \
-                 --resume-rules (`resume_rules` in the API)"
+                 again, discovery rules may install those. Add them back or check your rules, then choose to resume the rules"
                     .to_owned(),
             ));
         }

@@ -63,7 +63,7 @@ impl State {
         let new = InstalledMedium::of(self.medium_of(bootenv, self.machine_with_uuid(machine))?);
         ((&old.name, &old.version) != (&new.name, &new.version)).then(|| {
             format!(
-                "it has {}; to replace that with {}, add --reinstall",
+                "it has {}; to replace that with {}, ask for a reinstall",
                 old.describe(),
                 new.describe()
             )

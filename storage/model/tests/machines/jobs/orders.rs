@@ -61,7 +61,10 @@ fn a_param_names_a_step_or_leaves_it_out_and_cannot_make_a_cycle() {
     for (name, steps) in [("", 1), ("often", 2), ("twice", 3)] {
         let mut world = site(1);
         world.workflow("w", json!([{"workflow": "$hook"}, {"task": "once"}]));
-        world.refuses(world.order_with("w", |_| {}), "--param hook=NAME");
+        world.refuses(
+            world.order_with("w", |_| {}),
+            "give the job the param hook=NAME",
+        );
         world.refuses(world.order_with("w", hook("w")), "runs itself");
         world.refuses(world.order_with("w", hook("gone")), "no task or workflow");
         world.run(world.order_with("w", hook(name)));

@@ -52,7 +52,10 @@ fn a_smaller_limit_inside_a_place_holds_for_all_of_it() {
 fn a_limit_comes_from_a_param() {
     let mut world = rack();
     world.workflow("w", json!([{"task": "risky", "at_once": "$batch"}]));
-    world.refuses(world.order_with("w", |_| {}), "add --param batch=NUMBER");
+    world.refuses(
+        world.order_with("w", |_| {}),
+        "give the job the param batch=NUMBER",
+    );
     for (batch, phases) in [
         (json!(2), "ready ready queued"),
         (json!("all"), "ready ready ready"),

@@ -13,6 +13,14 @@ use crate::{
 const NO_NEW_AGENT: &str =
     "its new system would have no agent; run `muster params set install-agent true`";
 
+/// The advice to give a param with the order. `placeholder` stands for its value.
+pub(super) fn ask_for_param(state: &State, name: &str, placeholder: &str) -> String {
+    match state.supports(Feature::ParamAdviceWithoutFlag) {
+        true => format!("give the job the param {name}={placeholder}"),
+        false => format!("add --param {name}={placeholder}"),
+    }
+}
+
 /// Why a machine cannot take a job now, although nothing is wrong with the order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Unavailable {
@@ -113,7 +121,8 @@ fn of_machine(state: &State, plan: &JobPlan, machine: &Machine, found: &mut Pref
     for name in unordered.filter(|it| !plan.job.params.contains_key(*it)) {
         if state.plain_param_in_job(&plan.job, Some(machine), name) != state.plain_param(None, name)
         {
-            found.add(format!("it has its own value of param `{name}`, but all machines of a job have the same steps; add --param {name}=NAME"));
+            let advice = ask_for_param(state, name, "NAME");
+            found.add(format!("it has its own value of param `{name}`, but all machines of a job have the same steps; {advice}"));
         }
     }
     if state.lock(machine.uuid).is_some() {
@@ -230,8 +239,8 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
         };
         for name in task.needs.iter().filter(|it| !has_value(it)) {
             let task = &task.name;
-            let why =
-                format!("task `{task}` needs param `{name}`; set it, or add --param {name}=VALUE");
+            let advice = ask_for_param(state, name, "VALUE");
+            let why = format!("task `{task}` needs param `{name}`; set it, or {advice}");
             found.add_to(number, why);
         }
         let has_grants = state.supports(Feature::DiskGrants);

@@ -6,6 +6,7 @@ use std::rc::Rc;
 
 use serde_json::Value;
 
+use super::preflight::ask_for_param;
 use super::{BOOT_SECS, ERASE_DISKS, JobPlan};
 use crate::command::{JobOrder, Rejection};
 use crate::state::State;
@@ -214,7 +215,8 @@ impl<'a> Layout<'a, '_> {
             return Rc::clone(outer);
         }
         if step.params.contains_key(ERASE_DISKS) {
-            let why = format!("no step can set `{ERASE_DISKS}`; add --param {ERASE_DISKS}=SERIALS");
+            let advice = ask_for_param(self.state, ERASE_DISKS, "SERIALS");
+            let why = format!("no step can set `{ERASE_DISKS}`; {advice}");
             self.plan.refuse(why);
         }
         let mut params = BTreeMap::clone(outer);
@@ -336,8 +338,9 @@ impl<'a> Layout<'a, '_> {
             return written.cloned();
         };
         let Some(Value::String(name)) = self.common_param(param, &scope.params) else {
+            let advice = ask_for_param(self.state, param, "NAME");
             self.plan.refuse(format!(
-                "a step takes its name from param `{param}`; add --param {param}=NAME"
+                "a step takes its name from param `{param}`; {advice}"
             ));
             return None;
         };
@@ -358,8 +361,9 @@ impl<'a> Layout<'a, '_> {
             _ => None,
         };
         if limit.is_none() {
+            let advice = ask_for_param(self.state, param, "NUMBER");
             self.plan.refuse(format!(
-                "a step takes `at_once` from param `{param}`, which must be `all` or at least 1; add --param {param}=NUMBER"
+                "a step takes `at_once` from param `{param}`, which must be `all` or at least 1; {advice}"
             ));
         }
         limit
