@@ -211,6 +211,7 @@ async fn upgrade(
     Params(UpgradeQuery { to }): Params<UpgradeQuery>,
 ) -> Json<Upgrade> {
     let mut upgrade = app.cluster.upgrade(to);
+    let refusal = upgrade.warnings.first().cloned();
     upgrade
         .warnings
         .extend(upgrade_steps::outdated_common(&app, &access.permissions));
@@ -234,6 +235,7 @@ async fn upgrade(
         left: upgrade.left,
         under_way: upgrade.under_way,
         not_now: upgrade.not_now,
+        refusal,
         warnings: upgrade.warnings,
     })
 }

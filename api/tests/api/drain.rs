@@ -40,6 +40,10 @@ async fn a_leader_is_drained_through_another_node() {
         api.get("/readyz").await.expect(200);
     }
 
+    until("it has a leader again", || drained.cluster.has_quorum()).await;
+    let health = drained.get("/healthz").await.expect(200).json();
+    assert_eq!(health["only_draining"], true, "{health}");
+
     // Seen by all, and reason enough not to drain another.
     until("it is seen to drain", || {
         let nodes = asked.cluster.status().nodes;

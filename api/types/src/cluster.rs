@@ -446,6 +446,8 @@ answers! {
         pub under_way: Option<String> = "n1",
         /// Why no node may be taken down now.
         pub not_now: Vec<String> = ["node `n2` is not live"],
+        /// Why `to` cannot be the next version.
+        pub refusal?: Option<String> = "`latest` is not a version",
         /// What finalizing will affect, and why `to` cannot be the next version. Only the latter is also in `not_now`.
         pub warnings?: Vec<String> = ["`latest` is not a version"],
         /// What the site lacks while the next node is down.

@@ -39,6 +39,10 @@ answers! {
         pub fault?: Option<String> = "the disk is full",
         /// Why `/readyz` would fail. A browser logs each failed request, so a page asks here.
         pub not_ready?: Option<String> = "this node cannot reach a quorum",
+        /// True if it is draining, but still takes reads and writes.
+        pub only_draining?: bool,
+        /// True if it cannot reach a quorum, and knows no more exact cause.
+        pub no_quorum?: bool,
     }
 }
 

@@ -25,15 +25,25 @@ pub fn not_serving(why: &str, fault: Option<String>) -> Json<Health> {
         status: Checked::Alive,
         fault,
         not_ready: Some(why.to_owned()),
+        ..Health::default()
     })
 }
 
 /// The process is alive and answers, with or without a quorum. The answer includes the fault of the node, if any.
 async fn healthz(State(app): State<SharedApp>) -> Json<Health> {
+    let fault = app.cluster.fault();
+    let has_quorum = app.cluster.has_quorum();
+    let no_quorum = match app.cluster.health().state {
+        HealthState::NoQuorum => true,
+        HealthState::Healthy => !has_quorum,
+        _ => false,
+    };
     Json(Health {
         status: Checked::Alive,
-        fault: app.cluster.fault(),
         not_ready: why_not_ready(&app),
+        only_draining: app.cluster.is_draining() && has_quorum && fault.is_none(),
+        no_quorum,
+        fault,
     })
 }
 
@@ -52,7 +62,6 @@ fn why_not_ready(app: &App) -> Option<String> {
     let health = app.cluster.health();
     let has_quorum = app.cluster.has_quorum();
     if app.cluster.is_draining() {
-        // A console goes on at such a node if it has no other, so it must learn whether writes work.
         let also = if has_quorum {
             ""
         } else {
