@@ -39,6 +39,7 @@ class Link {
   health = $state<Health>('ready');
   /** What the node says if it is not ready. */
   why = $state('');
+  lacksQuorum = $state(false);
   /** When a node was last ready. */
   readyAt = $state(Date.now());
   /** The other nodes that this browser could not reach when it last tried. */
@@ -69,14 +70,15 @@ class Link {
     let misses = 0;
     for (let isFirst = true; ; isFirst = false) {
       const chosen = await this.#choose();
-      const { health, why } = chosen;
+      const { health, why, lacksQuorum = false } = chosen;
       if (health === 'otherVersion') this.successor = chosen;
       else this.#use(chosen);
       misses = health === 'ready' ? 0 : misses + 1;
       // An election is over before the third beat, and is not worth a word.
       const isLasting = misses > (health === 'silent' ? 1 : 2);
       // But a page that is opened in an outage says so at once.
-      if (misses === 0 || isLasting || (isFirst && health !== 'silent')) [this.health, this.why] = [health, why];
+      if (misses === 0 || isLasting || (isFirst && health !== 'silent'))
+        [this.health, this.why, this.lacksQuorum] = [health, why, lacksQuorum];
       this.#tellKnown();
       if (misses === 0) this.readyAt = Date.now();
       await new Promise<void>((resolve) => {
@@ -135,6 +137,7 @@ interface Answer {
   why: string;
   name: string;
   version?: string;
+  lacksQuorum?: boolean;
   isOnlyDrained?: boolean;
 }
 
@@ -142,7 +145,7 @@ async function ask(origin: string, patience: number): Promise<Answer> {
   try {
     const signal = AbortSignal.timeout(patience);
     const answer = await fetch(`${origin}/healthz`, { signal, credentials: 'omit', cache: 'no-store' });
-    const { not_ready: why, fault } = (await answer.json()) as Schema['Health'];
+    const { not_ready: why, only_draining, no_quorum } = (await answer.json()) as Schema['Health'];
     const name = answer.headers.get('muster-node');
     return {
       origin,
@@ -150,7 +153,8 @@ async function ask(origin: string, patience: number): Promise<Answer> {
       why: why ?? '',
       name: name ?? '',
       version: answer.headers.get('muster-version') ?? '',
-      isOnlyDrained: !fault && why?.includes('draining') && !why.includes('quorum'),
+      lacksQuorum: no_quorum,
+      isOnlyDrained: only_draining,
     };
   } catch {
     return { origin, health: 'silent', why: '', name: '' };

@@ -40,8 +40,7 @@
     </label>
     <Loaded answer={upgrade}>
       {#snippet children(progress)}
-        {const { to, left, not_now, warnings = [], steps = [], raise_due } = $derived(progress)}
-        {const refusal = $derived(warnings.find((it) => not_now.includes(it)))}
+        {const { to, left, refusal, warnings = [], steps = [], raise_due } = $derived(progress)}
         {const isUnfinished = $derived(progress.supported_schema > progress.schema)}
         {#if refusal}
           <Notice tone="failed" text="{refusal}." />
