@@ -26,9 +26,9 @@
   <OtherVersion />
 {:else if link.health === 'waiting'}
   <Notice tone="failed">
-    <strong>{link.why.includes('quorum') ? 'The cluster has no quorum.' : 'No node is ready.'}</strong>
+    <strong>{link.lacksQuorum ? 'The cluster has no quorum.' : 'No node is ready.'}</strong>
     You see what {name} knew <Ago time={link.readyAt} />, and nothing can be changed.
-    {#if link.why.includes('quorum')}Start the nodes that are not live.{:else}<Said text={link.why} />.{/if}
+    {#if link.lacksQuorum}Start the nodes that are not live.{:else}<Said text={link.why} />.{/if}
   </Notice>
 {:else if live.trouble}
   <Notice tone="late" text="Changes do not arrive: {live.trouble}" />

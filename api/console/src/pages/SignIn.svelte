@@ -39,7 +39,7 @@
 
 <main class="stack">
   <h1 class="row"><img src={logo} alt="" /> Sign in to Muster</h1>
-  {#if link.health === 'waiting' && link.why.includes('quorum')}
+  {#if link.health === 'waiting' && link.lacksQuorum}
     <Notice tone="failed">
       <strong>The cluster has no quorum, so nobody can sign in.</strong>
       Start the nodes that are down, or repair the network between them.
