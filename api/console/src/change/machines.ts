@@ -1,9 +1,10 @@
 // The plans for one machine or many.
 
 import { isMap } from '../api/fields';
-import { path, read, readAll } from '../api/request';
+import { path, read } from '../api/request';
 import type { Fields, Schema } from '../api/types';
-import { command, count, groupBy, line, named } from '../site/words';
+import { readChosen } from '../site/chosen';
+import { command, count, groupBy, line } from '../site/words';
 import { addTo, bulk, each, erasing, single, type Plan, type Run } from './plan.svelte';
 import { withProfile } from './profiles';
 
@@ -190,16 +191,8 @@ export const remove = (names: string[]): Plan => ({
   danger: 'The secrets of a deleted machine are kept for a grace period at most. Its disks stay as they are.',
 });
 
-/** So many machines are read by their names. For more, all are read. */
-const NAMED_MAX = 100;
-
 /** One field of these machines, without what they inherit. */
-export async function readOwn(names: string[], field: 'params' | 'profiles') {
-  const where = names.length > NAMED_MAX ? undefined : named(names);
-  const { items } = await readAll<Schema['Machine']>('/search/machines', { where, fields: `name,${field}` });
-  const chosen = new Set(names);
-  return items.filter(({ name }) => chosen.has(name));
-}
+export const readOwn = (names: string[], field: 'params' | 'profiles') => readChosen<Schema['Machine']>(names, [field]);
 
 /** Gives a profile or takes it away. A patch replaces the whole list, so each run reads the present ones. */
 export function profiled(names: string[], profile: string, isGiven: boolean): Plan {

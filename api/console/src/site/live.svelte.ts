@@ -8,12 +8,12 @@ import { searchMachines } from '../api/permitted';
 import { pause, problemOf, readAll } from '../api/request';
 import type { Schema } from '../api/types';
 import { watch } from '../api/watch';
+import { namedIfFew } from './chosen';
 import { LIFECYCLE_FIELDS, lifecycleOf, type Lifecycle } from './lifecycle';
 import { FIELDS, isBound6, isForeignLease, mayChangeFlag, withStep, type Machine, type Step } from './machine';
 import { paced } from './rest';
 import { Runs, type ReadJob } from './runs';
 import { session } from './session.svelte';
-import { named } from './words';
 
 const FRAME_MS = 100;
 
@@ -27,9 +27,6 @@ const permissionsRestMs = (machines: number) => 500 + (session.permissions.isLim
 /** The kinds of events beside those of objects. */
 const OTHER_KINDS =
   'node install lock report alert schema step power discovered hardware job run claim lifecycle permissions'.split(' ');
-
-/** So many changed machines are read again by their names. For more, all are read. */
-const NAMED_MAX = 100;
 
 /** How long the first list waits for the machines of jobs. Those that take longer are shown when they come. */
 const JOBS_WAIT_MS = 1000;
@@ -233,11 +230,9 @@ class Live {
 
   /** Reads only what no event has: the status, whether a machine can boot, who uses it, and its address without a lease. */
   async #readDoubtful() {
-    const names = [...this.#doubtful];
-    const readsAll = this.#areAllDoubtful || names.length > NAMED_MAX;
-    if (this.#isReading || !(readsAll || names.length) || !session.may('read', 'machines')) return;
+    if (this.#isReading || !(this.#areAllDoubtful || this.#doubtful.size) || !session.may('read', 'machines')) return;
+    const where = this.#areAllDoubtful ? undefined : namedIfFew([...this.#doubtful]);
     [this.#isReading, this.#areAllDoubtful, this.#doubtful] = [true, false, new Set()];
-    const where = readsAll ? undefined : named(names);
     const { items } = await search(where, ['uuid', 'available', 'in_use']).catch(() => {
       this.#areAllDoubtful = true;
       return { items: [] };
@@ -249,7 +244,7 @@ class Live {
     }
     // The pause keeps many consoles from searching all the time while a rack is installed.
     this.#note('frame');
-    setTimeout(() => ((this.#isReading = false), void this.#readDoubtful()), readsAll ? 5000 : 1000);
+    setTimeout(() => ((this.#isReading = false), void this.#readDoubtful()), where ? 1000 : 5000);
   }
 }
 

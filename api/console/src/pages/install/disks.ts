@@ -1,8 +1,9 @@
 // Which disks an install erases. The params `install-storage` and `install-disk` say that for all built-in systems.
 
-import { read, readAll } from '../../api/request';
+import { read } from '../../api/request';
+import { readChosen } from '../../site/chosen';
 import { session } from '../../site/session.svelte';
-import { groupBy, named } from '../../site/words';
+import { groupBy } from '../../site/words';
 
 const PARAM = 'install-disk';
 const LAYOUT = 'install-storage';
@@ -45,14 +46,10 @@ interface Found {
 
 /** Each description of disks with its machines. Machines that have the same profiles take one request together. */
 export async function erasedDisks(names: string[]): Promise<[string, string[]][]> {
-  if (!names.length) return [];
-  const where = names.length <= 200 ? named(names) : undefined;
-  const fields = `name,profiles,params.${PARAM},params.${LAYOUT}`;
-  const { items } = await readAll<Found>('/search/machines', { where, fields });
-  const chosen = new Set(names);
+  const machines = await readChosen<Found>(names, ['profiles', `params.${PARAM}`, `params.${LAYOUT}`]);
   const inherited = new Map<string, Map<string, unknown>>();
   const disks = [];
-  for (const found of items.filter((it) => chosen.has(it.name))) {
+  for (const found of machines) {
     const { name, profiles, 'params.install-disk': ownDisk, 'params.install-storage': ownLayout } = found;
     // A machine's own value hides the inherited one.
     const key = [ownDisk == null, ownLayout == null, ...profiles].join();
