@@ -1,21 +1,12 @@
 // An action that can erase disks does what its review has shown, or nothing.
 
-import { afterEach, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { DRY, WRITE, answering } from './node';
 import { claim, offer, rebuild, release, withdraw } from '../src/change/claims';
 import { order } from '../src/change/jobs';
 import { install } from '../src/change/machines';
 import type { Effect } from '../src/change/plan.svelte';
 
-vi.hoisted(() => {
-  const plain = (value: unknown) => value;
-  vi.stubGlobal('$state', Object.assign(plain, { raw: plain }));
-});
-vi.mock('../src/api/link.svelte', () => ({ link: { origin: '', health: 'ready' } }));
-vi.mock('../src/site/session.svelte', () => ({ session: { onLeave: () => {} } }));
-afterEach(() => vi.restoreAllMocks());
-
-const DRY = { isDry: true, force: false };
-const WRITE = { isDry: false, force: false };
 const DEBIAN = { bootenv: 'debian', reinstall: true };
 const KEPT = 'machine `m1` would lose a kept disk';
 
@@ -27,17 +18,6 @@ const planned = (machine: string, effect: Effect['effect']): Effect => ({
 });
 const done = (plan: Effect) => ({ key: plan.machine, outcome: 'done', plan });
 
-/** Gives these answers in turn, and then the last one again. Returns the query of each request. */
-function answering(...bodies: object[]) {
-  const queries: Record<string, string>[] = [];
-  vi.spyOn(globalThis, 'fetch').mockImplementation(async (url) => {
-    const body = bodies[queries.length] ?? bodies.at(-1);
-    queries.push(Object.fromEntries(new URLSearchParams(String(url).split('?')[1])));
-    return Response.json(body);
-  });
-  return queries;
-}
-
 const PLANS = {
   install: install(['m1'], DEBIAN),
   job: order({ run: 'erase', machines: ['m1'] }, Boolean, () => {}),
@@ -48,7 +28,7 @@ const PLANS = {
 };
 
 test.each(Object.entries(PLANS))('the write of %s accepts only what its review has shown', async (_, { run }) => {
-  const queries = answering({ items: [], steps: [], machines: [] });
+  const { queries } = answering({ items: [], steps: [], machines: [] });
   await run(DRY);
   for (const effect of ['loses_os', 'loses_data', 'new'] as const) {
     await run({ ...WRITE, reviewed: [planned('m1', effect)] });
@@ -70,7 +50,7 @@ test.each(['claim', 'release'] as const)('the review of a %s has the plan of its
 });
 
 test('an action that erases nothing sends no consent', async () => {
-  const queries = answering({ items: [] });
+  const { queries } = answering({ items: [] });
   await withdraw(['m1']).run(DRY);
   expect(queries).toEqual([{}]);
 });
@@ -93,7 +73,7 @@ test('a machine with another OS is erased, and one with this OS is neither erase
     { key: 'same', outcome: 'unchanged', plan: same },
     { key: 'other', outcome: 'refused', code: 'data_loss' },
   ];
-  const queries = answering({ items }, { items: [done(other)] });
+  const { queries } = answering({ items }, { items: [done(other)] });
   const outcome = await install(['same', 'other'], { ...DEBIAN, reinstall: false }).run(DRY);
   expect(queries).toEqual([{}, { reinstall: 'true' }]);
   expect(outcome).toMatchObject({ done: ['other'], refused: [], effects: [same, other] });
@@ -103,7 +83,7 @@ test('a machine with another OS is erased, and one with this OS is neither erase
 test('each piece of a large install has the digests of its own machines', async () => {
   const reviewed = Array.from({ length: 257 }, (_, at) => planned(`m${at}`, at ? 'new' : 'loses_os'));
   const names = reviewed.map(({ machine }) => machine);
-  const queries = answering({ items: [] });
+  const { queries } = answering({ items: [] });
   await install(names, DEBIAN).run({ ...WRITE, reviewed });
   expect(queries[0]?.reviewed?.split(',')).toHaveLength(256);
   expect(queries[1]).toEqual({ reviewed: 'of-m256' });

@@ -1,35 +1,17 @@
 // The status of machines, and which of them an action leaves out.
 
-import { afterEach, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { DRY, WRITE, answering } from './node';
 import { searchMachines } from '../src/api/permitted';
 import { release } from '../src/change/claims';
+import { exec } from '../src/change/jobs';
 import { install } from '../src/change/machines';
 import { sparing } from '../src/change/maintenance';
 import { filtered } from '../src/site/filter';
 import { detailOf, installedOs, stateOf, statesOf, type Machine } from '../src/site/machine';
 
-vi.hoisted(() => {
-  const plain = (value: unknown) => value;
-  vi.stubGlobal('$state', Object.assign(plain, { raw: plain }));
-});
-vi.mock('../src/api/link.svelte', () => ({ link: { origin: '', health: 'ready' } }));
-vi.mock('../src/site/session.svelte', () => ({ session: { onLeave: () => {} } }));
-vi.mock('../src/site/live.svelte', () => ({
-  live: {
-    machines: [
-      { name: 'well' },
-      { name: 'sick', maintenance: {} },
-      { name: 'old', retired: {} },
-      { name: 'lent', retired: {}, claim: { phase: 'held' } },
-    ],
-  },
-}));
-afterEach(() => vi.restoreAllMocks());
-
-const DRY = { isDry: true, force: false };
 const SKIPPED = { machine: 'sick', effect: 'skipped', detail: 'it is in maintenance' };
 const machine = (fields: object) => ({ name: 'm', uuid: 'u'.repeat(36), bootenv: 'local', ...fields }) as Machine;
-const answering = (body: object) => vi.spyOn(globalThis, 'fetch').mockImplementation(async () => Response.json(body));
 
 test('a machine keeps its OS after a cancelled reinstall', () => {
   const kept = machine({
@@ -64,7 +46,7 @@ test.each([
 });
 
 test('a review says who is skipped, and so does a write that skips one more', async () => {
-  const fetch = answering({
+  const { bodies } = answering({
     items: [
       { key: 'well', outcome: 'done' },
       { key: 'sick', outcome: 'unchanged', plan: SKIPPED },
@@ -72,24 +54,38 @@ test('a review says who is skipped, and so does a write that skips one more', as
   });
   const { run } = install(['well', 'sick'], { bootenv: 'debian', reinstall: false });
   expect(await run(DRY)).toMatchObject({ done: ['well'], unchanged: [], refused: [], effects: [SKIPPED] });
-  expect(fetch.mock.lastCall?.[1]?.body).toContain('"where"');
-  expect((await run({ ...DRY, isDry: false })).refused).toEqual([{ key: 'sick', reason: SKIPPED.detail }]);
+  expect(bodies.at(-1)).toHaveProperty('select.where');
+  expect((await run(WRITE)).refused).toEqual([{ key: 'sick', reason: SKIPPED.detail }]);
 });
 
 test('a machine in maintenance is released only if it is chosen alone', async () => {
-  const fetch = answering({ items: [] });
   expect(sparing(['sick'], release).command).toBe('muster machines release sick');
-  expect(sparing(['well', 'sick'], release).command).toBe('muster machines release well');
+  const { queries } = answering({ items: [SKIPPED] });
   expect(await sparing(['sick'], release, 2).run(DRY)).toMatchObject({ done: [], effects: [SKIPPED] });
-  expect(fetch).not.toHaveBeenCalled();
+  expect(queries).toEqual([{ where: 'name~*' }]);
 });
 
-test('a retired machine is left out once its claim is over', () => {
-  expect(sparing(['old', 'lent'], release).command).toBe('muster machines release lent');
+test('the review and the write leave out the chosen machines that a node says to skip', async () => {
+  const { bodies } = answering({ items: [SKIPPED, { ...SKIPPED, machine: 'other' }] }, { items: [] });
+  const { run } = sparing(['well', 'sick'], release);
+  expect(await run(DRY)).toMatchObject({ command: 'muster machines release well', effects: [SKIPPED] });
+  await run(WRITE);
+  expect(bodies.slice(1)).toEqual([{ machines: ['well'] }, { machines: ['well'] }]);
+});
+
+test('a job names a skipped machine once, and is known after its write', async () => {
+  answering({ items: [SKIPPED] }, { id: 7, skipped: [SKIPPED] });
+  const [machines, show] = [['well', 'sick'], vi.fn()];
+  const plan = sparing(machines, (_, skip) => exec({ command: ['uptime'], machines, skip }, show));
+  expect(await plan.run(DRY)).toMatchObject({ verb: 'Run', command: 'muster exec well -- uptime', effects: [SKIPPED] });
+  expect(plan.did((await plan.run(WRITE)).done)).toBe('Started job 7 on well');
+  plan.after?.();
+  expect(show).toHaveBeenCalledOnce();
 });
 
 test('a search leaves out the fields that the role may not read', async () => {
-  const fetch = answering({ items: [] }).mockResolvedValueOnce(Response.json({}, { status: 403 }));
+  answering({ items: [] });
+  const fetch = vi.mocked(globalThis.fetch).mockResolvedValueOnce(Response.json({}, { status: 403 }));
   await searchMachines(undefined, [['address', 'status'], ['address']]);
   expect(fetch.mock.lastCall?.[0]).toMatch(/fields=address$/);
 });

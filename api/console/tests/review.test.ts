@@ -1,7 +1,8 @@
 // What a review sends, and what it tells.
 
 import { globSync, readFileSync } from 'node:fs';
-import { afterEach, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import './node';
 import { fromJson } from '../src/api/json';
 import * as orders from '../src/change/cluster';
 import { Outdated, carryOut, rehearse } from '../src/change/hold';
@@ -9,17 +10,8 @@ import { label, lock } from '../src/change/machines';
 import { nothing, single, summary, type Plan } from '../src/change/plan.svelte';
 import { boot } from '../src/pages/machine/plans';
 
-vi.hoisted(() =>
-  vi.stubGlobal(
-    '$state',
-    Object.assign((it: unknown) => it, { raw: (it: unknown) => it }),
-  ),
-);
-vi.mock('../src/api/link.svelte', () => ({ link: { origin: '', health: 'ready' } }));
-vi.mock('../src/site/session.svelte', () => ({ session: { onLeave: () => {} } }));
 vi.mock('virtual:kinds', () => ({ default: [] }));
 vi.mock('virtual:schemas', () => ({ default: {} }));
-afterEach(() => vi.restoreAllMocks());
 
 const write = (body: unknown) => single('a', { method: 'PATCH', path: '/a', body })({ isDry: false, force: false });
 
@@ -115,7 +107,10 @@ test('each plan has a case in browser/reviews, in which a second user changes it
     const names = declarations
       .filter((text) => /\bdid[:(]/.test(text))
       .map((text) => /^(?:export |async )*(?:const|function) (\w+)/.exec(text)?.[1]);
-    return file === 'change/plan.svelte.ts' ? [] : names.map((name) => `${file} ${name}`);
+    // These two make no plan of their own.
+    return ['change/plan.svelte.ts', 'change/maintenance.ts'].includes(file)
+      ? []
+      : names.map((name) => `${file} ${name}`);
   });
   const tables = globSync('browser/reviews/*.ts', { cwd: root }).map(textOf).join();
   const tested = [...tables.matchAll(/plan: '(.*?)'/g)].map(([, plan]) => plan);

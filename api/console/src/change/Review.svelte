@@ -79,7 +79,7 @@
       const result = await carryOut(plan, shown);
       if (result.refused.length) [phase, written] = ['ended', result];
       else {
-        review.done = summary(plan, shown.outcome, result);
+        review.done = { text: summary(plan, shown.outcome, result), tone: result.failed?.length ? 'failed' : 'good' };
         void close();
         after?.();
       }
@@ -166,7 +166,9 @@
         disabled={!canWrite}
         onclick={(event) => event.detail > 1 && event.preventDefault()}
       >
-        {plan.verb}{many > 1 ? ` ${count(many, plan.unit ?? 'machine')}` : ''}{phase === 'writing' ? '…' : ''}
+        {outcome?.verb ?? plan.verb}{many > 1 ? ` ${count(many, plan.unit ?? 'machine')}` : ''}{phase === 'writing'
+          ? '…'
+          : ''}
       </button>
     {/if}
   {/snippet}

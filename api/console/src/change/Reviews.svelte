@@ -10,7 +10,7 @@
 
   $effect(() => {
     if (!review.done) return;
-    const timer = setTimeout(() => (review.done = ''), DONE_MS);
+    const timer = setTimeout(() => (review.done = undefined), DONE_MS);
     return () => clearTimeout(timer);
   });
   // A plan belongs to the page that has made it.
@@ -21,8 +21,8 @@
 </script>
 
 {#if review.plan}{#key review.plan}<Review plan={review.plan} />{/key}{/if}
-<div role="status" class={{ done: review.done }}>
-  {#if review.done}<Status tone="good">{review.done}</Status>{/if}
+<div role="status" class={{ done: review.done }} data-tone={review.done?.tone}>
+  {#if review.done}<Status tone={review.done.tone}>{review.done.text}</Status>{/if}
 </div>
 
 <style>
@@ -36,5 +36,8 @@
     background: var(--good-tint);
     box-shadow: 0 4px 16px #0004;
     pointer-events: none;
+  }
+  [data-tone='failed'] {
+    background: var(--failed-tint);
   }
 </style>

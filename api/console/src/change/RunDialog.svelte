@@ -21,7 +21,7 @@
   import { session } from '../site/session.svelte';
   import { SKIP_UNAVAILABLE, exec, order } from './jobs';
   import MachineChoice from './MachineChoice.svelte';
-  import { sparedOf } from './maintenance';
+  import { sparing } from './maintenance';
   import { nothing, propose } from './plan.svelte';
 
   /** No task has a space in its name. */
@@ -47,10 +47,8 @@
   let skipsUnavailable = $state(false);
   let faults = $state.raw<Fault[]>([]);
   const machines = $derived(names ?? chosen);
-  const spared = $derived(sparedOf(machines));
   const targets = $derived({
     machines,
-    skip: spared.length ? spared : undefined,
     skip_unavailable: skipsUnavailable && machines.length > 1,
     at_once: atOnce,
   });
@@ -73,13 +71,17 @@
 
   function reviewCommand() {
     faults = commandLine.trim() ? [] : [{ path: 'command', text: 'This is missing.' }];
-    if (!faults.length) propose(exec({ command: [commandLine], ...targets }, show));
+    const body = { command: [commandLine], ...targets };
+    if (!faults.length) propose(sparing(machines, (_, skip) => exec({ ...body, skip }, show)));
   }
 
   async function reviewJob() {
     const isSecure = (name: string) => schema.properties?.[name]?.format === 'password';
     const body = { run, ...targets, tolerate: tolerate ?? 0, power };
-    const plan = (fields: Fields) => order({ ...body, params: (fields.params ?? {}) as Fields }, isSecure, show);
+    const plan = (fields: Fields) =>
+      sparing(body.machines, (_, skip) =>
+        order({ ...body, skip, params: (fields.params ?? {}) as Fields }, isSecure, show),
+      );
     // Only params can have faults here. Once the wrong ones are left out, there may be none to ask about.
     const trial = async (tried: Fields) => (Object.keys(tried.params ?? {}).length ? plan(tried).run(DRY) : nothing());
     const typed = changedValues([params], texts);

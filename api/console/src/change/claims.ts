@@ -14,6 +14,9 @@ const AFTER_FAILURE = 'Nobody can claim a machine until its release has succeede
 
 const post = <T>(path: string, body: object, how: Run) => call<T>(as({ method: 'POST', path, body }, how));
 const namesOf = (items: Pooled[]) => items.map((it) => it.machine);
+const failedOf = (items: Pooled[]) => items.filter(({ phase }) => phase === 'release_failed');
+const releaseFailed = (failed: string[]) => `release of ${whom(failed)} has failed`;
+const butFailed = (failed: string[] = []) => (failed.length ? `; the ${releaseFailed(failed)}` : '');
 
 /** One write for all machines or none. `items` are the machines as they are afterwards. */
 async function changePool(path: string, body: Schema['Offer'] | Schema['Withdrawal'], how: Run) {
@@ -21,10 +24,10 @@ async function changePool(path: string, body: Schema['Offer'] | Schema['Withdraw
   const warnings = [...(answer.warnings ?? []), ...(answer.release_problems ?? [])];
   const done = new Set(namesOf(answer.items));
   const unchanged = body.machines.filter((it) => !done.has(it));
-  return { outcome: { ...nothing(), warnings, done: [...done], unchanged, effects: answer.plan }, items: answer.items };
+  const failed = namesOf(failedOf(answer.items));
+  const outcome = { ...nothing(), warnings, done: [...done], unchanged, failed, effects: answer.plan };
+  return { outcome, items: answer.items };
 }
-
-const failedOf = (items: Pooled[]) => items.filter(({ phase }) => phase === 'release_failed');
 
 /** Says which releases begin, and which fail at once. */
 function aboutReleases(items: Pooled[]): string | undefined {
@@ -51,7 +54,7 @@ export function offer(machines: string[], pool: string): Plan {
   }
   return {
     title: `Offer ${whom(machines)} in pool ${pool}`,
-    did: (done) => `Offered ${whom(done)} in pool ${pool}`,
+    did: (done, failed) => `Offered ${whom(done)} in pool ${pool}${butFailed(failed)}`,
     verb: 'Offer',
     command: command(...words),
     run: erasing(run, () => command(...words, '--reinstall')),
@@ -65,7 +68,8 @@ export const withdraw = (machines: string[]): Plan => ({
   command: command('machines', 'withdraw', ...machines),
   async run(how) {
     const { outcome } = await changePool('/pooled/withdraw', { machines }, how);
-    return { ...outcome, notes: [`Nobody can claim ${some(outcome.done)} any more.`] };
+    // A release that has failed earlier is no failure of this.
+    return { ...outcome, failed: [], notes: [`Nobody can claim ${some(outcome.done)} any more.`] };
   },
 });
 
@@ -172,23 +176,19 @@ function withFailures(outcome: Outcome, failed: Pooled[]): Outcome {
 }
 
 export function release(machines: string[]): Plan {
-  let failed: Pooled[] = [];
   return {
     title: `Release ${whom(machines)}`,
-    did(done) {
-      const begun = done.filter((name) => !failed.some(({ machine }) => machine === name));
-      const failure = `release of ${whom(namesOf(failed))} has failed`;
-      if (!begun.length) return `The ${failure}`;
-      return `Began the release of ${whom(begun)}${failed.length ? `; the ${failure}` : ''}`;
+    did(done, failed = []) {
+      const begun = done.filter((name) => !failed.includes(name));
+      return begun.length ? `Began the release of ${whom(begun)}${butFailed(failed)}` : `The ${releaseFailed(failed)}`;
     },
     verb: 'Release',
     command: command('machines', 'release', ...machines),
     run: erasing(async (how) => {
       const { outcome, items } = await changePool('/claims/release', { machines }, how);
-      failed = failedOf(items);
       const holders = groupBy(items, (it) => it.holder ?? '').filter(([holder]) => holder);
       const notes = holders.map(([holder, own]) => `\`${holder}\` gives back ${some(namesOf(own))}.`);
-      return { ...withFailures(outcome, failed), notes, danger: aboutReleases(items) };
+      return { ...withFailures(outcome, failedOf(items)), notes, danger: aboutReleases(items) };
     }),
   };
 }

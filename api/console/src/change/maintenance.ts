@@ -1,41 +1,45 @@
-// An action on several machines leaves out those in maintenance or retired. For bulk requests, the nodes see to that.
+// An action on several machines leaves out those in maintenance or retired. Bulk requests do that by themselves. For
+// other requests, a node is asked which machines these are.
 
-import { live } from '../site/live.svelte';
-import { nothing, type Effect, type Plan } from './plan.svelte';
+import { read } from '../api/request';
+import { session } from '../site/session.svelte';
+import { SELECTION, nothing, type Effect, type Plan } from './plan.svelte';
 
-/** Why each machine that is out of service is left out. A retired machine serves its holder until it is released. */
-function reasons(): Map<string, string> {
-  const found = new Map<string, string>();
-  for (const { name, maintenance, retired, claim } of live.machines ?? []) {
-    if (maintenance) found.set(name, 'it is in maintenance');
-    else if (retired && claim?.phase !== 'held') found.set(name, 'it is retired');
-  }
-  return found;
+async function readSkipped(names: string[]): Promise<Effect[]> {
+  if (!session.may('read', 'machines')) return [];
+  const { items } = await read('/skipped-machines', { where: SELECTION });
+  const chosen = new Set(names);
+  return items.filter(({ machine }) => chosen.has(machine));
 }
 
-/** Those of these machines that an action leaves out. `chosen` also counts the ticked ones that it does not fit. */
-export function sparedOf(names: string[], chosen = names.length): string[] {
-  const why = reasons();
-  return chosen > 1 ? names.filter((name) => why.has(name)) : [];
-}
-
-/** The plan for the other machines. Its review names those that are left out. */
-export function sparing(names: string[], planFor: (names: string[]) => Plan, chosen = names.length): Plan {
-  const spared = new Set(sparedOf(names, chosen));
-  const why = reasons();
-  const skipped = [...spared].map((machine): Effect => ({
-    machine,
-    effect: 'skipped',
-    detail: why.get(machine) ?? '',
-  }));
-  const others = names.filter((name) => !spared.has(name));
-  // To some requests, no machines would mean all.
-  const plan = others.length ? planFor(others) : { ...planFor(names), command: '', run: async () => nothing() };
+/**
+ * The plan for the other machines. Its review names those that are left out. `chosen` also counts the ticked ones that
+ * the action does not fit.
+ */
+export function sparing(
+  names: string[],
+  planFor: (others: string[], spared: string[]) => Plan,
+  chosen = names.length,
+): Plan {
+  let plan = planFor(names, []);
+  if (chosen <= 1) return plan;
   return {
     ...plan,
+    command: '',
+    did: (done, failed) => plan.did(done, failed),
+    after: () => plan.after?.(),
     async run(how) {
-      const outcome = await plan.run(how);
-      return { ...outcome, effects: [...(outcome.effects ?? []), ...skipped] };
+      // The write is that of the last dry run.
+      if (!how.isDry) return plan.run(how);
+      const skipped = await readSkipped(names);
+      const spared = new Set(skipped.map(({ machine }) => machine));
+      const others = names.filter((name) => !spared.has(name));
+      // To some requests, no machines would mean all.
+      if (!others.length) return { ...nothing(), effects: skipped };
+      plan = planFor(others, [...spared]);
+      const { effects = [], command = plan.command, ...outcome } = await plan.run(how);
+      const ofOthers = effects.filter(({ machine }) => !spared.has(machine));
+      return { ...outcome, command, verb: plan.verb, effects: [...ofOthers, ...skipped] };
     },
   };
 }

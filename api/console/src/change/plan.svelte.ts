@@ -10,6 +10,9 @@ import { number } from '../site/words';
 const PIECE = 256;
 const AT_ONCE = 8;
 
+/** Nodes skip machines that are in maintenance or retired only if a request has a condition. This one fits all. */
+export const SELECTION = 'name~*';
+
 export type Effect = Schema['PlannedMachine'];
 
 /** Whether a machine loses an OS or other known data. */
@@ -23,6 +26,8 @@ export interface Outcome {
   done: string[];
   unchanged: string[];
   refused: { key: string; reason: string; code?: string }[];
+  /** Those of `done` for which the work that was ordered has failed at once. */
+  failed?: string[];
   /** Which machines lose an OS or data, which are new, and which are skipped. */
   effects?: Effect[];
   /** What would happen, where there is no difference to show. It must not depend on the present time. */
@@ -35,8 +40,9 @@ export interface Outcome {
   hurts?: string[];
   /** What it destroys, if only the dry run can tell. */
   danger?: string;
-  /** The command line, if the dry run shows that it needs other words. */
+  /** The command line and the button, if the dry run shows that they need other words. */
   command?: string;
+  verb?: string;
 }
 
 export interface Run {
@@ -66,7 +72,7 @@ export interface Choice {
 export interface Plan {
   title: string;
   /** Says what has happened, given the keys that were written. What the cluster does later is only requested. */
-  did: (done: string[]) => string;
+  did: (done: string[], failed?: string[]) => string;
   /** The word on its button. */
   verb: string;
   command: string;
@@ -86,14 +92,14 @@ export interface Plan {
 export const review = new (class {
   plan = $state.raw<Plan>();
   /** What was done last, to say so. */
-  done = $state('');
+  done = $state.raw<{ text: string; tone: 'good' | 'failed' }>();
   /** A list sets this if all plans of its page are for its ticked rows. */
   choice: (() => Choice) | undefined;
 })();
 
 session.onLeave(() => {
   review.plan = undefined;
-  review.done = '';
+  review.done = undefined;
 });
 
 export const propose = (plan: Plan) => void (review.plan = { choice: review.choice?.(), ...plan });
@@ -108,7 +114,7 @@ export function summary({ did }: Plan, shown: Outcome, written: Outcome): string
   const others = Object.entries(leftOut).flatMap(([why, keys]) =>
     keys?.length ? `${number(new Set(keys).size)} ${why}` : [],
   );
-  return [written.done.length ? did(written.done) : 'Nothing was changed', ...others].join('; ');
+  return [written.done.length ? did(written.done, written.failed) : 'Nothing was changed', ...others].join('; ');
 }
 
 export const nothing = (): Outcome => ({ changes: [], warnings: [], done: [], unchanged: [], refused: [] });
@@ -219,8 +225,7 @@ export const each = (keys: string[], request: (key: string) => Request | Promise
 /** A bulk request for machines. It names them, and so never means more than the page has shown. */
 export const bulk = (action: string, names: string[], change: object) => async (how: Run) => {
   const outcome = { ...nothing(), effects: [] as Effect[] };
-  // Nodes skip machines that are in maintenance or retired only if the request has a condition.
-  const where = names.length > 1 ? 'name~*' : undefined;
+  const where = names.length > 1 ? SELECTION : undefined;
   for (let left = names.filter((it) => how.only?.has(it) ?? true); left.length;) {
     const keys = left.slice(0, PIECE);
     const request = { method: 'POST', path: `/bulk/machines/${action}`, body: { select: { keys, where }, ...change } };
