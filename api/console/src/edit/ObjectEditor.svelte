@@ -14,17 +14,18 @@
   import { session } from '../site/session.svelte';
   import { line, some } from '../site/words';
   import Editor from './Editor.svelte';
-  import { findFaults, type Fault } from './faults';
+  import type { Fault } from './faults';
   import FieldInput from './FieldInput.svelte';
   import type { Texts } from './form';
   import Meanwhile from './Meanwhile.svelte';
   import { merge } from './merge';
   import Mistakes from './Mistakes.svelte';
-  import { DRY, fieldNames, save, usualFields, written } from './objects';
+  import { fieldNames, save, usualFields, written } from './objects';
   import { offersFor } from './offers';
   import { addedParams, schemaOfParams, withUnreadable } from './params';
   import { changedFields, changedValues, fieldsOf } from './parts';
   import { SECRET, masked, maskedAs, unmasked } from './secrets';
+  import { tryOut } from './try-out';
   import { nounOf } from './words';
   import { parse, yaml } from './yaml';
 
@@ -148,24 +149,20 @@
     event.preventDefault();
     if (isChecking) return;
     const { object, faults: unread } = collect();
-    // Nodes know more secrets than schemas can name, such as the passwords among BIOS settings.
-    let told: unknown;
-    const trial = async (tried: Fields) => {
-      const outcome = await save(kind, tried, base).run(DRY);
-      told = outcome.changes.find((it) => it.kind === kind.one)?.after;
-      return outcome;
-    };
+    if (!object) {
+      faults = unread;
+      return;
+    }
     isChecking = true;
-    faults = object ? await findFaults(object, trial, unread, kind.key) : unread;
-    isChecking = false;
-    if (!object || faults.length) return;
-    const shown = isMap(told) && isMap(told.params) ? Object.entries(told.params) : [];
-    plainParams = shown.filter(([, value]) => value !== SECRET).map(([name]) => name);
+    const { faults: found, shown } = await tryOut(kind, object, (tried) => save(kind, tried, base), unread);
+    [faults, isChecking] = [found, false];
+    if (faults.length) return;
+    plainParams = Object.entries(shown.params ?? {}).flatMap(([name, value]) => (value === SECRET ? [] : name));
     const after = () => {
       begin(base);
       if (!base) route.go(to(pageOf(kind.plural, line(object[kind.key]))));
     };
-    propose({ ...save(kind, object, base, maskedAs(masked(object, schema), told)), after });
+    propose({ ...save(kind, object, base, maskedAs(masked(object, schema), shown)), after });
   }
 </script>
 

@@ -6,14 +6,14 @@
   import { readOwn, setParams } from '../../change/machines';
   import { sparing } from '../../change/maintenance';
   import { propose } from '../../change/plan.svelte';
-  import { findFaults, type Fault } from '../../edit/faults';
+  import type { Fault } from '../../edit/faults';
   import FieldInput from '../../edit/FieldInput.svelte';
   import { textIn, type Field, type Texts } from '../../edit/form';
   import Mistakes from '../../edit/Mistakes.svelte';
-  import { DRY } from '../../edit/objects';
   import { schemaOfParam } from '../../edit/params';
   import { changedFields, changedValues, paramField } from '../../edit/parts';
   import { SECRET } from '../../edit/secrets';
+  import { tryOut } from '../../edit/try-out';
   import Loaded from '../../parts/Loaded.svelte';
   import Said from '../../parts/Said.svelte';
   import { query } from '../../site/query.svelte';
@@ -116,17 +116,14 @@
   async function submit(event: Event) {
     event.preventDefault();
     const typed = changedValues(fields, texts);
-    // Nodes know more secrets than schemas can name, such as the passwords among BIOS settings.
-    const hidden = [...secure];
+    const kind = { one: isForSite ? 'profile' : 'machine', key: 'name' };
     // A value fits its param for all machines or for none.
-    const trial = async ({ params = {} }: Fields) => {
-      const outcome = await setParams(isForSite ? undefined : [first], params as Fields, secure).run(DRY);
-      const told = outcome.changes.flatMap(({ after }) => Object.entries(after?.params ?? {}));
-      hidden.push(...told.filter(([, value]) => line(value).includes(SECRET)).map(([name]) => name));
-      return outcome;
-    };
-    faults = await findFaults({ params: typed.values }, trial, typed.faults);
+    const planOf = ({ params = {} }: Fields) => setParams(isForSite ? undefined : [first], params as Fields, secure);
+    const { faults: found, shown: told } = await tryOut(kind, { params: typed.values }, planOf, typed.faults);
+    faults = found;
     if (faults.length) return;
+    const withSecrets = Object.entries(told.params ?? {}).filter(([, value]) => line(value).includes(SECRET));
+    const hidden = [...secure, ...withSecrets.map(([name]) => name)];
     propose({
       ...(isForSite ? setParams(undefined, typed.values, hidden) : forMachines(typed.values, hidden)),
       doubts: Object.entries(typed.values).flatMap(doubtsAbout),
