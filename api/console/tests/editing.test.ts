@@ -109,8 +109,20 @@ test.each([
   expect(changedValues([fieldOf('script', WORD, original)], { script: edited }).values).toEqual({ script: stored });
 });
 
+test('each line of a secret list is taken as typed', () => {
+  const field = paramField('keys', { type: 'array', items: WORD, ...PASSWORD }, SECRET);
+  const { values } = changedValues([field], { [field.id]: '#Passw0rd\n spaced \n' });
+  expect(values).toEqual({ keys: ['#Passw0rd', ' spaced '] });
+});
+
+test('an edit of a list keeps a stored item that looks like a comment', () => {
+  const field = paramField('rooms', { type: 'array', items: WORD }, ['#ops', 'lab']);
+  const { values } = changedValues([field], { [field.id]: field.original.replace('lab', 'hall') });
+  expect(values).toEqual({ rooms: ['#ops', 'hall'] });
+});
+
 test('a key that is taken is told at its field, whatever its name', async () => {
-  const problem = { code: 'exists', detail: 'reservation `10.0.0.5` exists already' };
+  const problem = { code: 'exists', detail: 'in any words' };
   const trial = async ({ address }: Fields) => {
     if (address) throw Object.assign(new Error(), { problem });
     return { refused: [] };

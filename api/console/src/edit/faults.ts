@@ -33,8 +33,7 @@ const topOf = (path: string) => path.split(/[.[]/, 1)[0] ?? '';
 
 /** What a refusal says of fields. The review tells everything else. */
 function faultsOf({ code, field, detail, problems }: Problem, object: Fields, key: string): Fault[] {
-  if (code === 'exists' && detail.includes(`\`${String(object[key])}\` exists`))
-    return [{ path: key, text: `This ${key} is taken.` }];
+  if (code === 'exists' && key in object) return [{ path: key, text: `This ${key} is taken.` }];
   if (code !== 'invalid') return [];
   const listed = (problems ?? []).filter((it) => typeof it === 'object');
   return (listed.length ? listed : [{ field, detail }]).flatMap((it) => {

@@ -26,7 +26,8 @@ export function choicesOf(given: JsonSchema): unknown[] | undefined {
 export function controlOf(given: JsonSchema, value?: unknown): Control {
   const schema = essence(given);
   const types = typesOf(schema);
-  const isLine = (it: unknown) => typeof it === 'string' && it === it.trim() && it !== '' && !it.includes('\n');
+  // Lines are trimmed, and one that begins with `#` is a comment.
+  const isLine = (it: unknown) => typeof it === 'string' && it === it.trim() && /^[^#\n][^\n]*$/.test(it);
   if (choicesOf(schema)) return 'choice';
   if (types.join() === 'integer' || types.join() === 'number') return 'number';
   if (types.join() === 'string')
@@ -142,6 +143,7 @@ export const textIn = (texts: Texts, field: Field) =>
 /** The value of a field with one control. Throws if its text cannot be read. */
 export function typedValue({ name, control, schema, original, isSecret }: Field, text: string): unknown {
   if (isSecret && (control === 'word' || control === 'text')) return text || undefined;
+  if (isSecret && control === 'lines') return text ? text.split(/\r?\n/).filter(Boolean) : undefined;
   if (control === 'text') return valueOf(control, schema, withLineEnds(original, text));
   // None of these has a space or a comma, so people may also write them side by side.
   const isWords = name === 'macs' || schema.items?.format === 'ipv4';
