@@ -39,7 +39,7 @@
   // A new token that leaves the list was revoked, here or elsewhere.
   $effect(() => {
     if (isListed) lastListed = made?.id;
-    else if (made?.id === lastListed) made = undefined;
+    else if (tokens.value && made?.id === lastListed) made = undefined;
   });
 
   function review() {
