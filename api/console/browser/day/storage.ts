@@ -124,6 +124,11 @@ async function setsAndRemovesALayout(tab: Tab) {
   await tab.page.getByRole('row', { name: /part 30 GiB ext4 \// }).waitFor();
   assert.deepEqual(await ownLayout('store-own'), layoutOf('30G'));
 
+  await tab.page.setViewportSize({ width: 390, height: 900 });
+  const table = tab.page.getByRole('group', { name: 'Storage layout' });
+  await table.getByRole('cell', { name: 'BOSS' }).waitFor();
+  assert.ok(await table.evaluate((it) => it.scrollWidth <= it.clientWidth), 'the table is wider than a phone');
+
   await tab.press('Remove the layout…');
   await tab.confirms('Remove', 'muster params unset --machine store-own install-storage');
   await tab.sees('Set a layout…');

@@ -73,21 +73,27 @@
       {/if}
       {#each problems as problem, at (at)}<Notice tone="failed" text="An install would be refused: {problem}" />{/each}
       {#if devices.length}
-        <Table label="Storage layout" columns={['Device', 'Type', 'Size', 'File system', 'Mount', 'Install', 'Disk']}>
+        <Table
+          label="Storage layout"
+          columns={['Device', 'Type', 'Size', 'File system', 'Mount', 'Install', 'Disk']}
+          wide={['Type', 'File system', 'Disk']}
+        >
           {#each devices as device, at (at)}
-            <tr>
-              <td class="mono nowrap">
+            {const about = $derived(device.description ?? device.about ?? '')}
+            <tr class={{ described: about }}>
+              <td class="mono name">
                 <span style:padding-left="{device.depth}rem">{device.depth ? '└ ' : ''}{device.name}</span>
               </td>
-              <td>{device.device_type}</td>
+              <td class="wide">{device.device_type}</td>
               <td class="nowrap">{device.size_mib == null ? '?' : binarySize(device.size_mib)}</td>
-              <td>{device.file_system ?? ''}</td>
-              <td class="mono">{device.mount ?? ''}</td>
+              <td class="wide">{device.file_system ?? ''}</td>
+              <td class="mono name">{device.mount ?? ''}</td>
               <td class={{ erased: device.action === 'erase' }}>
                 {ACTIONS[device.action ?? ''] ?? device.action ?? ''}
               </td>
-              <td class="long">{device.description ?? device.about ?? ''}</td>
+              <td class="long wide">{about}</td>
             </tr>
+            {#if about}<tr class="about"><td class="long muted" colspan="4">{about}</td></tr>{/if}
           {/each}
         </Table>
       {/if}
@@ -99,5 +105,25 @@
 <style>
   .erased {
     font-weight: 600;
+  }
+  .name {
+    white-space: nowrap;
+  }
+  .about {
+    display: none;
+  }
+  /* A phone has no room for the last column, which tells the disks apart. So that gets a row of its own. */
+  @media (max-width: 48rem) {
+    .about {
+      display: table-row;
+    }
+    .described td {
+      border-bottom: 0;
+    }
+    .name {
+      min-width: 5.5rem;
+      white-space: normal;
+      overflow-wrap: anywhere;
+    }
   }
 </style>
