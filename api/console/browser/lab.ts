@@ -60,25 +60,26 @@ export async function report(mac: string, hardware: object) {
 /** Asks for the boot script, as iPXE does. */
 export async function askForScript(mac: string) {
   const answer = await fetch(`http://${new URL(HOME).hostname}:8091/boot.ipxe?mac=${mac}`);
-  assert.ok(answer.ok, await answer.text());
+  const script = await answer.text();
+  assert.ok(answer.ok, script);
+  return script;
 }
 
 /** Lets the desk report meanwhile. Where another server gives out the addresses, an agent needs no lease. */
-export async function discovering(work: () => Promise<void>) {
+export async function discovering(work: () => Promise<unknown>) {
   await api('PATCH', '/subnets/lab', { mode: 'proxy', discovery: true });
   await work().finally(() => api('PATCH', '/subnets/lab', { mode: 'full', discovery: false }));
 }
 
-/** No machine can be enrolled before the site has an agent. */
-export async function uploadAgent() {
+export async function uploadArtifact(path: string, body: string) {
   const authorization = `Basic ${btoa(`admin:${PASSWORD}`)}`;
-  const upload = await fetch(`${HOME}/api/v1/artifacts/muster/agent-x86_64`, {
-    method: 'PUT',
-    headers: { authorization, 'content-type': 'application/octet-stream', connection: 'close' },
-    body: 'no real agent',
-  });
-  assert.ok(upload.ok, await upload.text());
+  const headers = { authorization, 'content-type': 'application/octet-stream', connection: 'close' };
+  const answer = await fetch(`${HOME}/api/v1/artifacts/${path}`, { method: 'PUT', headers, body });
+  assert.ok(answer.ok, await answer.text());
 }
+
+/** No machine can be enrolled before the site has an agent. */
+export const uploadAgent = () => uploadArtifact('muster/agent-x86_64', 'no real agent');
 
 /** Enrolls as the agent would that this command installs. */
 export async function enroll(command: string) {

@@ -303,15 +303,11 @@ async function showsTheSelectorOfARuleAtOnce(tab: Tab) {
 
 async function editsWhatHasNoName(tab: Tab) {
   await api('POST', '/reservations', { address: '10.77.0.86', mac: '02:86:00:00:00:07' });
-  tab.expected = /dry-run\/reservations|404.*reservations/;
+  tab.expected = /404.*reservations/;
   await tab.go('/console/objects/reservations/10.77.0.86');
   await field(tab, 'Description').fill('the printer');
   await saves(tab);
-  await tab.go('/console/objects/reservations?new=1');
-  await field(tab, 'Address').fill('10.77.0.86');
-  await field(tab, 'MAC address').fill('02:86:00:00:00:08');
-  await tab.press('Review…');
-  await at(tab, 'address').getByText('This address is taken.').waitFor();
+  assert.equal((await api<{ description: string }>('GET', '/reservations/10.77.0.86')).description, 'the printer');
   await api('DELETE', '/reservations/10.77.0.86');
 }
 

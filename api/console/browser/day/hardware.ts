@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { addBmc, controllerOf, faulty } from '../controllers.ts';
-import { HOME, MARKUP, api, discovering, type Tab } from '../lab.ts';
+import { MARKUP, api, askForScript, discovering, type Tab } from '../lab.ts';
 
 async function addMachine(name: string, mac: string, params = {}) {
   await api('POST', '/machines', { name, macs: [mac], params });
@@ -97,7 +97,7 @@ async function readsTheLastScreenOnlyOnRequest(tab: Tab) {
   await addMachine('hw-failed', mac);
   await api('POST', '/machines/hw-failed/install', { bootenv: 'lab-install' });
   await discovering(async () => {
-    const script = await (await fetch(`http://${new URL(HOME).hostname}:8091/boot.ipxe?mac=${mac}`)).text();
+    const script = await askForScript(mac);
     const [, url, token] = /lab\.report=(\S+).*lab\.token=(\S+)/.exec(script) ?? [];
     assert.ok((await fetch(`${url}?status=failed&token=${token}`)).ok);
   });

@@ -7,7 +7,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import type { Fields, Kind } from '../../src/api/types.ts';
-import { HOME, PASSWORD, api, describeFailure, type Tab } from '../lab.ts';
+import { api, describeFailure, uploadArtifact, type Tab } from '../lab.ts';
 import { PREFIX, isMap, pairs, type Pair, type Twin } from '../twins.ts';
 
 const DESK = '10.77.0.3';
@@ -63,14 +63,6 @@ const uploadsAnIso: Step = async (tab, _, { key }) => {
   await tab.confirms('Add', key);
 };
 
-/** The console uploads a file only as install media. */
-const uploadsBesideTheBrowser: Step = async (_, { plural }, { key }) => {
-  const authorization = `Basic ${btoa(`admin:${PASSWORD}`)}`;
-  const headers = { authorization, 'content-type': 'application/octet-stream', connection: 'close' };
-  const answer = await fetch(`${HOME}/api/v1/${plural}/${key}`, { method: 'PUT', headers, body: key });
-  assert.ok(answer.ok, await answer.text());
-};
-
 const deletesOnItsPage: Step = async (tab, _, { key }) => {
   await tab.press(/^Delete( this \w+)?…$/);
   await tab.confirms('Delete', key);
@@ -78,7 +70,8 @@ const deletesOnItsPage: Step = async (tab, _, { key }) => {
 
 /** The kinds that are not made in the form. */
 const CREATES: Record<string, Step> = {
-  artifacts: uploadsBesideTheBrowser,
+  // The console uploads a file only as install media.
+  artifacts: (_, __, { key }) => uploadArtifact(key, key),
   media: (tab, kind, twin) => (twin.number === 1 ? createsInTheForm : uploadsAnIso)(tab, kind, twin),
   settings: (_, __, { key }) => api('PATCH', `/settings/${key}`, { description: PREFIX }),
 };

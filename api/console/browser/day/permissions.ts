@@ -73,9 +73,12 @@ async function keepsWhatIsTypedWhileARoleChanges(_: Tab, browser: Browser) {
   await tab.page.getByRole('navigation', { name: 'Pages' }).getByText('Network').waitFor();
   assert.equal(await tab.page.getByRole('dialog').getByLabel('Labels').inputValue(), 'use=w');
   await tab.press('Close');
+  // The page may be reading what only a viewer may.
+  tab.expected = /status of 403/;
   await api('PATCH', `/users/${user}`, { roles: [user] });
   await tab.page.getByRole('navigation', { name: 'Pages' }).getByText('Network').waitFor({ state: 'detached' });
   assert.equal(await description.inputValue(), 'half a sent');
+  await tab.close();
 }
 
 async function hasNoRoleForAWhile(_: Tab, browser: Browser) {

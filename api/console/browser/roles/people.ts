@@ -43,6 +43,6 @@ export async function addPerson(name: string, rules?: object[]) {
 let lastMac = 0;
 
 export function addMachine(name: string, rack: string) {
-  const macs = [`52:54:00:91:00:${(++lastMac).toString(16).padStart(2, '0')}`];
+  const macs = [`02:70:65:00:00:${(++lastMac).toString(16).padStart(2, '0')}`];
   return api('POST', '/machines', { name, macs, labels: { rack } });
 }
