@@ -70,6 +70,12 @@ test('a form finds every mistake at its place, and none that comes from leaving 
   expect(await findFaults({ name: 'a', mac: 'good' }, node)).toEqual([]);
 });
 
+test('the refusal for one of several machines is told at the field that it names', async () => {
+  const refused = [{ reason: 'too large', code: 'invalid', field: 'params.mtu' }];
+  const faults = await findFaults({ params: { mtu: 1e6 } }, () => Promise.resolve({ refused }));
+  expect(faults).toEqual([{ path: 'params.mtu', text: 'too large' }]);
+});
+
 test('a refusal that is about no field is left to the review', async () => {
   const refuse = () => Promise.reject(Object.assign(new Error(), { problem: { code: 'unrenderable', detail: 'no' } }));
   expect(await findFaults({ name: 'a' }, refuse)).toEqual([]);

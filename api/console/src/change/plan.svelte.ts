@@ -25,7 +25,7 @@ export interface Outcome {
   /** The keys of what is changed, and of what already is as it should be. */
   done: string[];
   unchanged: string[];
-  refused: { key: string; reason: string; code?: string }[];
+  refused: { key: string; reason: string; code?: string; field?: string }[];
   /** Those of `done` for which the work that was ordered has failed at once. */
   failed?: string[];
   /** Which machines lose an OS or data, which are new, and which are skipped. */
@@ -214,7 +214,7 @@ export const each = (keys: string[], request: (key: string) => Request | Promise
       } catch (error) {
         const problem = problemOf(error);
         if (how.isDry && isFailure(problem)) throw error;
-        outcome.refused.push({ key, reason: problem.detail, code: problem.code });
+        outcome.refused.push({ key, reason: problem.detail, code: problem.code, field: problem.field });
       }
     }
   };

@@ -13,7 +13,7 @@ export interface Fault {
 type Problem = Partial<Schema['Problem']> & { detail: string };
 
 /** A dry run. It fails with an error that has a `problem`, or lists what it has refused. */
-type Trial = (object: Fields) => Promise<{ refused: { reason: string; code?: string }[] }>;
+type Trial = (object: Fields) => Promise<{ refused: { reason: string; code?: string; field?: string }[] }>;
 
 /** Each round is a request. Hardly a form has more mistakes. */
 const ROUNDS_MAX = 12;
@@ -37,7 +37,7 @@ function faultsOf({ code, field, detail, problems }: Problem, object: Fields, ke
   if (code !== 'invalid') return [];
   const listed = (problems ?? []).filter((it) => typeof it === 'object');
   return (listed.length ? listed : [{ field, detail }]).flatMap((it) => {
-    const path = it.field ?? /^(params\.[^\s:]+): /.exec(it.detail)?.[1];
+    const path = it.field;
     if (!path) return [];
     const text = it.detail.startsWith(`${path}: `) ? it.detail.slice(path.length + 2) : it.detail;
     return [{ path, text: text.replace(/^(is|must) /, 'This $1 ') }];
@@ -47,7 +47,9 @@ function faultsOf({ code, field, detail, problems }: Problem, object: Fields, ke
 async function refusalsOf(trial: Trial, object: Fields, key: string): Promise<Fault[]> {
   try {
     const { refused } = await trial(object);
-    return refused.flatMap(({ reason, code }) => faultsOf({ detail: reason, code } as Problem, object, key));
+    return refused.flatMap(({ reason, code, field }) =>
+      faultsOf({ detail: reason, code, field } as Problem, object, key),
+    );
   } catch (error) {
     const { problem } = error as { problem?: Problem };
     return problem ? faultsOf(problem, object, key) : [];
