@@ -77,7 +77,7 @@ test('a job names a skipped machine once, and is known after its write', async (
   answering({ items: [SKIPPED] }, { id: 7, skipped: [SKIPPED] });
   const [machines, show] = [['well', 'sick'], vi.fn()];
   const plan = sparing(machines, (_, skip) => exec({ command: ['uptime'], machines, skip }, show));
-  expect(await plan.run(DRY)).toMatchObject({ verb: 'Run', command: 'muster exec well -- uptime', effects: [SKIPPED] });
+  expect(await plan.run(DRY)).toMatchObject({ command: 'muster exec well -- uptime', effects: [SKIPPED] });
   expect(plan.did((await plan.run(WRITE)).done)).toBe('Started job 7 on well');
   plan.after?.();
   expect(show).toHaveBeenCalledOnce();

@@ -39,6 +39,9 @@
     (force ? ' --force' : '') + (overridden.length ? ` --override-in-use ${overridden.join()}` : ''),
   );
   const many = $derived(outcome?.done.length ?? 0);
+  const label = $derived(
+    many > 1 ? `${plan.verbForSeveral ?? plan.verb} ${count(many, plan.unit ?? 'machine')}` : plan.verb,
+  );
   const commandLine = $derived(outcome?.command ?? plan.command);
   const losingOs = $derived(outcome?.effects?.filter(({ effect }) => effect === 'loses_os').length);
   const losingData = $derived(outcome?.effects?.filter(({ effect }) => effect === 'loses_data').length);
@@ -166,9 +169,7 @@
         disabled={!canWrite}
         onclick={(event) => event.detail > 1 && event.preventDefault()}
       >
-        {outcome?.verb ?? plan.verb}{many > 1 ? ` ${count(many, plan.unit ?? 'machine')}` : ''}{phase === 'writing'
-          ? '…'
-          : ''}
+        {label}{phase === 'writing' ? '…' : ''}
       </button>
     {/if}
   {/snippet}

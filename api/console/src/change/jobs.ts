@@ -82,7 +82,8 @@ export function order(body: Schema['NewJob'], isSecure: (param: string) => boole
   return {
     title: `Run ${run} on ${whom(machines)}`,
     did: (done) => `Started job ${job.id} on ${whom(done)}`,
-    verb: machines.length > 1 ? 'Run on' : 'Run',
+    verb: 'Run',
+    verbForSeveral: 'Run on',
     command: command(...words),
     run: erasing(submit, () => command(...words, '--reinstall')),
     after: () => then(job),
@@ -95,7 +96,8 @@ export function exec(body: Schema['NewCommand'], then: (job: Job) => void): Plan
   return {
     title: `Run a command on ${whom(machines)}`,
     did: (done) => `Started job ${job.id} on ${whom(done)}`,
-    verb: machines.length > 1 ? 'Run on' : 'Run',
+    verb: 'Run',
+    verbForSeveral: 'Run on',
     command: command('exec', ...machines, ...flagsOf(body), '--', ...body.command),
     async run(how) {
       const outcome = await place('/exec', body, how);

@@ -91,7 +91,8 @@ export function install(names: string[], { bootenv, reinstall, atOnce, byMedia }
 export const cancel = (names: string[]): Plan => ({
   title: `Cancel the install of ${whom(names)}`,
   did: (done) => `Cancelled the install of ${whom(done)}`,
-  verb: names.length > 1 ? 'Cancel for' : 'Cancel the install',
+  verb: 'Cancel the install',
+  verbForSeveral: 'Cancel for',
   command: oneByOne('cancel', names),
   run: each(names, (name) => ({ method: 'DELETE', path: path`/machines/${name}/install` })),
   danger:
@@ -110,7 +111,8 @@ export const power = (names: string[], action: Switch, atOnce: number): Plan => 
 export const cancelPower = (names: string[]): Plan => ({
   title: `Cancel the power action of ${whom(names)}`,
   did: (done) => `Cancelled the power action of ${whom(done)}`,
-  verb: names.length > 1 ? 'Cancel for' : 'Cancel the action',
+  verb: 'Cancel the action',
+  verbForSeveral: 'Cancel for',
   command: oneByOne('power cancel', names),
   run: each(names, (name) => ({ method: 'DELETE', path: path`/machines/${name}/power` })),
   doubts: ['What was sent already stays done. A machine that is being power cycled may stay off.'],
@@ -153,7 +155,8 @@ export const unlock = (names: string[]): Plan => ({
 export const startMaintenance = (names: string[], reason: string): Plan => ({
   title: `Start the maintenance of ${whom(names)}`,
   did: (done) => `Started the maintenance of ${whom(done)}`,
-  verb: names.length > 1 ? 'Start for' : 'Start maintenance',
+  verb: 'Start maintenance',
+  verbForSeveral: 'Start for',
   command: selecting('maintenance start', names, ...because(reason)),
   run: bulk('maintenance', names, { reason }),
 });
@@ -161,7 +164,8 @@ export const startMaintenance = (names: string[], reason: string): Plan => ({
 export const endMaintenance = (names: string[]): Plan => ({
   title: `End the maintenance of ${whom(names)}`,
   did: (done) => `Ended the maintenance of ${whom(done)}`,
-  verb: names.length > 1 ? 'End for' : 'End maintenance',
+  verb: 'End maintenance',
+  verbForSeveral: 'End for',
   command: selecting('maintenance end', names),
   run: bulk('maintenance', names, { end: true }),
 });
@@ -177,7 +181,8 @@ export const retire = (names: string[], reason: string): Plan => ({
 export const undoRetirement = (names: string[]): Plan => ({
   title: `Undo the retirement of ${whom(names)}`,
   did: (done) => `Undid the retirement of ${whom(done)}`,
-  verb: names.length > 1 ? 'Undo for' : 'Undo retirement',
+  verb: 'Undo retirement',
+  verbForSeveral: 'Undo for',
   command: selecting('retire', names, '--undo'),
   run: bulk('retire', names, { undo: true }),
 });
@@ -212,7 +217,8 @@ export function profiled(names: string[], profile: string, isGiven: boolean): Pl
       : `Take the profile ${profile} from ${whom(names)}`,
     did: (done) =>
       isGiven ? `Gave the profile ${profile} to ${whom(done)}` : `Took the profile ${profile} from ${whom(done)}`,
-    verb: names.length > 1 ? 'Save for' : 'Save',
+    verb: 'Save',
+    verbForSeveral: 'Save for',
     command: '',
     run,
   };
@@ -266,7 +272,8 @@ export function setParams(names: string[] | undefined, values: Fields, secure: s
   return {
     title: `Set params of ${names ? whom(names) : 'the whole site'}`,
     did: (done) => `Saved the params of ${names ? whom(done) : 'the whole site'}`,
-    verb: names && names.length > 1 ? 'Save for' : 'Save',
+    verb: 'Save',
+    verbForSeveral: 'Save for',
     // Pasted lines would answer the question for a secret.
     command: lines.join(lines.some((it) => it.endsWith('--ask')) ? ' &&\n' : '\n'),
     run: names ? each(names, ofMachine) : ofSite,

@@ -39,7 +39,7 @@ export function sparing(
       plan = planFor(others, [...spared]);
       const { effects = [], command = plan.command, ...outcome } = await plan.run(how);
       const ofOthers = effects.filter(({ machine }) => !spared.has(machine));
-      return { ...outcome, command, verb: plan.verb, effects: [...ofOthers, ...skipped] };
+      return { ...outcome, command, effects: [...ofOthers, ...skipped] };
     },
   };
 }

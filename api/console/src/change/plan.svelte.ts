@@ -40,9 +40,8 @@ export interface Outcome {
   hurts?: string[];
   /** What it destroys, if only the dry run can tell. */
   danger?: string;
-  /** The command line and the button, if the dry run shows that they need other words. */
+  /** The command line, if the dry run shows that it needs other words. */
   command?: string;
-  verb?: string;
 }
 
 export interface Run {
@@ -75,6 +74,8 @@ export interface Plan {
   did: (done: string[], failed?: string[]) => string;
   /** The word on its button. */
   verb: string;
+  /** The words before a count, if they are others: "Run on". */
+  verbForSeveral?: string;
   command: string;
   run: (how: Run) => Promise<Outcome>;
   /** What it counts, if not machines. */
