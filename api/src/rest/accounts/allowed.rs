@@ -65,7 +65,7 @@ async fn list(
 enum AllowedKeys {
     Nothing,
     /// On these now, and maybe on others later.
-    Keys(Vec<String>),
+    Only(Vec<String>),
     Everything,
 }
 
