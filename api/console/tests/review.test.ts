@@ -62,6 +62,20 @@ test('a plan whose second write is refused does not say that nothing was done', 
   await expect(confirm()).rejects.toThrow('What m1 boots next is saved, but the rest has failed');
 });
 
+/** What the upgrade's progress and the doctor say while each order is due. */
+const DUE = { schema: 9, supported_schema: 10, findings: [{ check: 'clock' }, { check: 'power' }] };
+
+test.each([orders.finalize(), orders.correctTime(), orders.resume()])(
+  '"$title" is not ordered again if a colleague has done it',
+  async (plan) => {
+    let said: object = DUE;
+    const confirm = await reviewed(plan, () => Response.json({ nodes: [], ...said }));
+    said = { schema: 10, supported_schema: 10, findings: [] };
+    await expect(confirm()).rejects.toThrow(Outdated);
+    expect((await plan.run({ isDry: true, force: false })).done).toEqual([]);
+  },
+);
+
 test.each([
   orders.replace('n1', 'n2'),
   orders.confirmOff('n0'),
@@ -73,7 +87,7 @@ test.each([
   let [live, posts] = [false, 0];
   const answer = (_: string, method?: string) => {
     posts += Number(method === 'POST');
-    return Response.json({ nodes: [{ id: 1, name: 'n1', live }], unconfirmed_nodes: ['n0'] });
+    return Response.json({ nodes: [{ id: 1, name: 'n1', live }], unconfirmed_nodes: ['n0'], ...DUE });
   };
   const confirm = await reviewed(plan, answer);
   live = true;
@@ -88,14 +102,6 @@ test('what the review and the write both leave out is counted once', () => {
   const outcome = { ...nothing(), done: ['a', 'b'], unchanged: ['c'], refused: [{ key: 'd', reason: '' }] };
   expect(summary(label([...'abcd'], {}), outcome, outcome)).toBe('Labelled 2 machines; 1 refused; 1 unchanged');
 });
-
-/** The lab of the browser tests has no dead node, old schema, wrong clock or unfinished flash. */
-const NOT_ON_THE_LAB = [
-  ...['replace', 'confirmOff', 'renewCertificate', 'finalize', 'correctTime', 'resume'].map(
-    (name) => `change/cluster.ts ${name}`,
-  ),
-  'change/firmware.ts confirmFlashEnded',
-];
 
 test('each plan has a case in browser/reviews, in which a second user changes its object', () => {
   const root = `${import.meta.dirname}/..`;
@@ -115,7 +121,7 @@ test('each plan has a case in browser/reviews, in which a second user changes it
   const tables = globSync('browser/reviews/*.ts', { cwd: root }).map(textOf).join();
   const tested = [...tables.matchAll(/plan: '(.*?)'/g)].map(([, plan]) => plan);
   expect(plans).toContain('change/machines.ts install');
-  expect(plans.filter((plan) => ![...tested, ...NOT_ON_THE_LAB].includes(plan))).toEqual([]);
+  expect(plans.filter((plan) => !tested.includes(plan))).toEqual([]);
 });
 
 test.each([

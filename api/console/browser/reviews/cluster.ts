@@ -29,7 +29,12 @@ async function opensRenewal(tab: Tab, name: string) {
 
 /** For a restored cluster whose time is ahead, and which n4 is ready to join. Each case leaves what the next needs. */
 export const REPAIRS: Case[] = [
-  ofCluster({ plan: 'change/cluster.ts resume', open: fromSite('Resume…'), did: 'Resumed the cluster' }),
+  {
+    plan: 'change/cluster.ts resume',
+    open: fromSite('Resume…'),
+    meddle: () => api('POST', '/cluster/resume', {}),
+    says: 'This is done already.',
+  },
   ofCluster({
     plan: 'change/cluster.ts correctTime',
     open: fromSite('Correct the time…'),

@@ -2,6 +2,7 @@
 
 import { call, read } from '../api/request';
 import type { Schema } from '../api/types';
+import { actionFor, type ClusterAction } from '../pages/site/advice';
 import { command } from '../site/words';
 import { nothing, type Plan } from './plan.svelte';
 
@@ -16,10 +17,19 @@ function order(path: string, body: object, notes: string[], isDue?: (cluster: Cl
   return async ({ isDry }) => {
     if (!isDry) return call({ method: 'POST', path: `/cluster/${path}`, body }).then(() => ({ ...nothing(), done }));
     const cluster = await read('/cluster');
-    if (isDue && !isDue(cluster)) return { ...nothing(), notes: ['This is done already.'] };
+    if (isDue && !(await isDue(cluster))) return { ...nothing(), notes: ['This is done already.'] };
     const nodes = cluster.nodes.map(({ id, version, live, draining }) => [id, version, live, draining]);
     return { ...nothing(), notes, done, basis: [cluster.schema, nodes] };
   };
+}
+
+/** Whether the doctor still advises this action. */
+const isAdvised = (action: ClusterAction) => async () =>
+  (await read('/diagnosis', { quick: 'true' })).findings.some((finding) => actionFor(finding) === action);
+
+async function hasNewerSchema() {
+  const { schema, supported_schema } = await read('/cluster/upgrade');
+  return supported_schema > schema;
 }
 
 const isDrained = ({ nodes }: Cluster, node: string) => nodes.some(({ name, draining }) => name === node && draining);
@@ -96,7 +106,7 @@ export const finalize = (): Plan => ({
   verb: 'Finish',
   command: command('cluster', 'finalize'),
   danger: 'This cannot be undone: older versions do not start after it.',
-  run: order('finalize', {}, ['The cluster switches to the newest schema that all nodes support.']),
+  run: order('finalize', {}, ['The cluster switches to the newest schema that all nodes support.'], hasNewerSchema),
 });
 
 export const correctTime = (): Plan => ({
@@ -105,9 +115,12 @@ export const correctTime = (): Plan => ({
   verb: 'Correct',
   command: command('cluster', 'correct-time'),
   doubts: ['Make sure first that the clocks of the nodes are right.'],
-  run: order('correct-time', {}, [
-    'The cluster takes the time of its nodes. Leases and tokens keep what they have left.',
-  ]),
+  run: order(
+    'correct-time',
+    {},
+    ['The cluster takes the time of its nodes. Leases and tokens keep what they have left.'],
+    isAdvised('correctTime'),
+  ),
 });
 
 export const resume = (): Plan => ({
@@ -116,5 +129,10 @@ export const resume = (): Plan => ({
   verb: 'Resume',
   command: command('cluster', 'resume'),
   danger: 'No node of the old cluster may be running. Otherwise both clusters control the power of the same machines.',
-  run: order('resume', {}, ['The cluster powers machines on and off, runs jobs and applies rules again.']),
+  run: order(
+    'resume',
+    {},
+    ['The cluster powers machines on and off, runs jobs and applies rules again.'],
+    isAdvised('resume'),
+  ),
 });
