@@ -153,6 +153,9 @@
   source: NVIDIA/libredfish, dell.rs; a job has the id of its controller in its name
   drives_outside_links: true
   raid_job: [RAID., BOSS., AHCI.]
+- vendor: Dell
+  source: openstack/ironic, release note idrac-add-ehba-support; NVIDIA/libredfish, tests/mockups
+  enhanced_hba_mode: {path: /Oem/Dell/DellController/CurrentControllerMode, value: EnhancedHBA}
 - vendor: Hp
   source: HewlettPackard/ilo-redfish-emulator, mockups and system_storage_volume_api.py
   pxe_settings: 'NicBoot\d+$'

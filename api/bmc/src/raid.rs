@@ -15,6 +15,8 @@ pub struct RaidController {
     pub name: String,
     /// The levels that it offers. Empty if it does not say.
     pub levels: Vec<u8>,
+    /// Whether it lists each non-RAID disk as a RAID 0 of one drive.
+    pub is_in_enhanced_hba_mode: bool,
     /// Where new volumes are requested.
     pub volumes_path: String,
     /// Its drives.
@@ -201,6 +203,31 @@ struct WantedVolume<'a> {
 }
 
 impl RaidController {
+    /// Whether it has drives, and the OS sees each of them as it is.
+    pub(crate) fn passes_all_drives_through(&self) -> bool {
+        let is_listed = |drive: &Drive| {
+            self.volumes
+                .iter()
+                .any(|volume| volume.drives.contains(&drive.path))
+        };
+        !self.drives.is_empty()
+            && self.raid_volumes().next().is_none()
+            && self.drives.iter().all(is_listed)
+    }
+
+    /// Refuses to delete a volume that may be a non-RAID disk. That would not make its drive available.
+    fn check_deletable(&self, volumes: &[&Volume]) -> Result<(), String> {
+        let may_be_disk =
+            |volume: &&Volume| volume.kind == VolumeKind::Raid(0) && volume.drives.len() == 1;
+        if self.is_in_enhanced_hba_mode && volumes.iter().any(may_be_disk) {
+            return Err(format!(
+                "{} is in enhanced HBA mode, in which it lists non-RAID disks as RAID 0 volumes; switch it to RAID mode in the BMC",
+                self.id
+            ));
+        }
+        Ok(())
+    }
+
     fn raid_volumes(&self) -> impl Iterator<Item = &Volume> {
         self.volumes
             .iter()
@@ -254,6 +281,7 @@ impl RaidController {
                 found.is_none()
             });
         }
+        self.check_deletable(&unmatched)?;
         taken.extend(
             steps
                 .iter()

@@ -80,7 +80,7 @@ pub struct Quirks {
     /// A regular expression for the names of the BIOS settings that are `Disabled` while PXE is off.
     pub pxe_settings: Option<String>,
     /// Where the system says that its POST has found all devices.
-    pub devices_found: Option<DevicesFound>,
+    pub devices_found: Option<PropertyValue>,
     /// Where a factory password is changed, if the BMC demands that and its account does not take it.
     pub forced_password: Option<ForcedPassword>,
     /// The request for a new volume has `Drives` outside `Links` first.
@@ -89,15 +89,16 @@ pub struct Quirks {
     pub volume_name: Option<String>,
     /// Words in the name of a job that changes volumes.
     pub raid_job: Vec<String>,
+    /// Where a storage resource says that its non-RAID disks are listed as RAID 0 volumes.
+    pub enhanced_hba_mode: Option<PropertyValue>,
 }
 
-/// A vendor's property for the search for devices.
+/// A value that a vendor's property can have.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct DevicesFound {
-    /// A JSON pointer into the system.
+pub struct PropertyValue {
+    /// A JSON pointer into the resource.
     pub path: String,
-    /// Its value afterwards.
     pub value: String,
 }
 

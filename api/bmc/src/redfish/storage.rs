@@ -140,6 +140,8 @@ impl Redfish {
                 None => Ok(None),
             };
         };
+        let names_levels = levels.is_some();
+        let hba_mode = self.quirks().await?.enhanced_hba_mode;
         let mut raid_controller = RaidController {
             id,
             name: text(
@@ -148,6 +150,11 @@ impl Redfish {
                     .unwrap_or(&storage["Name"]),
             ),
             levels: levels.unwrap_or_default(),
+            is_in_enhanced_hba_mode: hba_mode.is_some_and(|mode| {
+                storage
+                    .pointer(&mode.path)
+                    .is_some_and(|value| *value == mode.value)
+            }),
             volumes_path: collection.path,
             drives: Vec::new(),
             volumes: Vec::new(),
@@ -160,11 +167,16 @@ impl Redfish {
             let drive = self.client.get(&path).await?.answer.body;
             raid_controller.drives.push(drive_of(&path, &drive));
         }
-        Ok(Some(raid_controller))
+        // Dell lists directly attached NVMe drives in this way.
+        let is_no_raid = !names_levels && raid_controller.passes_all_drives_through();
+        Ok((!is_no_raid).then_some(raid_controller))
     }
 
-    /// The forms of the request for a new volume, in the order in which they are tried.
-    async fn volume_requests(&mut self, step: &VolumeStep) -> Result<[Value; 2], BmcProblem> {
+    /// The forms of the request for a new volume, in the order in which they are tried. Each comes with the place of its drives.
+    async fn volume_requests(
+        &mut self,
+        step: &VolumeStep,
+    ) -> Result<[(&'static str, Value); 2], BmcProblem> {
         let quirks = self.quirks().await?;
         let list = self.client.get(&step.path).await?.answer.body;
         let name = quirks.volume_name.as_deref().unwrap_or("Name");
@@ -181,6 +193,7 @@ impl Redfish {
         let (mut inside, mut outside) = (body.clone(), body);
         inside["Links"] = json!({"Drives": drives});
         outside["Drives"] = drives;
+        let (inside, outside) = (("Links.Drives", inside), ("Drives", outside));
         Ok(if quirks.drives_outside_links {
             [outside, inside]
         } else {
@@ -210,8 +223,8 @@ impl Volumes for Redfish {
         step: &VolumeStep,
         turns: &mut Turns<'_, impl Fence>,
     ) -> Result<Option<String>, NotSet> {
-        let mut refusal = None;
-        for body in self.volume_requests(step).await? {
+        let mut refusals = Vec::new();
+        for (form, body) in self.volume_requests(step).await? {
             let change = RedfishChange {
                 is_repeatable: false,
                 ..RedfishChange::repeatable(Method::POST, &step.path, body)
@@ -220,7 +233,7 @@ impl Volumes for Redfish {
             match self.judge(&answer).map_err(NotSet::from) {
                 Ok(()) => return Ok(task_of(&answer)),
                 Err(NotSet::Failed(why)) if answer.status.as_u16() == 400 => {
-                    refusal = refusal.or(Some(why))
+                    refusals.push(format!("with `{form}`: {why}"));
                 }
                 Err(_) if answer.status.is_server_error() => {
                     return Err(NotSet::Unanswered(answer.told()));
@@ -228,7 +241,8 @@ impl Volumes for Redfish {
                 Err(other) => return Err(other),
             }
         }
-        Err(NotSet::Failed(refusal.unwrap_or_default()))
+        // One refusal is usually about the form, and only the other has the reason.
+        Err(NotSet::Failed(refusals.join("; ")))
     }
 
     async fn delete_volume(

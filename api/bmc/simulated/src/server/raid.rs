@@ -24,6 +24,8 @@ pub enum RaidControllerKind {
     Perc,
     /// A job acts at the next start. It wants `Drives` outside `Links`, and no size.
     Boss,
+    /// Dell's `CPU.1`, which has the directly attached NVMe drives, and lists no controller chip.
+    Cpu,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,6 +60,10 @@ pub struct SimulatedRaid {
     /// The size of each drive in GB, and its `MediaType`.
     pub drives: Vec<(u64, &'static str)>,
     pub volumes: Vec<Volume>,
+    /// Dell's `CurrentControllerMode`.
+    pub mode: Option<&'static str>,
+    /// Why it refuses each well-formed request for a volume.
+    pub refusal: Option<&'static str>,
     job: Option<RaidJob>,
 }
 
@@ -79,6 +85,8 @@ impl SimulatedRaid {
             levels,
             drives,
             volumes: Vec::new(),
+            mode: None,
+            refusal: None,
             job: None,
         }
     }
@@ -104,7 +112,19 @@ impl SimulatedRaid {
             }))
         }));
         let chip = json!({"Model": self.model, "SupportedRAIDTypes": self.levels});
-        bmc.add_member(&path, json!({"Name": self.model, "StorageControllers": [chip], "Drives": drives, "Volumes": link(&list)}));
+        bmc.add_member(
+            &path,
+            json!({"Name": self.model, "Drives": drives, "Volumes": link(&list)}),
+        );
+        if self.kind != RaidControllerKind::Cpu {
+            bmc.add(&path, json!({"StorageControllers": [chip]}));
+        }
+        if let Some(mode) = self.mode {
+            bmc.add(
+                &path,
+                json!({"Oem": {"Dell": {"DellController": {"CurrentControllerMode": mode}}}}),
+            );
+        }
         bmc.resources.retain(|path, _| !path.starts_with(&list));
         if self.kind == RaidControllerKind::Hpe && !is_found {
             return;
@@ -140,7 +160,7 @@ impl SimulatedRaid {
         wwn: String,
     ) -> Result<Volume, SimulatedBmcReply> {
         let drives = match self.kind {
-            RaidControllerKind::Boss | RaidControllerKind::Perc => &body["Drives"],
+            RaidControllerKind::Boss => &body["Drives"],
             _ => &body["Links"]["Drives"],
         };
         let name = if self.kind == RaidControllerKind::Hpe {
@@ -159,6 +179,9 @@ impl SimulatedRaid {
             .as_array()
             .and_then(|drives| Option::<Vec<_>>::from_iter(drives.iter().map(number_of)));
         let drives = drives.ok_or_else(|| SimulatedBmcReply::missing("Drives"))?;
+        if let Some(why) = self.refusal {
+            return Err(SimulatedBmcReply::explained(400, "GeneralError", why));
+        }
         let mut arrays = self.volumes.iter().filter(|volume| !volume.level.is_null());
         let is_used = arrays.any(|volume| volume.drives.iter().any(|drive| drives.contains(drive)));
         let has_level = self.levels.iter().any(|level| body["RAIDType"] == *level);

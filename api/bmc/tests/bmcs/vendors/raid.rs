@@ -12,7 +12,7 @@ use super::{delivered, has_failed, is_done, on_each_delivered};
 use crate::simulated::profiles::Profile::{
     self, Idrac9, Ilo5, Ilo6, OldIdrac9, OpenBmc, Supermicro,
 };
-use crate::simulated::server::raid::Volume;
+use crate::simulated::server::raid::{RaidControllerKind, SimulatedRaid, Volume};
 use crate::{Bench, order};
 
 const WITH_SIX_DRIVES: [Profile; 5] = [Idrac9, OldIdrac9, Ilo5, Ilo6, Supermicro];
@@ -225,4 +225,55 @@ async fn any_drive_may_have_the_os_of_a_machine_without_an_inventory() {
     let order = order("raid", json!(BmcChange::Raid(change)));
     has_failed(&bench.run(&order, &ImageSource::default()).await, "--erase");
     bench.is_untouched();
+}
+
+#[tokio::test(start_paused = true)]
+async fn directly_attached_drives_are_no_second_raid_controller() {
+    let bench = Bench::start(delivered(Idrac9)).await;
+    bench.bmc().server().raid_controllers[0] = SimulatedRaid::new(
+        RaidControllerKind::Cpu,
+        "CPU.1",
+        "CPU.1",
+        vec![(1920, "SSD"); 2],
+    );
+    for drive in 0..2 {
+        add_volume(&bench, Value::Null, &[drive], true);
+    }
+    is_done(
+        &apply(
+            &bench,
+            &json!([{"name": "os", "level": 1, "drives": 2}]),
+            false,
+        )
+        .await,
+    );
+    assert_eq!(volumes(&bench), ["old none 1", "old none 1", "os RAID1 2"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_reason_for_a_refused_volume_is_told_whichever_form_the_bmc_takes() {
+    for (place, name) in [(0, "PERC"), (1, "BOSS")] {
+        let bench = Bench::start(delivered(Idrac9)).await;
+        bench.bmc().server().raid_controllers[place].refusal = Some("A drive is foreign.");
+        let wanted = json!([{"level": 1, "drives": 2, "controller": name}]);
+        has_failed(&apply(&bench, &wanted, false).await, "A drive is foreign");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_disks_of_enhanced_hba_mode_are_not_deleted_as_volumes() {
+    let bench = Bench::start(delivered(Idrac9)).await;
+    bench.bmc().server().raid_controllers[0].mode = Some("EnhancedHBA");
+    add_volume(&bench, json!("RAID0"), &[0], false);
+    let data = json!([{"name": "data", "level": 1, "drives": 2, "controller": "PERC"}]);
+    for wanted in [&data, &json!([])] {
+        has_failed(&apply(&bench, wanted, true).await, "enhanced HBA mode");
+    }
+    let os = json!([{"name": "os", "level": 1, "drives": 2, "controller": "BOSS"}]);
+    is_done(&apply(&bench, &os, true).await);
+    assert_eq!(volumes(&bench), ["old RAID0 1", "os RAID1 2"]);
+
+    bench.bmc().server().raid_controllers[0].mode = Some("RAID");
+    is_done(&apply(&bench, &data, true).await);
+    assert_eq!(volumes(&bench), ["data RAID1 2", "os RAID1 2"]);
 }
