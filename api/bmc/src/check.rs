@@ -58,10 +58,11 @@ pub(crate) enum Feature {
     Bios,
     VirtualMedia,
     Console,
+    Password,
 }
 
 /// The features with their names. Those that need many requests are checked last.
-const FEATURES: [(Feature, &str); 11] = [
+const FEATURES: [(Feature, &str); 12] = [
     (Feature::Power, "power"),
     (Feature::Shutdown, "shutdown"),
     (Feature::Netboot, "netboot"),
@@ -69,6 +70,7 @@ const FEATURES: [(Feature, &str); 11] = [
     (Feature::FirmwareUpdate, "firmware_update"),
     (Feature::VirtualMedia, "virtual_media"),
     (Feature::Console, "console"),
+    (Feature::Password, "password"),
     (Feature::Events, "events"),
     (Feature::Bios, "bios"),
     (Feature::Health, "health"),
@@ -83,7 +85,7 @@ fn by_ipmi(feature: Feature) -> (Support, String) {
         Feature::Health => (Support::Yes, "only power, cooling and drives"),
         Feature::FirmwareList => (Support::Yes, "only the version of the BMC"),
         Feature::Locator | Feature::Console => (Support::Unknown, "it is optional in IPMI; try it"),
-        Feature::FirmwareUpdate | Feature::Bios | Feature::VirtualMedia => {
+        Feature::FirmwareUpdate | Feature::Bios | Feature::VirtualMedia | Feature::Password => {
             (Support::No, NEEDS_REDFISH)
         }
     };

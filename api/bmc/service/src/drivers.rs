@@ -26,7 +26,7 @@ pub use validation::validate;
 use wake::Waker;
 
 /// The features of a check that no driver has.
-const ONLY_OF_BMCS: [&str; 8] = [
+const ONLY_OF_BMCS: [&str; 9] = [
     "health",
     "events",
     "locator",
@@ -35,6 +35,7 @@ const ONLY_OF_BMCS: [&str; 8] = [
     "bios",
     "virtual_media",
     "console",
+    "password",
 ];
 
 enum Driver {

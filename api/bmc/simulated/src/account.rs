@@ -8,6 +8,7 @@ use tokio::time::Instant;
 use crate::server::Harm;
 use crate::{PASSWORD, ROOT, Simulated, SimulatedBmcCall, SimulatedBmcReply, USER, link};
 
+pub const ACCOUNT_SERVICE: &str = "/redfish/v1/AccountService";
 pub const ACCOUNT: &str = "/redfish/v1/AccountService/Accounts/2";
 
 /// Dell's ChangeIdracUserPasswordREDFISH.py.
@@ -91,7 +92,7 @@ impl Simulated {
     /// Lists the account behind an empty slot, as an iDRAC does.
     pub fn list_account(&mut self) {
         let service = self.add(
-            "/redfish/v1/AccountService",
+            ACCOUNT_SERVICE,
             json!({"Accounts": link("/redfish/v1/AccountService/Accounts")}),
         );
         self.add(ROOT, json!({"AccountService": service}));

@@ -40,7 +40,40 @@ fn check_length(service: &Value) -> Result<(), BmcProblem> {
     }
 }
 
+/// A limit that the account service or its `Oem` part has set. Zero means none.
+fn limit_in(service: &Value, names: &[&str]) -> Option<f64> {
+    let of_vendors = service["Oem"]
+        .as_object()
+        .into_iter()
+        .flat_map(|oem| oem.values());
+    of_vendors
+        .chain([service])
+        .flat_map(|part| names.iter().filter_map(move |name| part[*name].as_f64()))
+        .find(|limit| *limit > 0.0)
+}
+
 impl Redfish {
+    /// When passwords expire and how often they may change, for people.
+    pub(super) async fn password_policy(&mut self) -> Result<String, BmcProblem> {
+        let root = self.root().await?;
+        let service = self.client.content(linked(&root["AccountService"])).await?;
+        if linked(&service["Accounts"]).is_none() {
+            return Err(unsupported("the BMC lists no accounts"));
+        }
+        check_length(&service)?;
+        let days = limit_in(
+            &service,
+            &["PasswordExpirationDays", "PasswordExpirationPeriodDays"],
+        );
+        let hours = limit_in(&service, &["MinimumPasswordChangeIntervalHours"]);
+        let mut parts = vec!["by the account service".to_owned()];
+        parts.extend(
+            days.map(|days| format!("passwords expire after {days} days, so rotate them earlier")),
+        );
+        parts.extend(hours.map(|hours| format!("a second change within {hours} hours is refused")));
+        Ok(parts.join("; "))
+    }
+
     /// Nothing but the service root can be read before the change.
     async fn places_of_forced_change(
         &mut self,

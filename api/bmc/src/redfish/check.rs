@@ -54,6 +54,7 @@ impl Redfish {
             Feature::Bios => self.offers_bios().await,
             Feature::VirtualMedia => self.offers_media().await,
             Feature::Console => self.offers_console().await,
+            Feature::Password => yes(self.password_policy().await?),
         }
     }
 

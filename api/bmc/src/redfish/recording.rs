@@ -35,6 +35,8 @@ const KEPT: &str = "
     Bios Attributes @Redfish.Settings SettingsObject SupportedApplyTimes
     AttributeRegistry Registries Location Language RegistryEntries AttributeName Type ReadOnly Value ValueName
     ValueDisplayName LowerBound UpperBound MinLength MaxLength Dependencies Dependency MapToAttribute
+    AccountService Accounts MaxPasswordLength PasswordExpirationDays PasswordExpirationPeriodDays
+    MinimumPasswordChangeIntervalHours
     VirtualMedia MediaTypes Inserted ConnectedVia
     SerialConsole ConnectTypesSupported NetworkProtocol IPMI SSH ProtocolEnabled";
 

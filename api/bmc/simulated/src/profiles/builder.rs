@@ -48,6 +48,7 @@ impl Builder {
         );
         new.add_system(chassis);
         new.add_manager();
+        new.bmc.list_account();
         new
     }
 

@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::builder::{Builder, PROTOCOLS};
 use crate::SYSTEM;
+use crate::account::ACCOUNT_SERVICE;
 use crate::server::flash::{FirmwarePart, FirmwarePartKind, INVENTORY};
 use crate::server::tasks::Reporting;
 use crate::server::update_requests::Targets;
@@ -16,6 +17,11 @@ pub fn xcc() -> Builder {
     lenovo.system(json!({"Manufacturer": "Lenovo", "Model": "ThinkSystem SR670 V2"}));
     lenovo.manager(json!({"Model": "Lenovo XClarity Controller"}));
     lenovo.console(&["IPMI", "SSH"]);
+    let policy =
+        json!({"PasswordExpirationPeriodDays": 0, "MinimumPasswordChangeIntervalHours": 0});
+    lenovo
+        .bmc
+        .add(ACCOUNT_SERVICE, json!({"Oem": {"Lenovo": policy}}));
     lenovo.ipmi_off();
     lenovo.event_log(SYSTEM, "PlatformLog");
     lenovo.server.bios.shows_all = true;

@@ -5,6 +5,7 @@ use muster_bmc::check::{BmcCheckReport, Support};
 use super::media::boot_iso;
 use super::on_each;
 use crate::simulated::Simulated;
+use crate::simulated::account::ACCOUNT_SERVICE;
 use crate::simulated::profiles::Profile::{self, Dgx, OpenBmc};
 use crate::simulated::profiles::{PRIVATE, SERIAL};
 use crate::{Bench, source};
@@ -38,7 +39,7 @@ async fn a_check_only_reads_and_says_what_each_bmc_lacks() {
         };
         let details = Vec::from_iter(report.features.iter().map(|finding| &finding.detail));
         assert_eq!(lacks(&report), expected, "{details:?}");
-        assert_eq!(report.features.len(), 11);
+        assert_eq!(report.features.len(), 12);
         assert!(
             report
                 .features
@@ -94,4 +95,31 @@ async fn a_serial_in_the_path_of_the_system_is_not_recorded() {
     let recording = report.recording.to_string();
     assert!(!recording.contains(SERIAL));
     assert_eq!(lacks(&check_recording(&recording).await), lacks(&report));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_check_shows_when_passwords_expire_and_how_often_they_may_change() {
+    let detail = |report: &BmcCheckReport| {
+        let mut findings = report.features.iter();
+        findings
+            .find(|finding| finding.feature == "password")
+            .unwrap()
+            .detail
+            .clone()
+    };
+    let bench = Bench::start(Profile::Lenovo.build()).await;
+    assert_eq!(detail(&check(&bench).await), "by the account service");
+
+    let policy = serde_json::json!({"Oem": {"Lenovo": {"PasswordExpirationPeriodDays": 90, "MinimumPasswordChangeIntervalHours": 24}}});
+    bench.bmc().add(ACCOUNT_SERVICE, policy);
+    let report = check(&bench).await;
+    let told = detail(&report);
+    assert!(
+        told.contains("expire after 90 days") && told.contains("within 24 hours"),
+        "{told}"
+    );
+    assert_eq!(
+        detail(&check_recording(&report.recording.to_string()).await),
+        told
+    );
 }
