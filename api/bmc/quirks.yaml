@@ -144,6 +144,20 @@
   write_only_settings: {SetBootOrderFqdd: SetBootOrderEn}
   pxe_settings: '^PxeDev\d+EnDis$'
 - vendor: Dell
+  source: NVIDIA/libredfish, tests/mockups; the help texts of the attribute registry
+  one_time_settings:
+    - AuthorizeDeviceFirmware=Enabled
+    - EpochUpdate=ChangeToNewRandomOwnerEpoch
+    - MemoryTraining=MemoryTrainingOnce
+    - OneTimeBootMode
+    - OneTimeUefiBootPath
+    - OneTimeUefiBootSeqDev
+    - PowerCycleRequest=FullPowerCycle
+    - SysPrepClean=Yes
+    - Tpm2Hierarchy=Clear
+    - TpmCommand
+    - WorkloadProfile
+- vendor: Dell
   source: dell/iDRAC-Redfish-Scripting, ChangeIdracUserPasswordREDFISH.py
   forced_password:
     user: root

@@ -73,6 +73,8 @@ struct Readback {
     refused_at: Option<Instant>,
     /// Since when the task has been completed while values are missing.
     completed_at: Option<Instant>,
+    /// The wanted settings that the BIOS has acted on, and then reset.
+    reset: BiosSettings,
 }
 
 impl Readback {
@@ -212,7 +214,7 @@ impl<C: Configurable, F: Notes> OrderWork<'_, C, F> {
             Ok(_) | Err(_) => {}
         }
         let before = self.bmc.bios().await.ok();
-        let readback = Readback {
+        let mut readback = Readback {
             former_result: before.map(|bios| bios.last_result),
             ..Readback::default()
         };
@@ -223,8 +225,15 @@ impl<C: Configurable, F: Notes> OrderWork<'_, C, F> {
             ),
             other => other,
         })?;
-        self.await_bios(wanted, readback).await?;
-        Ok("the BIOS has the wanted settings after a restart".to_owned())
+        self.await_bios(wanted, &mut readback).await?;
+        let mut why = "the BIOS has the wanted settings after a restart".to_owned();
+        if !readback.reset.is_empty() {
+            why += &format!(
+                "; it has acted on {} and reset that, so each apply does it again",
+                names(&readback.reset)
+            );
+        }
+        Ok(why)
     }
 
     /// Sees to it that the BIOS has the wanted values after the next restart. False if it has them now.
@@ -267,12 +276,12 @@ impl<C: Configurable, F: Notes> OrderWork<'_, C, F> {
     async fn await_bios(
         &mut self,
         wanted: &BiosSettings,
-        mut readback: Readback,
+        readback: &mut Readback,
     ) -> Result<(), Stop> {
         let end = Instant::now() + Patience::USUAL.without_task;
         loop {
             sleep(Patience::USUAL.look).await;
-            let why = match self.why_not_applied(wanted, &mut readback).await {
+            let why = match self.why_not_applied(wanted, readback).await {
                 Ok(None) => return Ok(()),
                 Ok(Some(why)) => why,
                 Err(Stop::Problem(problem)) if may_pass(&problem) => problem.detail,
@@ -303,7 +312,11 @@ impl<C: Configurable, F: Notes> OrderWork<'_, C, F> {
             | TaskState::Unknown => false,
         };
         let bios = self.bmc.bios().await?;
-        let missing = differing(wanted, &bios.present);
+        // Only the completed job shows that a one-time setting was applied.
+        let (reset, missing): (BiosSettings, BiosSettings) = differing(wanted, &bios.present)
+            .into_iter()
+            .partition(|(name, value)| has_completed && bios.resets(name, value));
+        readback.reset = reset;
         if !missing.is_empty() {
             let stage = self.bmc.boot_progress().stage;
             let why = readback.why_missing(&missing, &bios, stage)?;

@@ -18,6 +18,20 @@ pub(crate) struct Bios {
     pub last_result: Value,
     /// What it has refused then.
     pub refusal: Option<String>,
+    /// The settings that it resets when it has acted on them, each as `NAME=VALUE`, or as `NAME` for all values.
+    pub one_time_settings: Vec<String>,
+}
+
+impl Bios {
+    /// Whether it is not expected to show this value after it has applied it.
+    pub fn resets(&self, name: &str, value: &Value) -> bool {
+        self.one_time_settings
+            .iter()
+            .any(|setting| match setting.split_once('=') {
+                Some((listed, only)) => listed == name && *value == only,
+                None => setting == name,
+            })
+    }
 }
 
 /// A request that does no harm if it is sent twice.

@@ -43,6 +43,7 @@ impl Redfish {
             present: settings_in(&bios).ok_or_else(|| nonsense("its BIOS has no attributes"))?,
             last_result: json!([result["Time"], result["Messages"]]),
             refusal: refusal.and_then(text_of).map(|text| self.masked(text)),
+            one_time_settings: self.known_quirks().one_time_settings,
         })
     }
 

@@ -77,6 +77,8 @@ pub struct Quirks {
     pub media_switch: Option<String>,
     /// Starts of the names of BIOS settings that always read as empty, each with the setting to use instead.
     pub write_only_settings: BTreeMap<String, String>,
+    /// BIOS settings that the BIOS resets when it has acted on them, each as `NAME=VALUE`, or as `NAME` for all values.
+    pub one_time_settings: Vec<String>,
     /// A regular expression for the names of the BIOS settings that are `Disabled` while PXE is off.
     pub pxe_settings: Option<String>,
     /// Where the system says that its POST has found all devices.

@@ -100,6 +100,12 @@ fn bios(dell: &mut Builder) {
         "Settings",
         json!({"SupportedApplyTimes": ["OnReset", "AtMaintenanceWindowStart"]}),
     );
+    // The help text in the attribute registry.
+    dell.server.bios.one_time = Some(("Tpm2Hierarchy", "Clear"));
+    dell.bmc.add(
+        &dell.server.bios.path,
+        json!({"Attributes": {"Tpm2Hierarchy": "Enabled"}}),
+    );
     dell.registry(
         [".v1_0_3", ".v1_0_0", "1.0"],
         &format!("{SYSTEM}/Bios/BiosRegistry"),

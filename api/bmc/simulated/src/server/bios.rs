@@ -30,6 +30,8 @@ pub struct Bios {
     pub needs_job: bool,
     /// A setting that the POST drops, although the registry allows it.
     pub refused: Option<&'static str>,
+    /// A setting with a value that the POST acts on, and does not keep.
+    pub one_time: Option<(&'static str, &'static str)>,
     /// How long the next change takes, and its answer too (openstack/ironic, commit 71d16efa1).
     pub next_change_takes: Option<Duration>,
 
@@ -171,6 +173,15 @@ impl Bios {
                 "RelatedProperties": [format!("#/Attributes/{name}")],
             });
             bmc.add(&self.path, json!({"@Redfish.Settings": {"Messages": [message], "Time": "2026-02-02T00:02:00Z"}}));
+        }
+        if let Some((name, value)) = self.one_time
+            && self
+                .pending
+                .get(name)
+                .is_some_and(|pending| *pending == value)
+        {
+            self.pending.remove(name);
+            bmc.done.push(format!("{name}={value}"));
         }
         bmc.add(&self.path, json!({"Attributes": self.pending}));
         self.clear(bmc);

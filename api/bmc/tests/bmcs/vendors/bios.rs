@@ -9,7 +9,9 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::{has_failed, is_done, on_each};
-use crate::simulated::profiles::Profile::{self, Gb200, Ilo5, Lenovo, OpenBmc};
+use crate::simulated::profiles::Profile::{
+    self, Gb200, Idrac9, Idrac10, Ilo5, Lenovo, OldIdrac9, OpenBmc,
+};
 use crate::simulated::server::Boot;
 use crate::simulated::server::bios::BiosJob;
 use crate::{Bench, order};
@@ -165,4 +167,38 @@ async fn a_machine_whose_values_cannot_be_withdrawn_stays_off() {
         "was not powered on",
     );
     assert_eq!(bench.boots(), []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_setting_that_the_bios_resets_is_done_with_its_job() {
+    on_each(&[Idrac9, OldIdrac9, Idrac10], async |bench, _| {
+        let ending = apply(&bench, json!({"Tpm2Hierarchy": "Clear", "Sriov": "On"})).await;
+        is_done(&ending);
+        assert!(
+            ending.why.contains("acted on Tpm2Hierarchy and"),
+            "{ending:?}"
+        );
+        assert!(bench.bmc().server().bios.job == BiosJob::None);
+        assert!(
+            bench
+                .bmc()
+                .done
+                .iter()
+                .any(|done| done == "Tpm2Hierarchy=Clear")
+        );
+        let settings = bench.open().await.bios().await.unwrap();
+        assert_eq!(
+            [&settings["Tpm2Hierarchy"], &settings["Sriov"]],
+            ["Enabled", "On"]
+        );
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_completed_job_proves_no_value_that_the_bios_should_keep() {
+    let bench = Bench::start(Idrac9.build()).await;
+    bench.bmc().server().bios.refused = Some("Tpm2Hierarchy");
+    let ending = apply(&bench, json!({"Tpm2Hierarchy": "Disabled"})).await;
+    has_failed(&ending, "has not taken Tpm2Hierarchy");
 }
