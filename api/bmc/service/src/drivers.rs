@@ -97,6 +97,10 @@ pub(crate) async fn carry_out(
     }
     match open(cluster, machine).await {
         Ok(Driver::Service(mut service)) => {
+            if let DriverService::Proxmox(proxmox) = &mut *service {
+                proxmox.must_boot =
+                    matches!(order.action, PowerAction::Cycle | PowerAction::Netboot);
+            }
             order::carry_out(&mut *service, fence, (power, order), Firmware::Unknown).await
         }
         Ok(Driver::Waker(waker)) => waker.wake(cluster, fence).await,

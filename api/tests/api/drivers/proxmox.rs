@@ -17,6 +17,10 @@ struct Proxmox {
     is_under_ha: bool,
     /// A backup has started a process for the stopped VM.
     is_prelaunched: bool,
+    /// It is stopped, and a start resumes it from its `vmstate`.
+    is_hibernated: bool,
+    /// Whether the token has VM.Config.Disk and Datastore.AllocateSpace.
+    may_delete_state: bool,
     /// Why it refuses to start a task.
     refusal: Option<&'static str>,
     /// How each task ends.
@@ -33,6 +37,8 @@ impl Default for Proxmox {
             is_running: false,
             is_under_ha: false,
             is_prelaunched: false,
+            is_hibernated: false,
+            may_delete_state: false,
             refusal: None,
             exit: "OK",
             is_task_running: false,
@@ -78,8 +84,21 @@ impl Proxmox {
             ])),
             (_, ["nodes", node, ..]) if *node != self.node => Err(500),
             ("GET", ["nodes", _, "qemu", "101", "config?current=1"]) => {
-                Ok(json!({"digest": "0", "cores": 2,
-                "description": mac(1), "net0": nic(&self.macs[0]), "net1": nic(&self.macs[1])}))
+                let mut config = json!({"digest": "0", "cores": 2,
+                "description": mac(1), "net0": nic(&self.macs[0]), "net1": nic(&self.macs[1])});
+                if self.is_hibernated {
+                    config["lock"] = "suspended".into();
+                    config["vmstate"] = "local-lvm:vm-101-state-suspend-2026-01-01".into();
+                }
+                Ok(config)
+            }
+            ("PUT", ["nodes", _, "qemu", "101", "config"]) if !self.may_delete_state => Err(403),
+            ("PUT", ["nodes", _, "qemu", "101", "config"])
+                if request.body() == "delete=vmstate&digest=0" =>
+            {
+                self.is_hibernated = false;
+                self.tasks.push("delete vmstate".to_owned());
+                Ok(Value::Null)
             }
             ("GET", ["nodes", _, "qemu", "101", "status", "current"])
                 if self.is_prelaunched && !self.is_running =>
@@ -120,6 +139,8 @@ impl Proxmox {
         if self.exit == "OK" || self.exit.starts_with("WARNINGS") {
             self.is_running = matches!(verb, "start" | "reset");
         }
+        let resumes = verb == "start" && std::mem::take(&mut self.is_hibernated);
+        let verb = if resumes { "resume" } else { verb };
         self.is_task_running = true;
         self.tasks.push(format!("{verb} on {}", self.node));
         Ok(TASK.into())
@@ -225,4 +246,35 @@ async fn a_missing_vm_and_a_wrong_token_say_what_to_check() {
         .await
         .expect(200);
     assert!(problem(&api).await.contains("`user` and `secret`"));
+}
+
+#[tokio::test]
+#[ignore = "needs root"]
+async fn a_hibernated_vm_loses_its_memory_only_to_an_action_that_must_boot_it() {
+    let (api, proxmox) = site::<Proxmox>(driver(), "101").await;
+    let boot: &[&str] = &["delete vmstate", "start on pve1"];
+    let cases: [(&str, &[&str]); 4] = [
+        ("netboot", boot),
+        ("cycle", boot),
+        ("on", &["resume on pve1"]),
+        ("off", &[]),
+    ];
+    for (action, tasks) in cases {
+        *proxmox.lock() = Proxmox {
+            is_hibernated: true,
+            may_delete_state: true,
+            ..Proxmox::default()
+        };
+        power(&api, action, "done", "").await;
+        assert_eq!(proxmox.lock().tasks, tasks, "{action}");
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs root"]
+async fn a_hibernated_vm_whose_state_cannot_be_deleted_is_not_resumed_by_a_netboot() {
+    let (api, proxmox) = site::<Proxmox>(driver(), "101").await;
+    proxmox.lock().is_hibernated = true;
+    power(&api, "netboot", "failed", "VM.Config.Disk").await;
+    assert_eq!(proxmox.lock().tasks.len(), 0);
 }

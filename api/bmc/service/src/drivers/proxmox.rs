@@ -29,6 +29,8 @@ const SHUTDOWN_SECS: u32 = 600;
 /// The HA manager adds `forceStop` to each shutdown.
 const UNDER_HA: &str = "the VM is under Proxmox VE's HA manager, which cuts the power if its OS does not shut down, so nothing was sent; take it out of HA, or use `muster machines power off`";
 
+const KEEPS_SAVED_STATE: &str = "the VM is hibernated, and would resume its OS instead of booting; remove its `vmstate` in Proxmox VE, or give the token VM.Config.Disk on the VM and Datastore.AllocateSpace on the storage of that state";
+
 pub struct Proxmox {
     http: Http,
     base: Url,
@@ -40,6 +42,10 @@ pub struct Proxmox {
     vm: Option<Vm>,
     /// Whether the HA manager had it then.
     is_under_ha: bool,
+    /// The digest of its config then, if it was hibernated.
+    hibernated_config: Option<String>,
+    /// Whether the power action cuts the power before it starts the VM. A hibernated VM then loses its memory too.
+    pub must_boot: bool,
 }
 
 #[derive(Deserialize)]
@@ -108,13 +114,23 @@ impl Proxmox {
             machine,
             vm: None,
             is_under_ha: false,
+            hibernated_config: None,
+            must_boot: false,
         })
     }
 
     pub async fn state(&mut self) -> Result<PowerState, BmcProblem> {
         self.vm = None;
         let vm = self.find().await?;
-        self.check_macs(&vm).await?;
+        let config: BTreeMap<String, Value> = self
+            .get(self.url_of(&vm, &["config"]), Some("current=1"))
+            .await?;
+        self.check_macs(&config)?;
+        // Proxmox VE resumes a VM that has a `vmstate`, also without the lock `suspended`.
+        self.hibernated_config = config.contains_key("vmstate").then(|| {
+            let digest = config.get("digest").and_then(Value::as_str);
+            digest.unwrap_or_default().to_owned()
+        });
         // The status in the list of VMs is some seconds old.
         let current: VmStatus = self
             .get(self.url_of(&vm, &["status", "current"]), None)
@@ -147,11 +163,8 @@ impl Proxmox {
     }
 
     /// The VM must have a MAC of the machine, and none of another machine.
-    async fn check_macs(&self, vm: &Vm) -> Result<(), BmcProblem> {
-        let config = self
-            .get(self.url_of(vm, &["config"]), Some("current=1"))
-            .await?;
-        let macs = macs_in(&config);
+    fn check_macs(&self, config: &BTreeMap<String, Value>) -> Result<(), BmcProblem> {
+        let macs = macs_in(config);
         let mut owners = self.cluster.read(|state| {
             Vec::from_iter(
                 macs.iter()
@@ -189,6 +202,12 @@ impl Proxmox {
                 return Err(Unsent::Refused(failed(Bmc::ONLY_POWER)));
             }
         };
+        if step == PowerStep::On
+            && self.must_boot
+            && let Some(digest) = &self.hibernated_config
+        {
+            self.drop_saved_state(vm, digest, permit).await?;
+        }
         let post = |options: &[(&str, u32)]| {
             self.http
                 .request(Method::POST, self.url_of(vm, &["status", verb]))
@@ -203,6 +222,19 @@ impl Proxmox {
             .map_err(|problem| Unsent::Error(problem.detail))?;
         let ending = timeout(TASK_WAIT, self.follow(vm, &task)).await;
         ending.unwrap_or(Ok(()))
+    }
+
+    /// Deletes the saved memory of a hibernated VM. With the digest, a VM that has changed since the reading is left alone.
+    async fn drop_saved_state(&self, vm: &Vm, digest: &str, permit: Permit) -> Result<(), Unsent> {
+        let request = self
+            .http
+            .request(Method::PUT, self.url_of(vm, &["config"]))
+            .form(&[("delete", "vmstate"), ("digest", digest)]);
+        let answer = self.http.send(request, permit).await?;
+        if answer.status == StatusCode::FORBIDDEN {
+            return Err(Unsent::Refused(failed(KEEPS_SAVED_STATE)));
+        }
+        self.http.accepted(answer).map(drop)
     }
 
     /// Proxmox VE accepts nearly every request, and only its task tells why it cannot be done.
