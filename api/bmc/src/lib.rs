@@ -219,22 +219,15 @@ enum Driver {
     Ipmi(Box<ipmi::Ipmi>),
 }
 
-/// The protocol that is named. Without one, it is Redfish if a certificate was accepted.
-pub fn protocol_in_use(named: Option<BmcProtocol>, certificate: Option<Sha256>) -> BmcProtocol {
-    match (named, certificate) {
-        (Some(protocol), _) => protocol,
-        (None, Some(_)) => BmcProtocol::Redfish,
-        (None, None) => BmcProtocol::Ipmi,
-    }
-}
-
 impl BmcSession {
     /// Sends nothing yet.
     pub fn new(target: BmcTarget) -> Self {
-        Self(match protocol_in_use(target.protocol, target.certificate) {
-            BmcProtocol::Redfish => Driver::Redfish(Box::new(redfish::Redfish::new(target))),
-            BmcProtocol::Ipmi => Driver::Ipmi(Box::new(ipmi::Ipmi::new(target))),
-        })
+        Self(
+            match BmcProtocol::in_use(target.protocol, target.certificate) {
+                BmcProtocol::Redfish => Driver::Redfish(Box::new(redfish::Redfish::new(target))),
+                BmcProtocol::Ipmi => Driver::Ipmi(Box::new(ipmi::Ipmi::new(target))),
+            },
+        )
     }
 
     /// What it has found out so far.

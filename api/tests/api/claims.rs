@@ -2,7 +2,8 @@
 
 use futures::future::join_all;
 use muster_render::machine_token;
-use muster_storage::command::PowerCommand;
+use muster_storage::Command;
+use muster_storage::command::{PowerCommand, PutMode};
 use muster_storage::model::InstallStatus;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -443,28 +444,44 @@ async fn a_pool_whose_release_erases_nothing_says_so_wherever_it_refuses() {
 }
 
 #[tokio::test]
-async fn a_release_by_pxe_warns_after_an_install_from_virtual_media() {
-    let api = site(1).await;
-    let bmc =
-        json!({"address": "https://127.0.0.1:9", "user": "root", "password": "seven-green-herons"});
-    api.change("m1", json!({"bmc": bmc})).await;
-    claim(&api, "ana", json!({})).await.expect(200);
-    api.install("m1").await;
-    let boot = PowerCommand::netboot(uuid_of(&api, "m1"), true, None);
-    api.propose(boot.into()).await;
-    api.finish_install("m1", InstallStatus::Done, "").await;
-
-    for by_virtual_media in [false, true] {
-        api.change("m1", json!({"bmc": {"virtual_media": by_virtual_media}}))
+async fn a_machine_is_released_by_virtual_media_as_it_was_installed_or_else_with_a_warning() {
+    for has_iso in [false, true] {
+        let api = site(1).await;
+        let bmc = json!({"address": "https://127.0.0.1:9", "user": "root", "password": "seven-green-herons"});
+        api.change("m1", json!({"bmc": bmc})).await;
+        let workflow =
+            json!({"kind": "workflow", "name": "release", "steps": [{"power": "netboot"}]});
+        api.apply(&json!([workflow])).await.expect(200);
+        if has_iso {
+            let artifact =
+                json!({"path": "virtual-media.iso", "sha256": "ab".repeat(32), "size": 1});
+            let object = serde_json::from_value(json!({"artifact": artifact})).unwrap();
+            let mode = PutMode::Apply;
+            api.propose(Command::Put { object, mode }).await;
+        }
+        claim(&api, "ana", json!({})).await.expect(200);
+        api.install("m1").await;
+        let machine = uuid_of(&api, "m1");
+        api.propose(PowerCommand::netboot(machine, true, None).into())
             .await;
+        api.finish_install("m1", InstallStatus::Done, "").await;
+
         let release = json!({"holder": "ana"});
         let answer = api.post("/api/v1/dry-run/claims/release", &release).await;
         let told = answer.expect(200).text;
-        assert_eq!(
-            told.contains("boots it by PXE"),
-            !by_virtual_media,
-            "{told}"
-        );
+        assert_eq!(told.contains("boots it by PXE"), !has_iso, "{told}");
+        api.post("/api/v1/claims/release", &release)
+            .await
+            .expect(200);
+        let boot = api
+            .cluster
+            .read(|state| Some(state.power(machine)?.open_order()?.summary()));
+        let expected = if has_iso {
+            "netboot (from virtual media)"
+        } else {
+            "netboot"
+        };
+        assert_eq!(boot.as_deref(), Some(expected));
     }
 }
 

@@ -47,6 +47,8 @@ features! {
     AgeSinceJump = 10,
     /// The refusal of a job, which a failed release or handover stores, asks for a param without naming a flag.
     ParamAdviceWithoutFlag = 10,
+    /// Jobs, claims and releases boot a machine by virtual media if its last installer was booted so.
+    BootAsInstalled = 10,
 }
 
 impl State {

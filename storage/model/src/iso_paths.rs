@@ -2,6 +2,9 @@
 
 use uuid::Uuid;
 
+/// The path among the artifacts of the template from which these ISOs are made.
+pub const ISO_ARTIFACT: &str = "virtual-media.iso";
+
 /// The path of a machine's ISO on the boot port. Some BMCs refuse a URL that is long or does not end in `.iso`.
 pub fn iso_path(machine: Uuid) -> String {
     format!("/iso/{machine}.iso")

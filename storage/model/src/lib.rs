@@ -30,7 +30,7 @@ pub use compat::{Feature, KEPT_BY_PUT, stored_texts};
 pub use cost::cost;
 pub use event::StateChange;
 pub use expression::{LabelTest, LabelValue, Selector, Term, ValuePattern};
-pub use iso_paths::{iso_path, machine_of_iso_path};
+pub use iso_paths::{ISO_ARTIFACT, iso_path, machine_of_iso_path};
 pub use kinds::{
     Artifact, ArtifactSettings, AtOnce, BootFiles, Bootenv, Certificate, ConflictDetection,
     Content, DelegateTo, DiscoveryRule, DriverProtocol, Environment, Expected, HIDDEN,

@@ -6,7 +6,7 @@ use uuid::Uuid;
 use super::session::{Command, IpmiSession};
 use crate::order::BmcControl as _;
 use crate::redfish::Redfish;
-use crate::{BmcTarget, problem, protocol_in_use};
+use crate::{BmcTarget, problem};
 
 const GET_SYSTEM_GUID: Command = (0x06, 0x37);
 const GET_LAN_PARAMETER: Command = (0x0c, 0x02);
@@ -51,7 +51,7 @@ pub async fn required_proof(
         guid: identity.guid.as_ref().and_then(|guid| guid.parse().ok()),
         bmc_macs: Vec::new(),
     };
-    if protocol_in_use(target.protocol, target.certificate) == BmcProtocol::Ipmi {
+    if BmcProtocol::in_use(target.protocol, target.certificate) == BmcProtocol::Ipmi {
         return Ok(proof.guid.is_some().then_some(proof));
     }
     let has_one_system = is_only_system(target).await;

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep_until};
 use super::identity;
 use super::session::{Command, IpmiSession};
 use super::sol_stream::SolStream;
-use crate::{BmcTarget, problem, protocol_in_use};
+use crate::{BmcTarget, problem};
 
 const ACTIVATE: Command = (0x06, 0x48);
 const DEACTIVATE: Command = (0x06, 0x49);
@@ -50,7 +50,7 @@ impl Sol {
         evict: bool,
     ) -> Result<Self, BmcProblem> {
         let proof = identity::required_proof(&target, machine, is_host_shared).await?;
-        if protocol_in_use(target.protocol, target.certificate) == BmcProtocol::Redfish {
+        if BmcProtocol::in_use(target.protocol, target.certificate) == BmcProtocol::Redfish {
             // That is the port of Redfish.
             target.port = None;
         }

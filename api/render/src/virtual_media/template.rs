@@ -8,7 +8,7 @@ use muster_storage::model::Artifact;
 use super::VirtualMediaError;
 
 /// The path of the template among the artifacts.
-pub const ARTIFACT: &str = "virtual-media.iso";
+pub const ARTIFACT: &str = muster_storage::model::ISO_ARTIFACT;
 
 /// Nodes keep the template in memory. A usual one has 2.5 MB.
 const TEMPLATE_MAX: u64 = 16 << 20;

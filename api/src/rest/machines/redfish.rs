@@ -1,6 +1,6 @@
 //! Refuses a change through a BMC before anything is written: if the BMC is used by IPMI, or may get no new password now.
 
-use muster_bmc::{NEEDS_REDFISH, protocol_in_use};
+use muster_bmc::NEEDS_REDFISH;
 use muster_storage::access::Permissions;
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{BmcChange, BmcProtocol};
@@ -19,7 +19,7 @@ pub fn check(app: &App, permissions: &Permissions, command: &PowerCommand) -> Re
     let refusal = app.cluster.read(|state| {
         let machine = state.machine_with_uuid(*machine)?;
         let bmc = machine.bmc.as_ref()?;
-        match protocol_in_use(bmc.place().ok()?.protocol, bmc.certificate) {
+        match BmcProtocol::in_use(bmc.place().ok()?.protocol, bmc.certificate) {
             BmcProtocol::Ipmi => Some(NEEDS_REDFISH),
             BmcProtocol::Redfish if *change == BmcChange::NewPassword => {
                 state.why_no_new_password(machine)

@@ -11,7 +11,7 @@ use axum::response::Response;
 use muster_site::{view, visible};
 use muster_storage::access::{AccessTarget, Permissions};
 use muster_storage::command::{ClaimCommand, PowerCommand};
-use muster_storage::model::{BmcChange, ObjectKind, PoolPhase, Pooled, PowerAction};
+use muster_storage::model::{BmcChange, ISO_ARTIFACT, ObjectKind, PoolPhase, Pooled, PowerAction};
 use muster_storage::state::Risk;
 use muster_storage::{Command, State, listing};
 use muster_types::{Code, Problem, fields};
@@ -153,15 +153,15 @@ fn releases_by_pxe(permissions: &Permissions, state: &State, command: &Command) 
             && state
                 .lifecycle(pooled.machine)
                 .is_installed_by_virtual_media
-            && !state.boots_by_virtual_media(pooled.machine)
+            && !state.jobs_boot_by_virtual_media(pooled.machine)
     });
     let names = meant
         .iter()
         .filter_map(|pooled| Some(&state.machine_with_uuid(pooled.machine)?.name));
     let warning = |name| {
         format!(
-            "machine `{name}` was installed from virtual media, but its release boots it by PXE; if it cannot do that, an \
-             operator must run `muster machines patch {name} -p 'bmc: {{virtual_media: true}}'`, and release it again"
+            "machine `{name}` was installed from virtual media, but its release boots it by PXE; virtual media need a \
+             finalized cluster, a Redfish BMC, the artifact `{ISO_ARTIFACT}`, and no Secure Boot"
         )
     };
     names.map(warning).collect()

@@ -27,8 +27,9 @@ use crate::command::{Claimant, Effect, PowerCommand, Rejection};
 use crate::event::{ChangeAction, Subject};
 use crate::rules::{check_name, invalid};
 use crate::{
-    Alert, AlertKind, Batch, Bmc, BmcChange, BmcIdentity, Ended, Machine, NodeId, Power,
-    PowerAction, PowerOrder, PowerPhase, PowerStep, Reading, Timestamp, Turn,
+    Alert, AlertKind, Batch, Bmc, BmcChange, BmcIdentity, BmcProtocol, Ended, Feature,
+    ISO_ARTIFACT, Machine, NodeId, Power, PowerAction, PowerOrder, PowerPhase, PowerStep, Reading,
+    Timestamp, Turn,
 };
 
 const BMC_IN_USE: &str = "another node or another power action is using the BMC";
@@ -154,7 +155,7 @@ impl State {
         Ok(Effect::Done)
     }
 
-    pub(super) fn order_power(
+    fn order_power(
         &mut self,
         context: Context<'_>,
         uuid: Uuid,
@@ -179,6 +180,41 @@ impl State {
             .machine_with_uuid(machine)
             .and_then(|machine| machine.bmc.as_ref());
         bmc.is_some_and(|bmc| bmc.virtual_media)
+    }
+
+    /// As [`State::order_power`], for a job or a claim. These have no flag for virtual media.
+    pub(super) fn order_unattended_power(
+        &mut self,
+        context: Context<'_>,
+        uuid: Uuid,
+        action: PowerAction,
+    ) -> Result<(), Rejection> {
+        if action == PowerAction::Netboot && self.jobs_boot_by_virtual_media(uuid) {
+            return self.order_change(context, uuid, BmcChange::VirtualMedia, None);
+        }
+        self.order_power(context, uuid, action, None)
+    }
+
+    /// Whether jobs, claims and releases boot a machine by virtual media. One that was installed so may have no PXE.
+    pub fn jobs_boot_by_virtual_media(&self, machine: Uuid) -> bool {
+        self.boots_by_virtual_media(machine)
+            || self.supports(Feature::BootAsInstalled)
+                && self.lifecycle(machine).is_installed_by_virtual_media
+                && self
+                    .machine_with_uuid(machine)
+                    .is_some_and(|machine| self.can_boot_iso(machine))
+    }
+
+    /// False if virtual media are known to fail, so that only PXE has a chance.
+    fn can_boot_iso(&self, machine: &Machine) -> bool {
+        let has_redfish = machine.bmc.as_ref().is_some_and(|bmc| {
+            bmc.place().is_ok_and(|place| {
+                BmcProtocol::in_use(place.protocol, bmc.certificate) == BmcProtocol::Redfish
+            })
+        });
+        has_redfish
+            && self.artifact(ISO_ARTIFACT).is_some()
+            && !self.wants_secure_boot(Some(machine))
     }
 
     fn place_order(

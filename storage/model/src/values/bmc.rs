@@ -84,6 +84,17 @@ pub enum BmcProtocol {
     Ipmi,
 }
 
+impl BmcProtocol {
+    /// The protocol that is named. Without one, it is Redfish if a certificate was accepted.
+    pub fn in_use(named: Option<Self>, certificate: Option<Sha256>) -> Self {
+        match (named, certificate) {
+            (Some(protocol), _) => protocol,
+            (None, Some(_)) => Self::Redfish,
+            (None, None) => Self::Ipmi,
+        }
+    }
+}
+
 impl FromStr for BmcProtocol {
     type Err = String;
 

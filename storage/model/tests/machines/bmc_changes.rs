@@ -2,9 +2,10 @@
 
 use muster_model::PowerPhase::{Done, Failed, Running, Unknown};
 use muster_model::access::Permissions;
-use muster_model::command::{Actor, Claimant, PowerCommand};
+use muster_model::command::{Actor, Claimant, InstallVerdict, PowerCommand};
 use muster_model::{
-    BmcChange, ChangeNote, Cleanup, Command, ObjectKind, PowerAction, PowerStep, Turn,
+    BmcChange, ChangeNote, Cleanup, Command, InstallStatus, NodeId, ObjectKind, PowerAction,
+    PowerStep, Turn,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -460,4 +461,79 @@ fn no_action_starts_a_machine_with_bios_values_that_could_not_be_withdrawn() {
     world.run(PowerCommand::Cancel { machine });
     world.run(order(machine, PowerAction::On));
     assert_eq!(due_cleanup(&world), None);
+}
+
+/// The machine `m1` has a Redfish BMC, and its install from virtual media is done.
+fn installed_by_virtual_media(schema: u16) -> (World, Uuid) {
+    let mut world = World::with_schema(schema);
+    world.put(
+        "artifact",
+        json!({"path": "virtual-media.iso", "sha256": "08".repeat(32), "size": 1}),
+    );
+    world.put(
+        "machine",
+        json!({"name": "m1", "macs": [mac(1)], "bmc": bmc("https://10.0.1.1")}),
+    );
+    let machine = world.uuid("m1");
+    world.run(install(machine));
+    world.run(change(machine, json!("virtual_media")));
+    finish_install(&mut world, machine);
+    (world, machine)
+}
+
+fn finish_install(world: &mut World, machine: Uuid) {
+    world.run(report(world.node(1, machine), Done));
+    let present = |world: &World| world.state.install(machine).unwrap().present();
+    let read = present(world);
+    world.run(Command::OpenAttempt {
+        machine,
+        read,
+        started: false,
+        node: NodeId(1),
+    });
+    let verdict = Some(InstallVerdict {
+        attempt: present(world),
+        status: InstallStatus::Done,
+    });
+    world.run(Command::Report {
+        machine,
+        body: String::new(),
+        verdict,
+        node: None,
+    });
+}
+
+/// Whether the netboot of a job is by virtual media.
+fn job_boots_iso(world: &mut World, machine: Uuid) -> bool {
+    run_workflow(world, machine, json!({"power": "netboot"}));
+    let order = world.state.power(machine).unwrap().open_order().unwrap();
+    order.change.as_deref() == Some(&BmcChange::VirtualMedia)
+}
+
+#[test]
+fn a_job_boots_a_machine_as_it_was_installed_from_schema_10_on() {
+    for (schema, expected) in [(9, false), (10, true)] {
+        let (mut world, machine) = installed_by_virtual_media(schema);
+        assert_eq!(job_boots_iso(&mut world, machine), expected);
+    }
+}
+
+#[test]
+fn a_job_boots_by_pxe_again_after_an_install_by_pxe() {
+    let (mut world, machine) = installed_by_virtual_media(10);
+    world.run(install(machine));
+    world.run(order(machine, PowerAction::Netboot));
+    assert_eq!(world.last_order(machine).change, None);
+    finish_install(&mut world, machine);
+    assert!(!job_boots_iso(&mut world, machine));
+}
+
+#[test]
+fn a_job_boots_by_pxe_if_the_bmc_is_now_used_by_ipmi() {
+    let (mut world, machine) = installed_by_virtual_media(10);
+    world.put(
+        "machine",
+        json!({"name": "m1", "macs": [mac(1)], "bmc": bmc("ipmi://10.0.1.1")}),
+    );
+    assert!(!job_boots_iso(&mut world, machine));
 }

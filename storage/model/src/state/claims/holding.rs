@@ -151,7 +151,7 @@ impl State {
             None => PowerAction::On,
         };
         self.cancel_power(context, machine, "the machine was claimed");
-        self.order_power(context, machine, action, None)
+        self.order_unattended_power(context, machine, action)
     }
 
     pub(super) fn finish_claim(

@@ -84,7 +84,9 @@ impl State {
             }
             _ => return Ok(false),
         };
-        if let Some(Err(why)) = action.map(|it| self.order_power(context, run.machine, it, None)) {
+        if let Some(Err(why)) =
+            action.map(|it| self.order_unattended_power(context, run.machine, it))
+        {
             let _ = self.cancel_install(context, run.machine);
             return Err(why);
         }
