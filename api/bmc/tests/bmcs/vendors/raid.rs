@@ -229,13 +229,14 @@ async fn any_drive_may_have_the_os_of_a_machine_without_an_inventory() {
 
 #[tokio::test(start_paused = true)]
 async fn directly_attached_drives_are_no_second_raid_controller() {
-    let bench = Bench::start(delivered(Idrac9)).await;
-    bench.bmc().server().raid_controllers[0] = SimulatedRaid::new(
+    let mut dell = delivered(Idrac9);
+    dell.server().raid_controllers[0] = SimulatedRaid::new(
         RaidControllerKind::Cpu,
         "CPU.1",
         "CPU.1",
         vec![(1920, "SSD"); 2],
     );
+    let bench = Bench::start(dell).await;
     for drive in 0..2 {
         add_volume(&bench, Value::Null, &[drive], true);
     }
