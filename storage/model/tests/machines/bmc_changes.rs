@@ -2,10 +2,10 @@
 
 use muster_model::PowerPhase::{Done, Failed, Running, Unknown};
 use muster_model::access::Permissions;
-use muster_model::command::{Actor, Claimant, InstallVerdict, PowerCommand};
+use muster_model::command::{Actor, Claimant, PowerCommand};
 use muster_model::{
-    BmcChange, ChangeNote, Cleanup, Command, InstallStatus, NodeId, ObjectKind, PowerAction,
-    PowerStep, Turn,
+    BmcChange, ChangeNote, Cleanup, Command, InstallStatus, InstallVerdict, NodeId, ObjectKind,
+    PowerAction, PowerStep, Turn,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
