@@ -138,6 +138,10 @@ stage_system() {
     muster_notes=$files/notes
     muster_boot_order with_efi_variables
     [ ! -s $files/interfaces ] || must cp $files/interfaces /target/etc/network/interfaces
+    {%- set own_address %}{% include "common/own-address" %}{% endset %}
+    {%- if own_address %}
+    [ ! -e /target/etc/hosts ] || must sed -i 's/^127\.0\.1\.1\([[:space:]]\)/{{ own_address }}\1/' /target/etc/hosts
+    {%- endif %}
     {%- if infiniband %}
     write_infiniband
     {%- endif %}
