@@ -1,5 +1,5 @@
 //! What `boot explain`, `leases why` and installs say about DHCP: that it sends a machine to another boot server, why a
-//! client got no boot file, and who holds the reservation of a switch port.
+//! client got no boot file, and who holds a reserved address.
 
 mod name_servers;
 mod redirect;
@@ -79,7 +79,7 @@ pub fn reserved_address(state: &State, lease: &Lease) -> Option<Ipv4Addr> {
     Some(reservation.address)
 }
 
-/// Adds the holders of those `reserved` addresses that are for ports to what the nodes have `heard`. Leaves out what is
+/// Adds the holders of those `reserved` addresses that are for ports or leased to others to what the nodes have `heard`. Leaves out what is
 /// said twice, and what the user may not read.
 pub fn shown(
     permissions: &Permissions,
@@ -87,11 +87,11 @@ pub fn shown(
     heard: Vec<DhcpNote>,
     reserved: impl IntoIterator<Item = Ipv4Addr>,
 ) -> Vec<DhcpNote> {
-    let of_ports = reserved
+    let holders = reserved
         .into_iter()
-        .filter_map(|address| of_port(state, address));
+        .filter_map(|address| of_port(state, address).or_else(|| of_foreign_lease(state, address)));
     let mut notes: Vec<DhcpNote> = Vec::new();
-    for note in heard.into_iter().chain(of_ports) {
+    for note in heard.into_iter().chain(holders) {
         let mac = note.mac.as_deref().and_then(|mac| mac.parse().ok());
         let is_readable = match note.code {
             DhcpNoteCode::NoBootFile => visible::leases_of(permissions, state, mac),
@@ -131,13 +131,31 @@ pub fn of_port(state: &State, address: Ipv4Addr) -> Option<DhcpNote> {
     })
 }
 
-/// The client of a bound lease, and how another device gets its address.
-fn holder(state: &State, lease: &Lease) -> String {
-    let machine = lease.mac.and_then(|mac| state.machine_with_mac(mac));
-    let client = match machine {
+/// Who has a reserved address instead of the client that it is for, and until when.
+fn of_foreign_lease(state: &State, address: Ipv4Addr) -> Option<DhcpNote> {
+    let lease = state.foreign_lease(address, state.time())?;
+    Some(DhcpNote {
+        code: DhcpNoteCode::ReservationLeased,
+        text: format!(
+            "the reserved address {address} is leased to {} until {}; if that host is off, run `muster leases delete {address}`",
+            client_with_machine(state, lease),
+            lease.expires_at
+        ),
+        address: Some(address.to_string()),
+        mac: None,
+    })
+}
+
+fn client_with_machine(state: &State, lease: &Lease) -> String {
+    match lease.mac.and_then(|mac| state.machine_with_mac(mac)) {
         Some(machine) => format!("{} (machine `{}`)", lease.client, machine.name),
         None => lease.client.to_string(),
-    };
+    }
+}
+
+/// The client of a bound lease, and how another device gets its address.
+fn holder(state: &State, lease: &Lease) -> String {
+    let client = client_with_machine(state, lease);
     let subnet = state.subnet(&lease.subnet);
     let by_takeover = if subnet.is_some_and(|subnet| subnet.port_takeover) {
         "or by itself if it is on the holder's port and the holder no longer answers"

@@ -22,7 +22,7 @@ use muster_storage::model::{
 };
 use muster_types::fields::{
     ADDRESSES6, BOOTENV_BY_JOB, CONFIGURED_BOOTENV, DISK, DISKLESS, DISKS, HARDWARE, HOST_KEYS,
-    INSTALL, OWNED_BY, STATUS, STATUS_FLAG,
+    INSTALL, NAMES, OWNED_BY, STATUS, STATUS_FLAG,
 };
 use muster_types::leases;
 use muster_types::machines::BootStep;
@@ -90,7 +90,7 @@ pub fn field(permissions: &Permissions, target: &AccessTarget<'_>, name: &str) -
         }
         (Scope::MACHINES, DISKS) => may(HARDWARE) && field(permissions, target, DISK),
         (Scope::MACHINES, STATUS_FLAG) => view::FLAG_SOURCES.into_iter().any(may),
-        (Scope::MACHINES, ADDRESSES6) => may("address"),
+        (Scope::MACHINES, ADDRESSES6 | NAMES) => may("address"),
         (Scope::MACHINES, BOOTENV_BY_JOB | CONFIGURED_BOOTENV) => may("bootenv"),
         (Scope::MACHINES, muster_types::liveness::AGENT) => may(muster_storage::access::JOBS),
         _ => may(name),

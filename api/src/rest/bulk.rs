@@ -102,10 +102,11 @@ async fn change<C: BulkChange>(
             let mut reader =
                 ItemReader::new(permissions, &app.cluster, resource, condition.fields());
             reader.hear_agents(&app.cluster, None).await;
-            for key in keys
-                .into_iter()
-                .filter(|key| Some(key) > selector.after.as_ref())
-            {
+            let names = app.cluster.read(muster_storage::State::name_order);
+            let mut keys = Vec::from_iter(keys);
+            keys.retain(|key| names.is_after(key, selector.after.as_deref()));
+            keys.sort_by(|one, other| names.compare(one, other));
+            for key in keys {
                 let item = match lookup::item(permissions, &app, resource, &key) {
                     Some(item) if reader.matches(&app.cluster, &item, &condition) => Ok(Some(item)),
                     Some(_) => Err(Problem::new(

@@ -13,7 +13,7 @@ use axum::http::StatusCode;
 use muster_site::{view, visible};
 use muster_storage::access::Permissions;
 use muster_storage::command::ClaimCommand;
-use muster_storage::model::Pooled;
+use muster_storage::model::{NameOrder, Pooled};
 use muster_storage::{Command, Effect, Revision};
 use muster_types::Problem;
 use muster_types::claims::{
@@ -267,7 +267,7 @@ fn page<'a>(
     machines: impl Iterator<Item = &'a Pooled>,
 ) -> PooledMachinePage {
     let mut items = Vec::from_iter(machines.map(|it| view::pooled(state, it)));
-    items.sort_by(|left, right| left.machine.cmp(&right.machine));
+    items.sort_by(|left, right| NameOrder::Numbers.compare(&left.machine, &right.machine));
     PooledMachinePage {
         page: Page::whole(items, state.revision()),
         warnings: Vec::new(),

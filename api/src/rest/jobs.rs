@@ -159,11 +159,11 @@ async fn machines(
             .filter(|it| is_meant(&view::shown_phase(job, Some(status.group), *it)))
             .flat_map(|phase| state.runs_in(job.id, phase));
         let runs = runs.filter(|it| {
-            Some(&it.name) > query.after.as_ref()
+            it.name_order().is_after(&it.name, query.after.as_deref())
                 && only.is_none_or(|only| only.machine == it.machine)
         });
         let mut runs = Vec::from_iter(runs);
-        runs.sort_by_key(|it| &it.name);
+        runs.sort_by(|one, other| one.name_order().compare(&one.name, &other.name));
         let shown = runs
             .into_iter()
             .map(|run| view::job_machine(&access.permissions, state, job, run));

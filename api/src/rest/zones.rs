@@ -116,10 +116,12 @@ fn name_after(
     let zone = state
         .get::<Zone>(key)
         .ok_or_else(|| Problem::not_found("zone", key))?;
-    Ok(state.name_owner_after(zone, after).map(|owner| {
-        let listed = state.listed_name(zone, &owner, now);
-        (owner, listed)
-    }))
+    Ok(state
+        .name_owner_after(zone, state.name_order(), after)
+        .map(|owner| {
+            let listed = state.listed_name(zone, &owner, now);
+            (owner, listed)
+        }))
 }
 
 /// One item for each type of records that the owner has.

@@ -53,6 +53,7 @@ mod large_apply;
 mod leases;
 mod lifecycle;
 mod liveness;
+mod machine_names;
 mod manual;
 mod missing;
 mod named;

@@ -65,14 +65,14 @@ impl<'a> User<'a> {
 async fn lists_counts_and_next_keys_leave_out_hidden_machines() {
     // Hundreds of hidden machines lie between the two.
     let api = Api::with_machines(400).await;
-    for name in ["m10", "m8"] {
+    for name in ["m8", "m390"] {
         api.change(name, json!({"labels": {"rack": "own"}})).await;
     }
     let user = User::new(&api, "own", rack("own")).await;
     for list in [
         "/machines?",
         "/search/machines?where=name~m*&",
-        "/search/machines?sort=-labels.slot&",
+        "/search/machines?sort=labels.slot&",
     ] {
         let first = user.json(&format!("{list}limit=1")).await;
         let last = user
@@ -83,7 +83,7 @@ async fn lists_counts_and_next_keys_leave_out_hidden_machines() {
             .await;
         assert_eq!(
             [column(&first, "name"), column(&last, "name")],
-            ["m10", "m8"],
+            ["m8", "m390"],
             "{list}"
         );
         assert_eq!(last["next"], Value::Null, "{list}");

@@ -136,7 +136,7 @@ async fn pages_have_each_match_once_even_if_their_last_item_is_deleted() {
             .map(|it| format!("m{it}"))
             .collect();
         if sort.is_none() {
-            expected.sort();
+            expected.reverse();
         }
         let (mut names, mut after) = (Vec::new(), None::<String>);
         while names.is_empty() || after.is_some() {

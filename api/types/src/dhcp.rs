@@ -95,6 +95,7 @@ words! {
     /// What a note of DHCP is about.
     pub enum DhcpNoteCode {
         OtherBootServer = "other_boot_server", NoBootFile = "no_boot_file", PortReservation = "port_reservation",
+        ReservationLeased = "reservation_leased",
     }
 }
 

@@ -92,6 +92,9 @@ pub const DISKLESS: &str = "diskless";
 /// The public SSH host keys of its OS.
 pub const HOST_KEYS: &str = "host_keys";
 
+/// All names by which it is called.
+pub const NAMES: &str = "names";
+
 /// Set while it is in maintenance.
 pub const MAINTENANCE: &str = "maintenance";
 
@@ -100,7 +103,7 @@ pub const RETIRED: &str = "retired";
 
 /// Fields of a machine that follow from its leases, its install and what it reports. Answers have them only on request,
 /// so that they neither change an ETag nor get into a file.
-pub const DERIVED: [(&str, &str); 20] = [
+pub const DERIVED: [(&str, &str); 21] = [
     (
         "address",
         "The address that its name stands for: a leased one, or else a reserved one",
@@ -157,6 +160,10 @@ pub const DERIVED: [(&str, &str); 20] = [
     ),
     (MAINTENANCE, "Set while it is in maintenance"),
     (RETIRED, "Set if it is retired"),
+    (
+        NAMES,
+        "All its names: its own, those of its OS, and those in the zones of the cluster",
+    ),
 ];
 
 /// The value at a path, or null. A path through a list gives a list, unless it has the number of one item.

@@ -73,11 +73,13 @@ pub fn searchable(resource: Resource) -> Value {
             ServiceNote::json_schema(generator).to_value(),
             ServiceNote::json_schema(generator).to_value(),
         ];
+        let names = json!({"type": "array", "items": {"type": "string"}, "examples": [["m1", "m1.lab.example.org"]]});
         let schemas = [address, addresses6]
             .into_iter()
             .chain(others)
             .chain(of_uses)
-            .chain(of_lifecycle);
+            .chain(of_lifecycle)
+            .chain([names]);
         for ((name, about), mut field) in DERIVED.into_iter().zip(schemas) {
             field["description"] = format!("{about}.").into();
             add_example(&mut field);

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{ArgGroup, Args};
 use muster_client::ApiCall;
+use muster_model::NameOrder;
 use muster_types::machines::{InventoryHost, LIST_HOSTS, PoolState};
 use muster_types::selector::quoted;
 use serde_json::{Map, Value, json};
@@ -121,7 +122,8 @@ pub fn inventory(hosts: &[InventoryHost], has_cobbler_groups: bool) -> Value {
     };
     let hostvars = Map::from_iter(hosts.iter().map(|it| (host_name(&it.name), variables(it))));
     let groups = groups.iter().map(|(name, members)| {
-        let hosts = Vec::from_iter(members.iter().copied().map(host_name));
+        let mut hosts = Vec::from_iter(members.iter().copied().map(host_name));
+        hosts.sort_by(|one, other| NameOrder::Numbers.compare(one, other));
         (name.clone(), json!({"hosts": hosts}))
     });
     let meta = Value::from_iter([("hostvars", hostvars)]);

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use muster_client::ApiCall;
+use muster_model::NameOrder;
 use muster_types::access::{
     CREATE_TOKEN, LIST_TOKENS, NewToken, REVOKE_TOKEN, TokenInfo, TokenQuery, WHOAMI,
 };
@@ -98,7 +99,7 @@ async fn list(context: &Context, user: Option<String>) -> Result<Vec<Sent<TokenI
         ..TokenQuery::default()
     });
     let mut tokens = Sent::<TokenInfo>::all(pages(context, call, None).await?)?;
-    tokens.sort_by_cached_key(|it| (it.user.clone(), it.created_at.clone()));
+    tokens.sort_by_cached_key(|it| (NameOrder::Numbers.key(&it.user), it.created_at.clone()));
     Ok(tokens)
 }
 

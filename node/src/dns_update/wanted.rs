@@ -9,7 +9,7 @@ use std::sync::Arc;
 use ipnet::Ipv4Net;
 use muster_storage::event::Subject;
 use muster_storage::model::{
-    Listed as _, Machine, Object, PublishMode, RecordValue, StoredRecord, Subnet, Zone,
+    Listed as _, Machine, NameOrder, Object, PublishMode, RecordValue, StoredRecord, Subnet, Zone,
 };
 use muster_storage::state::{DnsClient, DnsKey, NameOwner, NameSource, with_os_label};
 use muster_storage::{State, StateChange, Timestamp};
@@ -299,7 +299,7 @@ impl WantedRecords {
     ) -> Option<Sweep> {
         match sweep {
             Sweep::Machines(after) => {
-                let owner = state.name_owner_after(zone, after.as_ref())?;
+                let owner = state.name_owner_after(zone, NameOrder::Bytes, after.as_ref())?;
                 self.touch_owner(state, zone, &owner, now);
                 let is_past = matches!(owner.source, NameSource::Reservation | NameSource::Client);
                 (!is_past).then_some(Sweep::Machines(Some(owner)))
@@ -310,7 +310,8 @@ impl WantedRecords {
                     let subnets = subnets.map(|subnet| (subnet.cidr.network(), subnet.cidr));
                     self.subnets = subnets.collect();
                 }
-                let Some(owner) = state.name_owner_after(zone, after.as_ref()) else {
+                let Some(owner) = state.name_owner_after(zone, NameOrder::Bytes, after.as_ref())
+                else {
                     return Some(Sweep::Table(Bound::Unbounded));
                 };
                 self.touch_owner(state, zone, &owner, now);

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use muster_render::agent;
 use muster_site::view;
 use muster_storage::model::{
-    Arch, BmcCause, DiscoveryRule, HealthLevel, InstallPhase, JobPhase, Mac, Machine, ObjectKind,
-    PoolPhase, Pooled, PowerPhase, Zone,
+    Arch, BmcCause, DiscoveryRule, HealthLevel, InstallPhase, JobPhase, Mac, Machine, NameOrder,
+    ObjectKind, PoolPhase, Pooled, PowerPhase, Zone,
 };
 use muster_storage::state::{Budget, DISCOVERY, MachineStatus, PendingAction};
 use muster_storage::{State, Timestamp};
@@ -131,7 +131,7 @@ fn without_agent(state: &State) -> BTreeMap<Arch, Vec<String>> {
     if present.is_empty() {
         return lacking;
     }
-    for machine in state.all::<Machine>() {
+    for machine in state.all_listed::<Machine>() {
         if let Some(arch) = state.arch_of(Some(machine))
             && absent.contains(&arch)
         {
@@ -169,7 +169,7 @@ fn lapsed_installs(state: &State) -> Vec<(String, String)> {
             state.lapse_of_install(install.filter(|install| !install.started)?, state.time())?;
         Some((machine.name.clone(), view::lapse(&lapse)))
     };
-    state.all::<Machine>().filter_map(lapse).collect()
+    state.all_listed::<Machine>().filter_map(lapse).collect()
 }
 
 fn failed_diskless_boots(state: &State) -> Vec<(String, String)> {
@@ -228,7 +228,7 @@ fn failed_power_actions(state: &State) -> Vec<(String, String)> {
         Some((machine.name.clone(), ended.why.clone()))
     });
     let mut failures = Vec::from_iter(failures);
-    failures.sort();
+    failures.sort_by(|(one, _), (other, _)| NameOrder::Numbers.compare(one, other));
     failures
 }
 

@@ -38,8 +38,8 @@ fn machines_are_claimed_released_and_withdrawn() {
     let (user, _site) = offered();
     let claim = "machines claim --pool ci --holder db --count 2 --spread rack -o json";
     let shown: Value = serde_json::from_str(&user.done(claim)).unwrap();
-    assert_eq!(shown["machines"][0]["name"], "m10");
-    assert_eq!(shown["machines"][1]["name"], "m9");
+    assert_eq!(shown["machines"][0]["name"], "m9");
+    assert_eq!(shown["machines"][1]["name"], "m10");
     user.check(
         "machines claim --pool ci --holder web -l rack=r0",
         4,
@@ -120,7 +120,7 @@ fn a_release_spares_a_machine_that_the_holder_gets_during_the_question() {
     let (user, _site) = offered();
     user.done("machines claim --pool ci --holder db");
     let mut terminal = user.terminal("muster machines release --holder db");
-    assert!(terminal.shows("[y/N]").contains("m10 of db"));
+    assert!(terminal.shows("[y/N]").contains("m9 of db"));
     user.done("machines claim --pool ci --holder db --count 2");
     terminal.press("y\n");
     assert_eq!(terminal.exit_code(), 0);
@@ -129,8 +129,8 @@ fn a_release_spares_a_machine_that_the_holder_gets_during_the_question() {
             "machines list -o name --where claim.phase={phase}"
         ))
     };
-    assert_eq!(with_phase("releasing"), "m10\n");
-    assert_eq!(with_phase("held"), "m11\n");
+    assert_eq!(with_phase("releasing"), "m9\n");
+    assert_eq!(with_phase("held"), "m10\n");
 }
 
 #[test]
@@ -138,11 +138,11 @@ fn a_release_spares_a_machine_that_the_holder_gets_during_the_question() {
 fn a_release_does_nothing_if_its_machine_gets_another_holder_during_the_question() {
     let (user, _site) = offered();
     user.done("machines claim --pool ci --holder db");
-    let mut terminal = user.terminal("muster machines release m10");
-    assert!(terminal.shows("[y/N]").contains("m10 of db"));
-    user.done("machines release m10");
+    let mut terminal = user.terminal("muster machines release m9");
+    assert!(terminal.shows("[y/N]").contains("m9 of db"));
+    user.done("machines release m9");
     user.done("jobs approve 1");
-    user.check("machines claim --pool ci --holder web", 0, "m10");
+    user.check("machines claim --pool ci --holder web", 0, "m9");
     terminal.press("y\n");
     terminal.shows("nothing was done");
     assert_eq!(terminal.exit_code(), 4);
@@ -244,7 +244,7 @@ fn a_claim_waits_for_the_claim_workflow_and_tells_of_its_failure() {
     user.check(
         "machines claim --pool ci --holder web --wait",
         6,
-        "m11 was not handed over",
+        "m10 was not handed over",
     );
 }
 
@@ -254,13 +254,13 @@ fn a_release_by_holder_spares_a_machine_that_was_withdrawn_since() {
     user.done("machines claim --pool ci --holder db");
     user.done("machines release --holder db");
     user.done("jobs cancel 1");
-    user.done("machines withdraw m10");
+    user.done("machines withdraw m9");
     user.check(
         "machines release --holder db",
         0,
         "an operator has withdrawn it",
     );
     user.check("jobs get 2", 3, "does not exist");
-    user.done("machines release m10 --holder db");
-    user.check("jobs get 2", 0, "m10");
+    user.done("machines release m9 --holder db");
+    user.check("jobs get 2", 0, "m9");
 }

@@ -5,7 +5,7 @@
 
 pub mod stored_texts;
 
-use crate::State;
+use crate::{NameOrder, State};
 
 macro_rules! features {
     ($($(#[$about:meta])* $name:ident = $schema:literal,)*) => {
@@ -49,12 +49,22 @@ features! {
     ParamAdviceWithoutFlag = 10,
     /// Jobs, claims and releases boot a machine by virtual media if its last installer was booted so.
     BootAsInstalled = 10,
+    /// Numbers in names sort by their value: in claims, in new jobs, and in lists, whose pages may come from any node.
+    NumbersInNames = 10,
 }
 
 impl State {
     /// Whether the schema of the cluster has a feature.
     pub fn supports(&self, feature: Feature) -> bool {
         self.schema() >= feature.schema()
+    }
+
+    /// The order of names on which all nodes agree.
+    pub fn name_order(&self) -> NameOrder {
+        match self.supports(Feature::NumbersInNames) {
+            true => NameOrder::Numbers,
+            false => NameOrder::Bytes,
+        }
     }
 }
 

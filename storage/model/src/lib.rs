@@ -69,6 +69,6 @@ pub use state::State;
 pub use values::{
     Arch, BadLoader, BadLoaders, BadMac, BadMacPattern, BadPool, BadSha256, Bmc, BmcAddress,
     BmcHost, BmcProtocol, BmcSsh, Class, CompactMap, Condition, LOADER_NAME_MAX, Loader, Loaders,
-    LocalBoot, Mac, MacPattern, NextServer, NodeId, Octets, Platform, Pool, Revision, Sha256,
-    SharedName, SharedParams, TextOctets, Timestamp, UnknownArch, parse_uuid,
+    LocalBoot, Mac, MacPattern, NameKey, NameOrder, NextServer, NodeId, Octets, Platform, Pool,
+    Revision, Sha256, SharedName, SharedParams, TextOctets, Timestamp, UnknownArch, parse_uuid,
 };

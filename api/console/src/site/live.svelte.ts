@@ -14,6 +14,7 @@ import { FIELDS, isBound6, isForeignLease, mayChangeFlag, withStep, type Machine
 import { paced } from './rest';
 import { Runs, type ReadJob } from './runs';
 import { session } from './session.svelte';
+import { compareNames } from './words';
 
 const FRAME_MS = 100;
 
@@ -36,8 +37,6 @@ const CHANGES_STATUS = ['install', 'claim', 'run', 'lifecycle'];
 
 /** Whether a machine can boot depends on these kinds, or which IPv6 addresses it has, or what is known of its disk. */
 const CHANGES_ALL = ['bootenv', 'template', 'profile', 'param', 'medium', 'content', 'subnet6', 'schema'];
-
-const byName = new Intl.Collator('en', { numeric: true });
 
 class Live {
   /** By name. Undefined until they are loaded. */
@@ -219,7 +218,7 @@ class Live {
     this.#frame = undefined;
     if (!this.machines && !this.#needsSorting) return;
     if (this.#needsSorting) {
-      const sorted = [...this.#all.values()].sort((one, other) => byName.compare(one.name, other.name));
+      const sorted = [...this.#all.values()].sort((one, other) => compareNames(one.name, other.name));
       [this.#order, this.#needsSorting] = [sorted.map((it) => it.uuid), false];
     }
     this.machines = this.#order.flatMap((it) => this.#all.get(it) ?? []);

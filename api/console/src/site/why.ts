@@ -131,7 +131,7 @@ export function isToldBy(causes: Cause[], step: Step): boolean {
 
 /** Boot data that keeps an install from beginning, unless the machine has fetched its boot script all the same. */
 function redirect(machine: Machine, plan: Plan): Cause | undefined {
-  const note = plan.dhcp_notes?.find(({ code }) => code !== 'port_reservation');
+  const note = plan.dhcp_notes?.find(({ code }) => !['port_reservation', 'reservation_leased'].includes(code));
   if (!note || !isOpen(machine) || stepsOf(machine).some((step) => step.fact === 'script')) return undefined;
   return { tone: 'late', title: 'It may not boot from this cluster', text: note.text };
 }

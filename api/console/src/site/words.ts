@@ -9,6 +9,9 @@ export const count = (many: number, one: string, several = `${one}s`) =>
 
 export const capital = (text: string) => text.replace(/^./, (letter) => letter.toUpperCase());
 
+/** Puts `m2` before `m10`. */
+export const compareNames = new Intl.Collator('en', { numeric: true }).compare;
+
 /** The first few names of many. */
 export const some = (names: string[], most = 5) =>
   names.slice(0, most).join(', ') + (names.length > most ? ` and ${number(names.length - most)} more` : '');

@@ -260,6 +260,11 @@ impl RenderContext<'_> {
                 .map(|it| it.arch)
                 .or_else(|| state.arch_of(self.machine));
             value["arch"] = json!(arch.unwrap_or_default());
+            if bootenv.is_some_and(|it| it.installs || state.is_diskless(&it.name))
+                && let Some(address) = state.lasting_address(machine, state.time())
+            {
+                value["lasting_address"] = json!(address);
+            }
             if bootenv.is_some_and(|bootenv| bootenv.installs) {
                 value["address_is_checked"] = crate::addressee::is_checked(state, machine).into();
                 // A reservation by port or client identifier shows only in the lease.

@@ -76,7 +76,10 @@ fn ipv4_address_of(state: &State, machine: &Machine) -> Option<Ipv4Addr> {
     let leased = leases.find(|lease| external.is_none() || !state.is_proxied(lease.address));
     leased
         .map(|it| it.address)
-        .or_else(|| state.kept_for(machine).next())
+        .or_else(|| {
+            let mut reserved = state.kept_for(machine);
+            reserved.find(|address| state.foreign_lease(*address, state.time()).is_none())
+        })
         .or(external)
         .or_else(reported)
 }
@@ -101,8 +104,10 @@ impl<'a> Others<'a> {
     /// The machines that fit, in the order of their names. To be in the list tells of their labels.
     pub fn selected(&self, selector: &Selector) -> Vec<&'a Machine> {
         let all = self.state.all::<Machine>();
-        all.filter(|it| selector.fits(it) && self.may_read(it, "labels"))
-            .collect()
+        let mut fitting =
+            Vec::from_iter(all.filter(|it| selector.fits(it) && self.may_read(it, "labels")));
+        fitting.sort_by(|one, other| self.state.name_order().compare(&one.name, &other.name));
+        fitting
     }
 
     /// The pools of the subnets that may be read, each as `FIRST-LAST`.

@@ -427,7 +427,7 @@ impl JobView<'_> {
         let state = self.others.state;
         let members = self.members.iter();
         let mut all = Vec::from_iter(members.filter_map(|it| state.machine_with_uuid(*it)));
-        all.sort_by(|a, b| a.name.cmp(&b.name));
+        all.sort_by(|a, b| self.script.run.name_order().compare(&a.name, &b.name));
         all.into_iter().map(|it| self.machine(it, false)).collect()
     }
 

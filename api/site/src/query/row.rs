@@ -80,6 +80,7 @@ impl Field {
                     | fields::CLAIM
                     | "address"
                     | fields::ADDRESSES6
+                    | fields::NAMES
                     | "phase"
                     | "last_seen"
                     | fields::POWER
@@ -378,6 +379,7 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
         "address" => state
             .address_of_machine(machine, state.time())
             .map(|it| it.to_string().into()),
+        fields::NAMES => Some(state.machine_names(machine, state.time()).into()),
         fields::ADDRESSES6 => Some(view::addresses6(state, machine).into()),
         "last_seen" => {
             let facts = state.timeline(uuid).into_iter().flat_map(|it| &it.facts);

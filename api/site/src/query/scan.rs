@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::access::Permissions;
-use muster_storage::model::{Object, ObjectKind, StoredRecord};
+use muster_storage::model::{NameOrder, Object, ObjectKind, StoredRecord};
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
 use tokio::sync::{Mutex, oneshot};
@@ -54,6 +54,8 @@ pub struct Scan<'a> {
     /// Whether the user may ask this query.
     allowed: Result<(), Problem>,
     query: Arc<(Condition, Order)>,
+    /// The order of keys, which stays the same to the end.
+    names: NameOrder,
     after: Option<String>,
     /// Records that were taken, but not compared in the last turn.
     rest: Vec<ItemRow>,
@@ -76,6 +78,7 @@ impl<'a> Scan<'a> {
             reader: ItemReader::new(permissions, cluster, resource, fields()),
             allowed: require(permissions, resource, fields()),
             query: Arc::new((condition, order)),
+            names: cluster.read(State::name_order),
             after,
             rest: Vec::new(),
         }
@@ -118,7 +121,7 @@ impl<'a> Scan<'a> {
         if !self.rest.is_empty() {
             return Ok(Some(std::mem::take(&mut self.rest)));
         }
-        let (cluster, after) = (self.cluster, self.after.as_deref());
+        let (cluster, names, after) = (self.cluster, self.names, self.after.as_deref());
         let size = if self.reader.needs_state() {
             JOINED_SLICE
         } else {
@@ -137,7 +140,7 @@ impl<'a> Scan<'a> {
         };
         let rows = match self.resource {
             Resource::Objects(kind) => cluster.read(|state| {
-                let records = candidates(state, kind, condition, after);
+                let records = candidates(state, kind, condition, names, after);
                 take(state, &mut records.cloned().map(Item::Object))
             }),
             Resource::Leases => {
@@ -153,8 +156,11 @@ impl<'a> Scan<'a> {
                 })
             }
             Resource::Nodes => {
-                let nodes = view::nodes(cluster).into_iter();
-                let later = nodes.filter(|(name, _)| Some(name.as_str()) > after);
+                let mut nodes = Vec::from_iter(view::nodes(cluster));
+                nodes.sort_by(|(one, _), (other, _)| names.compare(one, other));
+                let later = nodes
+                    .into_iter()
+                    .filter(|(name, _)| names.is_after(name, after));
                 cluster.read(|state| take(state, &mut later.map(|node| Item::Node(Arc::new(node)))))
             }
         };
@@ -171,16 +177,18 @@ fn candidates<'a>(
     state: &'a State,
     kind: ObjectKind,
     condition: &Condition,
+    names: NameOrder,
     after: Option<&'a str>,
 ) -> Box<dyn Iterator<Item = &'a Arc<StoredRecord<Object>>> + 'a> {
     let label = condition.required_label();
     let label = label.filter(|_| kind == ObjectKind::Machine);
     let labelled =
-        label.and_then(|(name, value)| state.machines_maybe_labelled(name, value, SLICE));
+        label.and_then(|(name, value)| state.machines_maybe_labelled(name, value, names, SLICE));
     let Some(labelled) = labelled else {
-        return Box::new(state.objects_after(kind, after));
+        return state.listed_after(kind, names, after);
     };
-    let is_later = move |record: &&Arc<StoredRecord<Object>>| Some(&*record.object.key()) > after;
+    let is_later =
+        move |record: &&Arc<StoredRecord<Object>>| names.is_after(&record.object.key(), after);
     Box::new(labelled.into_iter().filter(is_later))
 }
 

@@ -36,7 +36,7 @@ pub fn claim(
         .filter(|it| pooled(permissions, state, it))
         .filter_map(|it| Some((state.machine_with_uuid(it.machine)?, *it)))
         .collect();
-    machines.sort_by(|(left, _), (right, _)| left.name.cmp(&right.name));
+    machines.sort_by(|(left, _), (right, _)| state.name_order().compare(&left.name, &right.name));
     // All its machines have its params, so the permission on one of them is enough.
     let target = AccessTarget::machine(machines.first()?.0);
     let plain = claim

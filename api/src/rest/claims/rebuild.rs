@@ -10,7 +10,7 @@ use muster_site::{view, visible};
 use muster_storage::Command;
 use muster_storage::access::Permissions;
 use muster_storage::command::{ClaimCommand, RebuildOrder};
-use muster_storage::model::MachineClaim;
+use muster_storage::model::{MachineClaim, NameOrder};
 use muster_types::claims::{Claim, Rebuild};
 use muster_types::lifecycle::{IN_MAINTENANCE, PlannedMachine};
 use muster_types::{Code, Problem};
@@ -179,7 +179,7 @@ fn targets(
             )
             .collect()
     });
-    plan.sort_by(|left, right| left.machine.cmp(&right.machine));
+    plan.sort_by(|left, right| NameOrder::Numbers.compare(&left.machine, &right.machine));
     Ok((machines, plan))
 }
 

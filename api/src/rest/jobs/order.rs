@@ -11,6 +11,7 @@ use muster_site::prepare::{check_bios_passwords, check_outputs, seal_secret, use
 use muster_site::view;
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::model;
+use muster_storage::model::NameOrder;
 use muster_storage::state::{JobPlan, too_costly};
 use muster_storage::{Command, Effect};
 use muster_types::jobs::{self as api, JobAnswer, NewJob};
@@ -95,7 +96,7 @@ async fn submit_available(
         available.skipped = reasons.values().cloned().collect();
         available
             .skipped
-            .sort_by(|left, right| left.name.cmp(&right.name));
+            .sort_by(|left, right| NameOrder::Numbers.compare(&left.name, &right.name));
         let refusal = match submit(app, caller, keyring, available).await {
             Err(problem) if problem.code == Code::Conflict => problem,
             answer => return answer.map(|job| (job, reasons)),

@@ -202,7 +202,7 @@ fn chosen<'a>(
     });
     first.extend(others.into_iter().filter(|_| is_shown));
     first.truncate(room);
-    first.sort_by_key(|(run, _)| &run.name);
+    first.sort_by(|(one, _), (other, _)| one.name_order().compare(&one.name, &other.name));
     first
         .into_iter()
         .map(|(run, machine)| (run, machine.clone()))

@@ -93,8 +93,11 @@ pub(super) async fn get(
             .iter()
             .filter_map(|record| dhcp_notes::reserved_address(state, &record.object));
         let asked = match about {
-            About::Address(address) => Some(address),
-            About::Mac(_) => None,
+            About::Address(address) => vec![address],
+            About::Mac(mac) => match state.machine_with_mac(mac) {
+                Some(machine) => state.kept_for(machine).collect(),
+                None => Vec::from_iter(state.reserved_for_mac(mac)),
+            },
         };
         dhcp_notes::shown(permissions, state, heard, asked.into_iter().chain(reserved))
     });

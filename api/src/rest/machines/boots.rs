@@ -36,7 +36,11 @@ async fn list(
             .saturating_sub(within.saturating_mul(1000)),
     );
     Json(app.cluster.read(|state| {
-        let records = state.objects_after(ObjectKind::Machine, asked.after.as_deref());
+        let records = state.listed_after(
+            ObjectKind::Machine,
+            state.name_order(),
+            asked.after.as_deref(),
+        );
         let may = |machine: &&Machine| {
             let target = AccessTarget::machine(machine).field("timeline");
             access.permissions.may(Verb::Read, &target)

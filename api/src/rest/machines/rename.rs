@@ -153,6 +153,7 @@ fn stale_references(
                 .then(|| format!("{kind} `{key}`"))
         }
         MachineReference::Network(_)
+        | MachineReference::WakeOnLan(_)
         | MachineReference::ReservedFor(..)
         | MachineReference::LeasedTo(..) => None,
     };

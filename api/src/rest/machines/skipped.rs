@@ -28,7 +28,7 @@ async fn skipped(
 ) -> Result<Json<Page<PlannedMachine>>, Problem> {
     let condition = Condition::selector(Resource::MACHINES, asked.r#where.as_deref(), None)?;
     Ok(Json(app.cluster.read(|state| {
-        let skipped = state.all::<Machine>().filter_map(|machine| {
+        let skipped = state.all_listed::<Machine>().filter_map(|machine| {
             let out = condition.skips(state, machine.uuid)?;
             may_know(&access.permissions, machine)
                 .then(|| view::spared(state, machine.uuid, out.why()))

@@ -170,11 +170,12 @@ async fn first(
     asked: &SearchQuery,
     wanted: usize,
 ) -> Result<(Vec<(Rank, Item)>, usize), Problem> {
+    let names = app.cluster.read(muster_storage::State::name_order);
     let order = asked
         .sort
         .as_deref()
-        .map(|text| Order::parse(resource, text));
-    let order = order
+        .map(|text| Order::parse(resource, text, names));
+    let mut order = order
         .transpose()
         .map_err(|why| Problem::of_parameter("sort", &why))?
         .unwrap_or_default();
@@ -183,7 +184,7 @@ async fn first(
         Some(cursor) if is_sorted => {
             let wrong =
                 || Problem::of_parameter("after", "must be `next` of a page with the same `sort`");
-            (None, Some(order.position(cursor).ok_or_else(wrong)?))
+            (None, Some(order.resume(cursor).ok_or_else(wrong)?))
         }
         key => (key.clone(), None),
     };

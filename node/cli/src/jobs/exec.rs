@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use muster_client::{ApiCall, ClientError};
+use muster_model::NameOrder;
 use muster_model::command::Steering;
 use muster_types::exec::{EXEC_JOB, NewCommand};
 use muster_types::jobs::{
@@ -255,7 +256,10 @@ pub fn grouped(outcomes: &[ExecOutcome]) -> String {
         groups.entry(same).or_default().push(&outcome.machine);
     }
     let mut groups = Vec::from_iter(groups);
-    groups.sort_by_key(|((message, _), names)| (!message.is_empty(), names.first().copied()));
+    groups.sort_by_cached_key(|((message, _), names)| {
+        let first = names.first().map(|name| NameOrder::Numbers.key(name));
+        (!message.is_empty(), first)
+    });
     let mut text = String::new();
     for ((message, output), names) in groups {
         text += &format!("== {}", names.join(", "));

@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use muster_client::{ApiCall, ClientError};
 use muster_content::Catalog;
-use muster_model::ObjectKind;
+use muster_model::{NameOrder, ObjectKind};
 use muster_types::ProblemReason;
 use muster_types::jobs::{JobAnswer, NewJob, ORDER_JOB};
 use muster_types::values::to_json;
@@ -83,7 +83,8 @@ pub async fn run(context: &Context, options: RunOptions) -> Result<(), CliError>
     job.skipped.retain(|entry| !told.contains(&entry.machine));
     skipped::tell(&job.skipped);
     job.skipped.extend(planned.skipped);
-    job.skipped.sort_by_key(|entry| entry.machine.clone());
+    job.skipped
+        .sort_by_cached_key(|entry| NameOrder::Numbers.key(&entry.machine));
     let id = job.id;
     if options.wait {
         eprintln!("muster: job {id} is started; it goes on if you stop waiting");

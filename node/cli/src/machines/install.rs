@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use muster_client::{ApiCall, ClientError};
-use muster_model::{Bootenv, Mac};
+use muster_model::{Bootenv, Mac, NameOrder};
 use muster_types::bulk::{BULK_INSTALL_MACHINES, InstallAll, Outcome};
 use muster_types::machines::{INSTALL_MACHINE, Install, InstallOrder, Phase};
 use muster_types::values::to_json;
@@ -301,7 +301,7 @@ impl InstallOptions {
         context: &Context,
         mut installs: Vec<Install>,
     ) -> (Vec<FollowedInstall>, Result<(), CliError>) {
-        installs.sort_by(|left, right| left.machine.cmp(&right.machine));
+        installs.sort_by(|left, right| NameOrder::Numbers.compare(&left.machine, &right.machine));
         let mut all = Vec::from_iter(installs.into_iter().map(FollowedInstall::new));
         let is_rack_on_terminal = all.len() > 1 && context.printer.is_brief();
         let in_time = self

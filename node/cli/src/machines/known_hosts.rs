@@ -2,7 +2,7 @@
 
 use clap::Args;
 use muster_input::options::is_host_name;
-use muster_types::fields::{ADDRESSES6, HOST_KEYS};
+use muster_types::fields::{ADDRESSES6, HOST_KEYS, NAMES};
 use serde::{Deserialize, Serialize};
 
 use crate::output::grouped;
@@ -25,6 +25,7 @@ pub struct KnownHostsOptions {
 #[serde(default)]
 struct KnownHost {
     name: String,
+    names: Option<Vec<String>>,
     address: Option<String>,
     addresses6: Option<Vec<String>>,
     host_keys: Option<Vec<String>>,
@@ -32,10 +33,14 @@ struct KnownHost {
 
 impl KnownHost {
     fn lines(&self) -> Vec<String> {
+        let mut names = self
+            .names
+            .clone()
+            .unwrap_or_else(|| vec![self.name.to_lowercase()]);
         // Any other name could be a pattern, and give this machine's key to other hosts.
-        let name = Some(self.name.to_lowercase()).filter(|name| is_host_name(name));
+        names.retain(|name| is_host_name(name));
         let addresses = self.address.iter().chain(self.addresses6.iter().flatten());
-        let hosts = Vec::from_iter(name.into_iter().chain(addresses.cloned())).join(",");
+        let hosts = Vec::from_iter(names.into_iter().chain(addresses.cloned())).join(",");
         let keys = self
             .host_keys
             .iter()
@@ -85,7 +90,7 @@ pub async fn run(context: &Context, options: KnownHostsOptions) -> Result<(), Cl
 }
 
 async fn find(context: &Context, condition: Option<&str>) -> Result<Vec<KnownHost>, CliError> {
-    let fields = format!("name,address,{ADDRESSES6},{HOST_KEYS}");
+    let fields = format!("name,{NAMES},address,{ADDRESSES6},{HOST_KEYS}");
     let call = search("machines", condition).query("fields", fields);
     read(&pages(context, call, None).await?.into())
 }

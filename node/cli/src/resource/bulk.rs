@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use muster_client::ApiCall;
+use muster_model::NameOrder;
 use muster_types::bulk;
 use muster_types::bulk::{Bulk, BulkItem, BulkResult, Outcome};
 use muster_types::lifecycle::{PlannedEffect, PlannedMachine};
@@ -121,7 +122,7 @@ impl<'a> Many<'a> {
             outcomes.items.extend(left_out);
             outcomes
                 .items
-                .sort_by(|left, right| left.key.cmp(&right.key));
+                .sort_by(|left, right| NameOrder::Numbers.compare(&left.key, &right.key));
         }
         Ok(outcomes)
     }

@@ -2,6 +2,7 @@
 
 use futures::{StreamExt as _, TryStreamExt as _};
 use muster_client::{ApiCall, ClientError};
+use muster_model::NameOrder;
 use muster_types::bulk::{BulkItem, Outcome};
 use muster_types::lifecycle::PlannedEffect;
 use muster_types::values::to_json;
@@ -50,7 +51,7 @@ pub async fn ask_and_send(
     outcomes.items.extend(left_out);
     outcomes
         .items
-        .sort_by(|left, right| left.key.cmp(&right.key));
+        .sort_by(|left, right| NameOrder::Numbers.compare(&left.key, &right.key));
     Ok(outcomes)
 }
 

@@ -7,6 +7,7 @@ use clap::Args;
 use clap::builder::Resettable::Reset;
 use futures::{StreamExt as _, TryStreamExt as _};
 use muster_client::ApiCall;
+use muster_model::NameOrder;
 use muster_types::lifecycle::LIST_SKIPPED_MACHINES;
 use muster_types::objects::GET_OBJECT;
 use muster_types::resource::Resource;
@@ -102,11 +103,9 @@ impl Selection {
         let keys = objects
             .buffered(REQUESTS_AT_ONCE)
             .map_ok(|object| plain(&object[key_field(resource)]));
-        Ok(keys
-            .try_collect::<BTreeSet<String>>()
-            .await?
-            .into_iter()
-            .collect())
+        let mut keys = Vec::from_iter(keys.try_collect::<BTreeSet<String>>().await?);
+        keys.sort_by(|one, other| NameOrder::Numbers.compare(one, other));
+        Ok(keys)
     }
 }
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use indicatif::{ProgressBar, ProgressStyle};
 use muster_client::{ApiCall, ClientError, Upload};
-use muster_model::Sha256;
+use muster_model::{NameOrder, Sha256};
 use muster_types::objects::GET_OBJECT;
 use sha2::Digest as _;
 
@@ -183,7 +183,7 @@ pub fn items(files: &[PathBuf], path: &str) -> Result<Vec<Item>, CliError> {
             items.push(named(file.clone(), path)?);
         }
     }
-    items.sort_by(|one, other| one.path.cmp(&other.path));
+    items.sort_by(|one, other| NameOrder::Numbers.compare(&one.path, &other.path));
     let same = |pair: &&[Item]| matches!(pair, [one, other] if one.path == other.path);
     if let Some([one, other]) = items.windows(2).find(same) {
         return Err(CliError::Usage(format!(

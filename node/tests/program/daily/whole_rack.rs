@@ -47,7 +47,7 @@ fn a_terminal_gets_the_failures_and_a_summary() {
     for part in [
         &format!("web30 failed: {REASON}"),
         "38 installed, 2 failed, 0 unfinished",
-        "installed: web1, web10, web11, web12, web13 and 33 more;",
+        "installed: web1, web2, web3, web4, web5 and 33 more;",
         &failure_line(),
     ] {
         assert!(words(&screen).contains(part), "no {part:?} in {screen}");
@@ -155,7 +155,7 @@ fn the_doctor_counts_the_installs_that_are_failed_now() {
     assert_eq!(
         findings(),
         [format!(
-            "12 installs have failed: {REASON} (web1, web10, web11, web12, web2 and 7 more)"
+            "12 installs have failed: {REASON} (web1, web2, web3, web4, web5 and 7 more)"
         )]
     );
 

@@ -2,6 +2,7 @@
 
 pub(super) mod host_names;
 mod ipv6;
+mod machine_names;
 pub(super) mod moves;
 pub(super) mod published;
 pub(super) mod restored;

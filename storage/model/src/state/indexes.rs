@@ -7,8 +7,8 @@ use std::sync::Arc;
 use super::State;
 use super::dhcp::client_index::ClientIndex;
 use crate::{
-    ClientKey, Expected, Lease, LeaseState, Listed as _, Mac, Mark, Object, ObjectKind, Revision,
-    StoredRecord, Timestamp,
+    ClientKey, Expected, Lease, LeaseState, Listed as _, Mac, Mark, NameOrder, Object, ObjectKind,
+    Revision, StoredRecord, Timestamp,
 };
 
 impl State {
@@ -23,6 +23,11 @@ impl State {
         let old = match &new {
             Some(record) => table.insert(key.to_owned(), Arc::clone(record)),
             None => table.remove(key),
+        };
+        let listed = self.listed.entry(kind).or_default();
+        match &new {
+            Some(record) => listed.insert(NameOrder::Numbers.key(key), Arc::clone(record)),
+            None => listed.remove(&NameOrder::Numbers.key(key)),
         };
         let (before, after) = (
             old.as_ref().map(|record| &record.object),

@@ -10,8 +10,8 @@ use super::table::{ClusterIdentity, Gone, State};
 use crate::event::StateChange;
 use crate::{
     Artifact, BootReport, Bootenv, Identifier, JoinToken, Lease, Listed, Mac, Machine, Member,
-    NodeId, Object, ObjectKind, Param, Profile, Revision, Settings, Sha256, StoredRecord, Subnet,
-    Template, Timestamp, Token, User, parse_uuid,
+    NameOrder, NodeId, Object, ObjectKind, Param, Profile, Revision, Settings, Sha256,
+    StoredRecord, Subnet, Template, Timestamp, Token, User, parse_uuid,
 };
 
 impl State {
@@ -80,6 +80,23 @@ impl State {
             .map(|(_, record)| record)
     }
 
+    /// As [`State::objects_after`], in the order of a list. The copy of a dry run cannot answer this.
+    pub fn listed_after<'a>(
+        &'a self,
+        kind: ObjectKind,
+        order: NameOrder,
+        after: Option<&str>,
+    ) -> Box<dyn Iterator<Item = &'a Arc<StoredRecord<Object>>> + 'a> {
+        use std::ops::Bound;
+        if order == NameOrder::Bytes {
+            return Box::new(self.objects_after(kind, after));
+        }
+        let from = after.map_or(Bound::Unbounded, |key| Bound::Excluded(order.key(key)));
+        let table = self.listed.get(&kind);
+        let range = table.map(|table| table.range((from, Bound::Unbounded)));
+        Box::new(range.into_iter().flatten().map(|(_, record)| record))
+    }
+
     /// An object of this kind.
     pub fn get<K: Listed>(&self, key: &str) -> Option<&K> {
         K::of(&self.object(K::KIND, key)?.object)
@@ -92,6 +109,12 @@ impl State {
             .get(&K::KIND)
             .into_iter()
             .flat_map(BTreeMap::values);
+        records.filter_map(|record| K::of(&record.object))
+    }
+
+    /// All objects of this kind, in the order of a list.
+    pub fn all_listed<K: Listed + 'static>(&self) -> impl Iterator<Item = &K> {
+        let records = self.listed_after(K::KIND, self.name_order(), None);
         records.filter_map(|record| K::of(&record.object))
     }
 

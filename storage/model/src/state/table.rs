@@ -28,8 +28,8 @@ use crate::journal::Origin;
 use crate::schema::Corrupt;
 use crate::{
     Applied, BootReport, DiskConsent, Identifier, Install, JoinToken, Lease, Lock, Mac, Member,
-    NodeId, Object, ObjectKind, Octets, ProviderKeys, Revision, SealedKey, Sha256, StoredRecord,
-    Timeline, Timestamp, Token,
+    NameKey, NodeId, Object, ObjectKind, Octets, ProviderKeys, Revision, SealedKey, Sha256,
+    StoredRecord, Timeline, Timestamp, Token,
 };
 
 /// The most events that are kept. Clients that ask for older ones get HTTP 410.
@@ -71,6 +71,8 @@ pub struct State {
     pub(crate) machines_by_mac: BTreeMap<Mac, String>,
     pub(crate) machines_by_uuid: BTreeMap<Uuid, String>,
     pub(super) labels: LabelIndex,
+    /// The objects again, with the numbers in their keys in the order of their values.
+    pub(super) listed: BTreeMap<ObjectKind, BTreeMap<NameKey, Arc<StoredRecord<Object>>>>,
     pub(super) leases_by_client: ClientIndex,
     /// The bound leases whose clients are known by an identifier, by their MACs.
     pub(super) identified_by_mac: BTreeSet<(Mac, Ipv4Addr)>,

@@ -12,7 +12,7 @@
   import Table from '../../parts/Table.svelte';
   import { query } from '../../site/query.svelte';
   import { session } from '../../site/session.svelte';
-  import { command } from '../../site/words';
+  import { command, compareNames } from '../../site/words';
 
   const PAGE = 1000;
   let most = $state(PAGE);
@@ -99,7 +99,7 @@
       columns={['User', 'For', 'Roles', 'Last used', 'Expires', 'Id', '']}
       wide={['Roles', 'Last used', 'Id']}
     >
-      {#each items.toSorted((one, other) => one.user.localeCompare(other.user) || one.expires_at.localeCompare(other.expires_at)) as it (it.id)}
+      {#each items.toSorted((one, other) => compareNames(one.user, other.user) || one.expires_at.localeCompare(other.expires_at)) as it (it.id)}
         <tr>
           <td class="nowrap">{it.user}</td>
           <td class="nowrap">

@@ -3,6 +3,7 @@
 import type { Column } from '../../parts/table';
 import { poolOf } from '../../site/claims';
 import { STATES, statusOf, type Machine } from '../../site/machine';
+import { compareNames } from '../../site/words';
 
 const URGENCY = Object.keys(STATES);
 
@@ -24,5 +25,5 @@ const byLabel = (name: string): Column<Machine> => ({
 
 export function groupingsOf(machines: Machine[]): Column<Machine>[] {
   const names = new Set(machines.flatMap((machine) => Object.keys(machine.labels ?? {})));
-  return [...BUILT_IN, ...[...names].sort().map(byLabel)];
+  return [...BUILT_IN, ...[...names].sort(compareNames).map(byLabel)];
 }

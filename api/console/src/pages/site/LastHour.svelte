@@ -7,7 +7,7 @@
   import { live } from '../../site/live.svelte';
   import { query } from '../../site/query.svelte';
   import { session } from '../../site/session.svelte';
-  import { line, some } from '../../site/words';
+  import { compareNames, line, some } from '../../site/words';
   import { alertWords, linesOf, timeOf, type Entry } from './hour';
 
   const HOUR_MS = 3600_000;
@@ -72,7 +72,7 @@
       {#each lines as it (it.what + it.from)}
         <li>
           <time class="muted nowrap" datetime={new Date(it.from).toISOString()}>{timeOf(it)}</time>
-          <span>{it.what} <span class="muted">{some([...new Set(it.whom)].sort(), 3)}</span></span>
+          <span>{it.what} <span class="muted">{some([...new Set(it.whom)].sort(compareNames), 3)}</span></span>
         </li>
       {/each}
     </ul>

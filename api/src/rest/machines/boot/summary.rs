@@ -8,7 +8,12 @@ use muster_types::machines::{BootPlan, BootTarget, WaitReason};
 /// The plan in one line. It says nothing that the other fields do not say, so hide those first.
 pub fn of(plan: &BootPlan) -> String {
     let mut notes = plan.dhcp_notes.iter();
-    match notes.find(|note| note.code != DhcpNoteCode::PortReservation) {
+    match notes.find(|note| {
+        !matches!(
+            note.code,
+            DhcpNoteCode::PortReservation | DhcpNoteCode::ReservationLeased
+        )
+    }) {
         Some(note) => format!("{}, but {}", at_this_cluster(plan), note.text),
         None => at_this_cluster(plan),
     }

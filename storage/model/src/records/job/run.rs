@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::{AgentProcess, DiskGrant, GrantLapse, Revision, Sha256, Timestamp};
+use crate::{AgentProcess, DiskGrant, GrantLapse, NameOrder, Revision, Sha256, Timestamp};
 
 /// One machine in one job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,6 +17,9 @@ pub struct Run {
     pub machine: Uuid,
     /// Its name. Machines take their turns in the order of their names.
     pub name: String,
+    /// Whether numbers count by their value in that order. A job keeps the order with which it began.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sorts_by_number: bool,
     /// The groups that it is in.
     pub groups: Vec<usize>,
     /// The serials of the disks that a task may erase.
@@ -268,6 +271,14 @@ impl RunPhase {
 }
 
 impl Run {
+    /// The order of the machines of its job.
+    pub fn name_order(&self) -> NameOrder {
+        match self.sorts_by_number {
+            true => NameOrder::Numbers,
+            false => NameOrder::Bytes,
+        }
+    }
+
     /// The most times that a step runs again by itself.
     pub const REPEATS_MAX: u32 = 5;
 

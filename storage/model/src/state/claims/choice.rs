@@ -105,7 +105,7 @@ impl State {
     pub fn machines_of_claim(&self, holder: &str, pool: &str) -> Vec<&Machine> {
         let held = self.held_by(holder).filter(|it| it.pool == pool);
         let mut machines = Vec::from_iter(held.filter_map(|it| self.machine_with_uuid(it.machine)));
-        machines.sort_by(|one, other| one.name.cmp(&other.name));
+        machines.sort_by(|one, other| self.name_order().compare(&one.name, &other.name));
         machines
     }
 
@@ -251,7 +251,7 @@ impl State {
         if fitting.len() < missing {
             return Err(too_few(&order.pool, missing, fitting.len(), &unfit));
         }
-        fitting.sort_by(|one, other| one.name.cmp(&other.name));
+        fitting.sort_by(|one, other| self.name_order().compare(&one.name, &other.name));
         Ok(fitting)
     }
 

@@ -1,5 +1,6 @@
 //! Decides when a lease under another MAC or identifier still counts as that of the client who asks (invariant 1).
 
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use crate::command::DhcpClient;
@@ -78,6 +79,27 @@ impl State {
             || nic.zip(lease.mac).is_some_and(|(asking, leasing)| {
                 self.are_bonded(asking, leasing) || self.replaces(asking, lease)
             })
+    }
+
+    /// The lease by which another host has an address that is reserved for a MAC or a machine.
+    pub fn foreign_lease(&self, address: Ipv4Addr, now: Timestamp) -> Option<&Lease> {
+        let lease = self.live_lease(address, now)?;
+        let reservation = self.reservation_at(address)?;
+        let machine = match (reservation.machine, reservation.mac) {
+            (Some(uuid), _) => self.machine_with_uuid(uuid),
+            (None, Some(mac)) => self.machine_with_mac(mac),
+            (None, None) => return None,
+        };
+        let is_own_nic = |nic: Mac| {
+            reservation.macs().any(|mac| mac == nic)
+                || machine.is_some_and(|it| it.macs.contains(&nic))
+        };
+        let was_own_nic = |nic: Mac| {
+            machine.is_some_and(|it| lease.machine == Some(it.uuid))
+                && self.machine_with_mac(nic).is_none()
+        };
+        let nic = Self::nic_of(lease.mac, lease.client_id.as_deref());
+        (!nic.is_some_and(|nic| is_own_nic(nic) || was_own_nic(nic))).then_some(lease)
     }
 
     /// Whether a lease is of a NIC that the machine of the asking one had, and that no machine has any more.

@@ -6,8 +6,8 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use super::host_names::{label_of, name_of, os_host_name, with_os_label};
 use crate::state::table::State;
 use crate::{
-    Lease, Object, ObjectKind, RecordType, RecordValue, Subnet, SubnetMode, Timestamp, Zone,
-    ZoneRecord, is_host_name,
+    Lease, NameOrder, Object, ObjectKind, RecordType, RecordValue, Subnet, SubnetMode, Timestamp,
+    Zone, ZoneRecord, is_host_name,
 };
 
 /// The most hosts with one name that are compared.
@@ -85,18 +85,30 @@ impl ListedName {
 
 impl State {
     /// The next thing that may have a name in a zone. There can be a million, so a caller takes one at a time.
-    pub fn name_owner_after(&self, zone: &Zone, after: Option<&NameOwner>) -> Option<NameOwner> {
+    pub fn name_owner_after(
+        &self,
+        zone: &Zone,
+        order: NameOrder,
+        after: Option<&NameOwner>,
+    ) -> Option<NameOwner> {
         let first = after.map_or(NameSource::Record, |it| it.source);
         let mut sources = NameSource::ALL.into_iter().skip_while(|it| *it != first);
         sources.find_map(|source| {
             let after = after.filter(|it| it.source == source);
-            let key = self.key_after(zone, source, after.map(|it| it.key.as_str()))?;
+            let key = self.key_after(zone, source, order, after.map(|it| it.key.as_str()))?;
             Some(NameOwner { source, key })
         })
     }
 
-    fn key_after(&self, zone: &Zone, source: NameSource, after: Option<&str>) -> Option<String> {
-        let object = |kind: ObjectKind| Some(self.objects_after(kind, after).next()?.object.key());
+    fn key_after(
+        &self,
+        zone: &Zone,
+        source: NameSource,
+        order: NameOrder,
+        after: Option<&str>,
+    ) -> Option<String> {
+        let object =
+            |kind: ObjectKind| Some(self.listed_after(kind, order, after).next()?.object.key());
         match source {
             NameSource::Record => {
                 let next = match after {
@@ -108,8 +120,8 @@ impl State {
             NameSource::Node => {
                 let names = self.members().map(|it| it.name.as_str());
                 names
-                    .filter(|it| Some(*it) > after)
-                    .min()
+                    .filter(|it| order.is_after(it, after))
+                    .min_by(|one, other| order.compare(one, other))
                     .map(str::to_owned)
             }
             _ if !zone.has_hosts() => None,

@@ -304,7 +304,11 @@ impl State {
     /// The addresses for which the name of a machine or a reservation stands, the primary one first.
     pub(in crate::state) fn addresses_of(&self, owner: &Object, now: Timestamp) -> Vec<Ipv4Addr> {
         match owner {
-            Object::Reservation(reservation) => vec![reservation.address],
+            Object::Reservation(reservation)
+                if self.foreign_lease(reservation.address, now).is_none() =>
+            {
+                vec![reservation.address]
+            }
             Object::Machine(machine) => {
                 let addresses = self.machine_addresses(machine, now).into_iter();
                 let named = addresses.filter(|found| found.is_named);
@@ -387,7 +391,9 @@ impl State {
 
     /// The name of the reservation or the machine that has an address.
     pub(in crate::state) fn name_by_site(&self, address: Ipv4Addr, now: Timestamp) -> Option<&str> {
-        let reservation = self.reservation_at(address);
+        let reservation = self
+            .reservation_at(address)
+            .filter(|_| self.foreign_lease(address, now).is_none());
         let machine = || -> Option<&Machine> {
             let kept = reservation.and_then(|it| self.machine_with_uuid(it.machine?));
             let mac = || {

@@ -8,7 +8,7 @@ use super::NetworkSource;
 use crate::netplan::{DeclaredNetwork, InterfaceKind};
 use crate::state::dns::host_names::os_host_name;
 use crate::state::table::State;
-use crate::{Mac, Machine, Timestamp, Zone};
+use crate::{Mac, Machine, Match, Timestamp, Zone};
 
 /// The most machines with one static address that are looked at. A claim can give it to a thousand.
 const SHARERS_MAX: usize = 8;
@@ -98,8 +98,48 @@ impl State {
         machine: &'a Machine,
         now: Timestamp,
     ) -> Vec<MachineAddress<'a>> {
+        self.ranked_addresses(machine, false, now)
+    }
+
+    /// The primary address of the OS that a machine installs or starts now, if that OS can rely on it: a static or a
+    /// reserved one, or the lease of a diskless OS, which gets its settings anew at each boot.
+    pub fn lasting_address(&self, machine: &Machine, now: Timestamp) -> Option<IpAddr> {
+        let network = self.network_of(machine);
+        let uses_dhcp = network.is_none_or(|(_, network)| network.uses_dhcp());
+        let mut ranked = self.ranked_addresses(machine, true, now).into_iter();
+        let primary = ranked.find(|found| {
+            uses_dhcp || matches!(found.source, AddressSource::Static | AddressSource::Dhcp6)
+        })?;
+        // Where clients are known by their identifiers, the OS gets another lease than its initrd.
+        let stays_for_this_boot = |address| {
+            let subnet = self.subnet_with(&[address], address);
+            self.is_diskless(self.bootenv_of(machine))
+                && subnet.is_some_and(|subnet| !matches!(subnet.matching, Match::ClientId))
+        };
+        let lasts = match primary.source {
+            AddressSource::Static | AddressSource::Reservation | AddressSource::Dhcp6 => true,
+            AddressSource::Lease => {
+                primary
+                    .ipv4()
+                    .is_some_and(|address| match self.is_reserved(address) {
+                        true => self.foreign_lease(address, now).is_none(),
+                        false => stays_for_this_boot(address),
+                    })
+            }
+            AddressSource::External => false,
+        };
+        lasts.then_some(primary.address)
+    }
+
+    /// With `for_next_os`, the param `network` counts as if the OS had it already.
+    fn ranked_addresses<'a>(
+        &'a self,
+        machine: &'a Machine,
+        for_next_os: bool,
+        now: Timestamp,
+    ) -> Vec<MachineAddress<'a>> {
         let mut dynamic = self.dhcp_addresses(machine, now);
-        let fixed = self.static_addresses(machine, &dynamic, now);
+        let fixed = self.static_addresses(machine, &dynamic, for_next_os, now);
         if fixed.replaces_dhcp {
             dynamic.iter_mut().for_each(|found| found.is_named = false);
         }
@@ -142,6 +182,7 @@ impl State {
         let is_usable =
             |address: &Ipv4Addr| !has_lease || self.subnet_with(&[*address], *address).is_some();
         let mut reserved: Vec<_> = self.kept_for(machine).filter(is_usable).collect();
+        reserved.retain(|address| self.foreign_lease(*address, now).is_none());
         reserved.sort_by_key(|address| is_unmarked(*address));
         let reserved = reserved.into_iter().map(|address| {
             let mac = self.reservation_at(address).and_then(|kept| kept.mac);
@@ -185,18 +226,19 @@ impl State {
         &'a self,
         machine: &Machine,
         dynamic: &[MachineAddress<'_>],
+        for_next_os: bool,
         now: Timestamp,
     ) -> StaticAddresses<'a> {
         let mut found = StaticAddresses::default();
-        let is_installing = self.active_install(machine.uuid).is_some();
+        let gets_param = for_next_os || self.active_install(machine.uuid).is_some();
         let network = self.network_of(machine);
         let Some((source, network)) =
-            network.filter(|_| is_installing || self.is_own_os(self.bootenv_of(machine)))
+            network.filter(|_| gets_param || self.is_own_os(self.bootenv_of(machine)))
         else {
             return found;
         };
         let lifecycle = self.lifecycle(machine.uuid);
-        let is_certain = is_installing
+        let is_certain = gets_param
             || match self.is_diskless(self.bootenv_of(machine)) {
                 true => self
                     .running_diskless(machine.uuid)

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::state::indexes::update;
 use crate::state::{RowKey, StateRow};
-use crate::{Agents, Job, JobStatus, Output, Revision, Run, RunPhase, Sha256, Timestamp};
+use crate::{Agents, Job, JobStatus, NameKey, Output, Revision, Run, RunPhase, Sha256, Timestamp};
 
 static NOBODY: BTreeSet<Uuid> = BTreeSet::new();
 
@@ -21,12 +21,12 @@ pub(in crate::state) struct JobTables {
     /// The job that each machine is in.
     pub job_of: BTreeSet<(Uuid, u64)>,
     /// The machines of each job in each phase, in the order of their names.
-    pub by_phase: BTreeMap<(u64, RunPhase), BTreeSet<(String, Uuid)>>,
+    pub by_phase: BTreeMap<(u64, RunPhase), BTreeSet<(NameKey, Uuid)>>,
     /// The machines whose step is running.
     pub running: BTreeSet<Uuid>,
     pub deadlines: BTreeSet<(Timestamp, Uuid)>,
     /// The machines that are `Waiting`, by job and step, and whether it is for a reboot.
-    waiting: BTreeMap<(u64, usize, bool), BTreeSet<(String, Uuid)>>,
+    waiting: BTreeMap<(u64, usize, bool), BTreeSet<(NameKey, Uuid)>>,
     /// The machines of each job that have their turn for the reboot that a script has asked for.
     rebooting: BTreeSet<(u64, Uuid)>,
     /// The machines that do the steps of `always`, by job and by the phase that they get afterwards.
@@ -132,7 +132,7 @@ impl JobTables {
     }
 
     fn count(&mut self, run: &Run, comes: bool) {
-        let named = (run.name.clone(), run.machine);
+        let named = (run.name_order().key(&run.name), run.machine);
         update_in(&mut self.by_phase, (run.job, run.phase), named, comes);
         update(
             &mut self.job_of,
@@ -157,7 +157,7 @@ impl JobTables {
     fn count_waits(&mut self, run: &Run, comes: bool) {
         let wants_reboot = run.after_reboot.is_some() && run.phase.has_slot();
         if run.phase == RunPhase::Waiting {
-            let named = (run.name.clone(), run.machine);
+            let named = (run.name_order().key(&run.name), run.machine);
             update_in(
                 &mut self.waiting,
                 (run.job, run.step, wants_reboot),

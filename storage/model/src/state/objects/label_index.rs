@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::state::State;
 use crate::state::indexes::{short_hash, update};
-use crate::{Machine, Object, ObjectKind, StoredRecord};
+use crate::{Machine, NameOrder, Object, ObjectKind, StoredRecord};
 
 /// Each machine by a hash of each of its labels. The texts themselves would take several times the memory.
 #[derive(Clone, Debug, Default)]
@@ -31,6 +31,7 @@ impl State {
         &self,
         name: &str,
         value: &str,
+        order: NameOrder,
         max: usize,
     ) -> Option<Vec<&Arc<StoredRecord<Object>>>> {
         let hash = hash(name, value);
@@ -42,7 +43,8 @@ impl State {
             return None;
         }
         let names = entries.filter_map(|(_, uuid)| self.machines_by_uuid.get(uuid));
-        let names: BTreeSet<&String> = names.collect();
+        let mut names = Vec::from_iter(names);
+        names.sort_unstable_by(|one, other| order.compare(one, other));
         let records = names.into_iter();
         Some(
             records

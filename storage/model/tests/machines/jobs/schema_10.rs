@@ -3,6 +3,7 @@
 mod added_steps;
 mod bootenvs;
 mod common;
+mod name_order;
 mod passphrases;
 mod selectors;
 

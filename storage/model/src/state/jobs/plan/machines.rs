@@ -42,7 +42,8 @@ pub(super) fn add(
     choosers: &[Chooser<'_>],
     machines: Vec<JobMember<'_>>,
 ) -> u64 {
-    let by_name = BTreeMap::from_iter(machines.into_iter().map(|it| (&it.0.name, it)));
+    let order = state.name_order();
+    let by_name = BTreeMap::from_iter(machines.into_iter().map(|it| (order.key(&it.0.name), it)));
     if state.is_paused() {
         plan.refuse(PAUSED);
     }
@@ -66,7 +67,7 @@ pub(super) fn add(
         cost = cost.saturating_add(row_cost(&run));
         // The job is refused, and its plan must not take that memory either.
         if cost > Job::COST_MAX {
-            let bare = new_run(&casting.plan.job, member.0);
+            let bare = new_run(state, &casting.plan.job, member.0);
             casting.plan.runs.push(bare);
             continue;
         }
@@ -87,7 +88,7 @@ impl StepAssignment<'_, '_> {
     fn cast(&mut self, member: JobMember<'_>, choosers: &[Chooser<'_>]) -> (Run, PreflightErrors) {
         let (machine, _) = member;
         let mut found = PreflightErrors::default();
-        let mut run = new_run(&self.plan.job, machine);
+        let mut run = new_run(self.state, &self.plan.job, machine);
         let steps = self.steps_for(machine, choosers, &mut found);
         set_steps(&self.plan.job, &mut run, &steps);
         self.add_others(machine, &mut run, &mut found);
@@ -209,7 +210,9 @@ impl StepAssignment<'_, '_> {
         }
         let selector = Selector::of_workflow(text)?;
         let fitting = self.state.all::<Machine>().filter(|it| selector.fits(it));
-        let machines = Vec::from_iter(fitting.map(|it| it.uuid).take(DELEGATES_MAX + 1));
+        let mut fitting = Vec::from_iter(fitting.take(DELEGATES_MAX + 1));
+        fitting.sort_by(|one, other| self.state.name_order().compare(&one.name, &other.name));
+        let machines = Vec::from_iter(fitting.iter().map(|it| it.uuid));
         match machines.len() {
             0 => Err(format!("no machine fits `{text}`")),
             1..=DELEGATES_MAX => Ok(machines),
@@ -287,11 +290,12 @@ fn set_steps(job: &Job, run: &mut Run, steps: &BTreeSet<usize>) {
 }
 
 /// The row of a machine that has no steps yet.
-fn new_run(job: &Job, machine: &Machine) -> Run {
+fn new_run(state: &State, job: &Job, machine: &Machine) -> Run {
     Run {
         job: job.id,
         machine: machine.uuid,
         name: machine.name.clone(),
+        sorts_by_number: state.supports(crate::Feature::NumbersInNames),
         groups: Vec::new(),
         disks: Vec::new(),
         step: 0,

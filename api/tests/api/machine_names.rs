@@ -1,0 +1,199 @@
+//! The names of machines: which ones they have, what refers to them, and how they sort.
+
+use muster_storage::Command;
+use muster_storage::command::Bind;
+use muster_storage::model::{RecordValue, Zone};
+use serde_json::{Value, json};
+
+use crate::common::rack::mac;
+use crate::common::{Api, client};
+
+async fn site(objects: Value) -> Api {
+    let api = Api::new().await;
+    let base = json!([
+        {"kind": "subnet", "name": "lab", "cidr": "10.77.0.0/24", "pools": ["10.77.0.100-10.77.0.109"]},
+        {"kind": "zone", "name": "lab.example", "records": [{"name": "www", "type": "CNAME", "value": "web1"}]},
+    ]);
+    api.apply(&base).await.expect(200);
+    api.apply(&objects).await.expect(200);
+    api
+}
+
+fn machine(name: &str, number: usize) -> Value {
+    json!({"kind": "machine", "name": name, "macs": [mac(number)]})
+}
+
+async fn lease(api: &Api, number: usize, last: u8) {
+    let bind = Bind {
+        client: client(&mac(number)),
+        address: [10, 77, 0, last].into(),
+        node: api.cluster.node_id(),
+        sent: None,
+    };
+    api.propose(Command::Bind(Box::new(bind))).await;
+}
+
+/// One field of all items of a list, read in pages of two.
+async fn column(api: &Api, path: &str, field: &str) -> Value {
+    let (mut values, mut after) = (Vec::new(), String::new());
+    loop {
+        let page = api.get(&format!("/api/v1/{path}limit=2{after}")).await;
+        let page = page.expect(200).json();
+        let items = page["items"].as_array().unwrap();
+        values.extend(items.iter().map(|item| item[field].clone()));
+        match page["next"].as_str() {
+            Some(next) => after = format!("&after={next}"),
+            None => return values.into(),
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_machine_has_the_names_of_its_os_and_of_dns_but_not_those_of_another() {
+    let mut web = machine("web1", 1);
+    web["params"] = json!({"domain": "corp.example"});
+    let api = site(json!([
+        web,
+        machine("gpu_01", 2),
+        machine("db.a.example", 3),
+        machine("db.b.example", 4)
+    ]))
+    .await;
+    lease(&api, 1, 101).await;
+    lease(&api, 2, 102).await;
+    assert_eq!(
+        column(&api, "search/machines?fields=names&", "names").await,
+        json!([
+            ["db.a.example"],
+            ["db.b.example"],
+            [
+                "gpu_01",
+                "gpu-01",
+                "gpu-01.lab.example",
+                "gpu_01.lab.example"
+            ],
+            [
+                "web1",
+                "web1.corp.example",
+                "web1.lab.example",
+                "www.lab.example"
+            ],
+        ])
+    );
+}
+
+#[tokio::test]
+async fn a_reserved_address_is_not_the_machines_while_another_host_has_it() {
+    let api = site(json!([machine("before", 1), machine("after", 2)])).await;
+    lease(&api, 1, 100).await;
+    let reservation = json!([{"kind": "reservation", "address": "10.77.0.100", "machine": "after", "name": "after"}]);
+    api.apply(&reservation).await.expect(200);
+    lease(&api, 2, 101).await;
+    api.cluster.read(|state| {
+        let (zone, now) = (state.get::<Zone>("lab.example").unwrap(), state.time());
+        assert_eq!(
+            state.records_of(zone, "after.lab.example", None, now),
+            Some(vec![RecordValue::A([10, 77, 0, 101].into())])
+        );
+        let name = state.name_of_address(zone, [10, 77, 0, 100].into(), now);
+        assert_eq!(name.as_deref(), Some("before.lab.example"));
+    });
+    let story = api.get("/api/v1/leases/after/why").await.expect(200).text;
+    assert!(story.contains("10.77.0.100 is leased to "), "{story}");
+    assert!(story.contains("(machine `before`) until "), "{story}");
+}
+
+#[tokio::test]
+async fn an_os_can_rely_on_a_static_or_reserved_address_and_not_on_a_lease() {
+    let mut fixed = machine("fixed", 1);
+    let nic = json!({"match": {"macaddress": mac(1)}, "addresses": ["10.77.0.51/24"]});
+    fixed["params"] = json!({"network": {"ethernets": {"lan": nic}}});
+    let reservation = json!({"kind": "reservation", "address": "10.77.0.52", "mac": mac(2)});
+    let api = site(json!([
+        fixed,
+        machine("reserved", 2),
+        reservation,
+        machine("leased", 3)
+    ]))
+    .await;
+    for (number, last) in [(1, 101), (2, 52), (3, 103)] {
+        lease(&api, number, last).await;
+    }
+    let lasting = ["fixed", "reserved", "leased"].map(|name| {
+        api.cluster
+            .read(|state| state.lasting_address(state.machine(name).unwrap(), state.time()))
+    });
+    assert_eq!(json!(lasting), json!(["10.77.0.51", "10.77.0.52", null]));
+}
+
+#[tokio::test]
+async fn a_rename_names_the_zone_whose_cname_it_breaks() {
+    let api = site(json!([machine("web1.corp.example", 1)])).await;
+    for (old, new, warns) in [
+        ("web1.corp.example", "web1.other.example", false),
+        ("web1.other.example", "web2.other.example", true),
+    ] {
+        let path = format!("/api/v1/machines/{old}/rename");
+        let answer = api
+            .post(&path, &json!({"name": new}))
+            .await
+            .expect(200)
+            .text;
+        assert_eq!(
+            answer.contains("zone `lab.example` names"),
+            warns,
+            "{answer}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn the_old_mac_of_wake_on_lan_is_named_until_it_is_corrected() {
+    let mut woken = machine("m1", 1);
+    woken["bmc"] = json!({"driver": "wake", "address": mac(1)});
+    let api = site(json!([{"kind": "driver", "name": "wake", "protocol": "wol"}, woken])).await;
+    let stale = format!("Wake-on-LAN still has the MAC {}", mac(1));
+    for (fields, is_stale) in [
+        (json!({"macs": [mac(2)]}), true),
+        (json!({"bmc": {"address": mac(2)}}), false),
+    ] {
+        let answer = api
+            .patch("/api/v1/machines/m1", &fields)
+            .await
+            .expect(200)
+            .text;
+        assert_eq!(answer.contains(&stale), is_stale, "{answer}");
+        let for_doctor = api.cluster.read(|state| {
+            muster_site::machine_references::dangling(state, state.machine("m1").unwrap())
+        });
+        assert_eq!(for_doctor.concat().contains(&stale), is_stale);
+    }
+}
+
+#[tokio::test]
+async fn numbers_in_names_sort_by_their_value_on_all_pages() {
+    let api = Api::with_machines(12).await;
+    let names = |numbers: &[usize]| Value::from_iter(numbers.iter().map(|it| format!("m{it}")));
+    let rising = Vec::from_iter(1..=12);
+    let falling = Vec::from_iter((1..=12).rev());
+    for (path, numbers) in [
+        ("machines?", &rising[..]),
+        ("hosts?", &rising[..]),
+        ("search/machines?sort=name&", &rising[..]),
+        ("search/machines?sort=macs&", &rising[..]),
+        ("search/machines?sort=bootenv&", &rising[..]),
+        ("search/machines?sort=-name&", &falling[..]),
+        ("search/machines?label=rack=r0&", &[2, 4, 6, 8, 10, 12][..]),
+    ] {
+        assert_eq!(column(&api, path, "name").await, names(numbers), "{path}");
+    }
+    let body = json!({"select": {"keys": ["m10", "m2", "m1"], "after": "m1"}, "patch": {"description": "new"}});
+    let answer = api.post("/api/v1/dry-run/bulk/machines/patch", &body).await;
+    let answer = answer.expect(200).json();
+    let keys = answer["items"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|item| item["key"].clone());
+    assert_eq!(Value::from_iter(keys), names(&[2, 10]));
+}
