@@ -45,7 +45,7 @@ sed -n '/^allow = \[/,/^\]/p' deny.toml | sed 's/^allow/accepted/' >"$work/licen
 printf 'ignore-%s-dependencies = true\n' dev build >>"$work/licences.toml"
 "$about" generate --fail --locked --manifest-path node/Cargo.toml --target "$target" --config "$work/licences.toml" \
     --output-file "$work/artifacts/$name.licences.txt" deploy/build/licences.hbs
-cat api/console/dist/site/assets/licences.txt >>"$work/artifacts/$name.licences.txt"
+cat api/site/src/cloud_config/NOTICE api/console/dist/site/assets/licences.txt >>"$work/artifacts/$name.licences.txt"
 
 # They take longest, so they come after all else that can fail.
 echo "release: the media"
