@@ -1,12 +1,13 @@
 //! Unpacks and checks user data when it is given. On the machine, cloud-init would skip what is broken and tell nobody.
 //!
+//! Before new user data is stored, a node also checks its [`Part`]s, against the schema of cloud-init.
 //! Formats that are not known here pass. The checks of a bootenv decide what its OS can read.
 
 mod encoding;
 mod multipart;
 mod part;
 
-use crate::read::{self, InputFault, Room};
+use crate::read::{self, CloudConfig, InputFault, Room};
 use crate::yaml::yaml;
 use muster_model::HIDDEN;
 use serde_json::Value;
@@ -21,6 +22,19 @@ pub struct UserData {
     pub text: String,
     /// What may not work as the user expects.
     pub warnings: Vec<String>,
+    /// What is left to check if it is new. Stored user data is never refused for these.
+    pub parts: Vec<Part>,
+}
+
+/// One document for cloud-init.
+#[derive(Debug, Default)]
+pub struct Part {
+    /// Its place in a MIME message, counted from 1.
+    pub number: Option<usize>,
+    /// What cloud-init would drop.
+    pub faults: Vec<InputFault>,
+    /// Its contents, if it is a cloud-config.
+    pub config: Option<CloudConfig>,
 }
 
 /// Why user data is refused.
@@ -84,7 +98,11 @@ impl UserData {
         let start = multipart::without_envelope(text.trim_start());
         if start.is_empty() {
             let warnings = vec!["it is empty, so the OS gets none; check the file".to_owned()];
-            return Ok(Self { text, warnings });
+            return Ok(Self {
+                text,
+                warnings,
+                parts: Vec::new(),
+            });
         }
         // One limit for all parts, or each could expand its aliases up to it.
         let room = &Room::new(read::SMALL_ROOM);
@@ -118,6 +136,7 @@ impl UserData {
         Self {
             text: text.to_owned(),
             warnings: Vec::new(),
+            parts: Vec::new(),
         }
     }
 }

@@ -10,6 +10,8 @@ mod preseed;
 mod tests;
 mod yaml;
 
+use muster_input::read::InputFault;
+
 /// The language of a rendered text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AnswerFormat {
@@ -99,6 +101,15 @@ impl AnswerFormat {
         };
         Some(format!("{}\n{}", cloud_init::HEADER, yaml::write(&root)?))
     }
+}
+
+/// Why the YAML parser of cloud-init would discard all of a cloud-config.
+pub fn unreadable_cloud_config(text: &str) -> Option<InputFault> {
+    let fault = yaml::documents(text, yaml::Dialect::PyYaml).err()?;
+    fault.is_fatal.then_some(InputFault {
+        line: fault.line,
+        problem: fault.problem,
+    })
 }
 
 /// The name of the format that a template declares in a comment at its start: `{# muster: format=NAME #}`.

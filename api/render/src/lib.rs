@@ -10,3 +10,5 @@ pub mod machine_token;
 mod nodes;
 pub mod template;
 pub mod virtual_media;
+
+pub use answers::unreadable_cloud_config;

@@ -4,6 +4,7 @@ pub mod agents_with_ca;
 pub mod backups;
 pub mod ca_rotation;
 pub mod certificates;
+mod cloud_config;
 pub mod cluster_error;
 pub mod commit;
 pub mod dhcp_notes;

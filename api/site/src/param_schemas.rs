@@ -4,7 +4,7 @@
 mod certificates;
 mod cost;
 mod references;
-mod words;
+pub(crate) mod words;
 
 use std::borrow::Cow;
 use std::cell::LazyCell;

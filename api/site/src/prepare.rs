@@ -40,5 +40,5 @@ pub use seal::{
 };
 pub use size::weight;
 pub use steps::{check_outputs, step_warnings};
-pub use user_data::user_data_text;
+pub use user_data::read_user_data;
 pub use warnings::{Warning, told, warnings, warnings_for};

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use muster_input::check_new_secret;
 use muster_input::params::ssh_keys;
-use muster_input::user_data::{SIZE_MAX as PARAMS_MAX, UserData};
+use muster_input::user_data::SIZE_MAX as PARAMS_MAX;
 use muster_raft::Purpose;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::dhcp_notes;
 use muster_site::param_schemas::Declared;
-use muster_site::prepare::{check_bios_passwords, misspelt_params, seal_secret};
+use muster_site::prepare::{check_bios_passwords, misspelt_params, read_user_data, seal_secret};
 use muster_storage::access::Permissions;
 use muster_storage::model::{HIDDEN, MachineClaim, Sealed};
 use muster_storage::state::INSTALL_MEDIUM;
@@ -27,16 +27,18 @@ const TRIED_MAX: usize = 20;
 
 pub type Values = BTreeMap<String, Value>;
 
-/// The inputs of a request as params that fit their schemas, and the warnings about them.
+/// The inputs of a request as params that fit their schemas, and the warnings about them. `stored` has the secrets
+/// of the claim that the request repeats or rebuilds.
 pub fn read(
     app: &App,
     permissions: &Permissions,
     params: &Values,
     ssh_keys: &[String],
     user_data: Option<&str>,
+    stored: &Values,
 ) -> Result<(Values, Vec<String>), Problem> {
     let mut values = given_values(params, ssh_keys, user_data)?;
-    let mut warnings = unpack_user_data(&mut values)?;
+    let mut warnings = unpack_user_data(&mut values, stored)?;
     let values = typed_values(app, values)?;
     warnings.extend(
         app.cluster
@@ -91,12 +93,12 @@ pub fn check_size(values: &Values) -> Result<(), Problem> {
 }
 
 /// Replaces the user data with what the machine will get, and returns the warnings about it.
-fn unpack_user_data(values: &mut Values) -> Result<Vec<String>, Problem> {
+fn unpack_user_data(values: &mut Values, stored: &Values) -> Result<Vec<String>, Problem> {
     let Some(value) = values.get_mut(MachineClaim::USER_DATA) else {
         return Ok(Vec::new());
     };
-    let data = UserData::of_value(value)
-        .map_err(|error| Problem::invalid("user_data", error.to_string()))?;
+    let is_stored = |text: &Value| stored.get(MachineClaim::USER_DATA) == Some(text);
+    let data = read_user_data("user_data", value, is_stored)?;
     *value = data.text.into();
     check_size(values)?;
     let warnings = data.warnings.iter();

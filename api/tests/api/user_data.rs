@@ -91,7 +91,6 @@ async fn templates_and_other_formats_stay_as_they_are() {
         r#"{"ignition": {"version": "3.4.0"}}"#,
         "#cloud-config\npackages: [nginx,\ngit]\n",
         "#cloud-config\nruncmd: [[tar, xf, -]]\n",
-        "#cloud-config\nlocale: C\nlocale: C\n",
         "word",
     ];
     let api = site(cases.len()).await;
@@ -120,6 +119,19 @@ async fn broken_user_data_is_refused_with_its_place() {
         (packed(multipart(&[CONFIG, BROKEN])), "part 2, line 3"),
         (format!("{CONFIG}---\nlocale: C\n"), "one YAML document"),
         ("#cloud-config\nfqdn: {{ name }}\n".to_owned(), "line 2"),
+        (format!("{CONFIG}hostname: a\n"), "so join them"),
+        (
+            format!("{CONFIG}network: {{}}\n"),
+            "set the param `network`",
+        ),
+        (
+            multipart(&[CONFIG, "#cloud-config\nruncmd: [a: b]\n"]),
+            "part 2, line 2: `runcmd[0]`",
+        ),
+        (
+            multipart(&[CONFIG]).replace("text/plain", "text/cloudconfig"),
+            "skips a part",
+        ),
         ("#cloud-config\n- nginx\n".to_owned(), "line 2"),
         ("version: v1alpha1\nmachine: a: b\n".to_owned(), "line 2"),
         (packed("#".repeat(1 << 20)), "when it is unpacked"),
@@ -150,9 +162,12 @@ async fn a_tenant_sees_the_findings_about_its_own_input_and_no_others() {
     api.apply(&objects).await.expect(200);
     let rules = json!([{"verbs": ["claim"], "kinds": ["pools"]}, {"verbs": ["use"], "kinds": ["bootenvs"]}]);
     let tenant = api.service_account("ana", rules).await;
-    let mut order = order(&multipart(&["#cloud-config\ndisable_root: true\n", "echo"]));
+    let mut order = order(&multipart(&[
+        "#cloud-config\ndisable_root: true\n",
+        "#cloud-config\nusers: ana\n",
+    ]));
     order["bootenv"] = "picky".into();
-    let of_parts = ["part 1, line 2: `disable_root`", "part 2, line 1"];
+    let of_parts = ["part 1, line 2: `disable_root`", "part 2, line 2: `users`"];
     for (level, status, more) in [
         ("error", 422, &of_parts[..0]),
         ("warning", 200, &of_parts[..]),
@@ -169,16 +184,12 @@ async fn a_tenant_sees_the_findings_about_its_own_input_and_no_others() {
 }
 
 #[tokio::test]
-async fn a_claim_warns_of_user_data_that_will_not_be_used() {
+async fn a_claim_warns_of_user_data_that_locks_out() {
     let api = site(2).await;
-    let misspelt = order(&multipart(&[CONFIG]).replace("text/plain", "text/cloudconfig"));
-    for (order, warns) in [
-        (&misspelt, true),
-        (&order(CONFIG), false),
-        (&misspelt, true),
-    ] {
+    let locked = order("#cloud-config\ndisable_root: true\n");
+    for (order, warns) in [(&locked, true), (&order(CONFIG), false), (&locked, true)] {
         let text = api.post("/api/v1/claims", order).await.expect(200).text;
-        assert_eq!(text.contains("skips this"), warns, "{text}");
+        assert_eq!(text.contains("locks you out"), warns, "{text}");
     }
 }
 

@@ -1,6 +1,7 @@
 //! Reads what people write, in files and in request bodies. Bytes become text, and text becomes values with
 //! their line numbers.
 
+mod cloud_config;
 mod json;
 mod mend;
 mod node;
@@ -11,11 +12,14 @@ mod tests;
 mod text;
 mod yaml;
 
+pub use cloud_config::CloudConfig;
+pub(crate) use cloud_config::only_document;
 pub use json::{json, json_within};
 pub use mend::{mended_for_cloud_init, stored_values};
 pub use node::{Content, Field, InputNode};
 pub use room::Room;
 pub use text::{GZIP_MAGIC, text};
+use yaml::Dialect;
 
 /// Deepest nesting of lists and maps.
 pub const DEPTH_MAX: usize = 120;
@@ -53,12 +57,7 @@ pub fn documents(bytes: &[u8]) -> Result<Vec<InputNode>, Vec<InputFault>> {
 /// # Errors
 /// Also fails if they need more.
 pub fn documents_within(bytes: &[u8], room: usize) -> Result<Vec<InputNode>, Vec<InputFault>> {
-    documents_sharing(bytes, &Room::new(room))
-}
-
-/// As [`documents_within`], for one of several YAML texts that have one limit.
-pub fn documents_sharing(bytes: &[u8], room: &Room) -> Result<Vec<InputNode>, Vec<InputFault>> {
-    match all_within(bytes, room) {
+    match all_within(bytes, &Room::new(room)) {
         (found, faults) if faults.is_empty() => Ok(found),
         (_, faults) => Err(faults),
     }
@@ -81,8 +80,17 @@ fn all_within(bytes: &[u8], room: &Room) -> (Vec<InputNode>, Vec<InputFault>) {
             "this is HTML or XML, but YAML or JSON is expected; check that it is not a web page";
         return (Vec::new(), vec![InputFault::new(1, problem)]);
     }
+    let as_yaml = |is_json: bool| {
+        let dialect = if is_json {
+            Dialect::Json
+        } else {
+            Dialect::Yaml
+        };
+        let read = yaml::documents(&text, dialect, room);
+        (read.found, read.faults)
+    };
     if !start.starts_with(['{', '[']) {
-        return yaml::documents(&text, false, room);
+        return as_yaml(false);
     }
     let inside = start.trim_start_matches(|c: char| "[{".contains(c) || c.is_whitespace());
     // Separate documents exist only in YAML, even if the first one looks like JSON.
@@ -93,11 +101,9 @@ fn all_within(bytes: &[u8], room: &Room) -> (Vec<InputNode>, Vec<InputFault>) {
         // YAML would join the lines of the string.
         Err(json::Unread::Torn(fault)) if is_json => (Vec::new(), vec![fault]),
         // Text that starts like JSON may still be YAML, which allows more.
-        Err(json::Unread::Torn(fault) | json::Unread::Not(fault)) => {
-            match yaml::documents(&text, is_json, room) {
-                (_, faults) if is_json && !faults.is_empty() => (Vec::new(), vec![fault]),
-                all => all,
-            }
-        }
+        Err(json::Unread::Torn(fault) | json::Unread::Not(fault)) => match as_yaml(is_json) {
+            (_, faults) if is_json && !faults.is_empty() => (Vec::new(), vec![fault]),
+            all => all,
+        },
     }
 }

@@ -24,13 +24,31 @@ const FAULTS_MAX: usize = 20;
 /// How many bytes of memory all aliases of a file may expand to. A large file may have a value for each of its bytes.
 const REPEATED_MAX: usize = 256 << 20;
 
-/// Reads all documents. If the text is meant as JSON, a name without a value is an error, and so is a quote
-/// within an unquoted value: then the other quote is missing.
-pub(super) fn documents(
-    text: &str,
-    is_json: bool,
-    room: &Room,
-) -> (Vec<InputNode>, Vec<InputFault>) {
+/// Advice for a cloud-config that has a key twice.
+const JOIN: &str = "cloud-init drops the first value, so join them";
+
+/// What a text is meant as.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Dialect {
+    Yaml,
+    /// A name without a value is an error, and so is a quote within an unquoted value: then the other quote is missing.
+    Json,
+    /// It is a secret, so no message quotes a value.
+    CloudConfig,
+}
+
+/// What was read of a text.
+pub(super) struct Documents {
+    pub found: Vec<InputNode>,
+    pub faults: Vec<InputFault>,
+    /// The first of the faults after which a document could not be read on.
+    pub failure: Option<InputFault>,
+    /// The outermost keys whose values define an anchor.
+    pub anchor_holders: HashSet<String>,
+}
+
+/// Reads all documents.
+pub(super) fn documents(text: &str, dialect: Dialect, room: &Room) -> Documents {
     // Otherwise old line ends would be part of the values.
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let options = granit_parser::options! {
@@ -38,28 +56,36 @@ pub(super) fn documents(
         emit_unresolved_aliases: true,
     };
     let mut reader = YamlReader {
-        is_json,
+        dialect,
         text: &text,
         at: 0,
         parser: Parser::new_from_str_with_options(&text, options),
         cause: None,
         anchors: HashMap::new(),
         named: HashMap::new(),
+        anchor_holders: HashSet::new(),
         room,
         repeated: Room::new(REPEATED_MAX.max(text.len() * VALUE_BYTES)),
         faults: Vec::new(),
     };
-    let mut found = Vec::new();
+    let (mut found, mut failure) = (Vec::new(), None);
     while let Err(fault) = reader.all(&mut found) {
         let cause = reader.cause.take();
-        reader.faults.push(explained(fault, cause.as_ref(), &text));
+        let fault = explained(fault, cause.as_ref(), &text);
+        failure.get_or_insert_with(|| fault.clone());
+        reader.faults.push(fault);
         if reader.faults.len() >= FAULTS_MAX
             || !reader.parser.proceed_next_document().unwrap_or(false)
         {
             break;
         }
     }
-    (found, reader.faults)
+    Documents {
+        found,
+        faults: reader.faults,
+        failure,
+        anchor_holders: reader.anchor_holders,
+    }
 }
 
 /// Adds the most common cause to an error of the parser.
@@ -123,7 +149,7 @@ fn advice_for(cause: &ErrorKind) -> Option<&'static str> {
 }
 
 struct YamlReader<'a> {
-    is_json: bool,
+    dialect: Dialect,
     text: &'a str,
     /// Where the last event starts, in bytes.
     at: usize,
@@ -134,6 +160,7 @@ struct YamlReader<'a> {
     anchors: HashMap<Cow<'a, str>, usize>,
     /// The values that have an anchor.
     named: HashMap<usize, InputNode>,
+    anchor_holders: HashSet<String>,
     /// What is left for all values, and for those that aliases repeat.
     room: &'a Room,
     repeated: Room,
@@ -168,7 +195,13 @@ impl<'a> YamlReader<'a> {
                 }
                 Some(Err(error)) => {
                     self.cause = Some(error.kind().clone());
-                    return Err(InputFault::new(error.marker().line(), error.info()));
+                    let line = error.marker().line();
+                    return Err(match (self.dialect, error.kind()) {
+                        (Dialect::CloudConfig, ErrorKind::UnexpectedCharacter { .. }) => {
+                            InputFault::new(line, "unexpected character")
+                        }
+                        _ => InputFault::new(line, error.info()),
+                    });
                 }
                 None => return Err(InputFault::new(1, "the text ends too early")),
             }
@@ -177,11 +210,15 @@ impl<'a> YamlReader<'a> {
 
     /// The problem with a field name, judged by what follows it.
     fn wrong_name(&self, name: &str, style: ScalarStyle, value: &Event<'_>) -> Option<String> {
-        let is_plain = style.is_plain();
+        // Cloud-init takes any key, and its schema refuses the unknown ones.
+        if self.dialect == Dialect::CloudConfig {
+            return None;
+        }
+        let (is_plain, is_json) = (style.is_plain(), self.dialect == Dialect::Json);
         if is_plain && (name.starts_with("//") || name.starts_with("/*")) {
             return Some("comments begin with `#` in YAML".to_owned());
         }
-        if is_plain && self.is_json && name.contains('"') {
+        if is_plain && is_json && name.contains('"') {
             return Some(format!("a quote is missing at `{name}`"));
         }
         // In YAML, `{rack:r1}` is a field with the name `rack:r1` and no value.
@@ -191,7 +228,7 @@ impl<'a> YamlReader<'a> {
             true => "a space is missing after the `:` in",
             false => "a `:` is missing after",
         };
-        ((lacks_space || self.is_json) && nothing && self.is_at_end_of_field())
+        ((lacks_space || is_json) && nothing && self.is_at_end_of_field())
             .then(|| format!("{missing} `{name}`"))
     }
 
@@ -217,6 +254,11 @@ impl<'a> YamlReader<'a> {
             return Err(InputFault::new(line, TOO_DEEP));
         }
         self.take_room(VALUE_BYTES, line)?;
+        if self.dialect == Dialect::CloudConfig && event.tag().is_some_and(|tag| !is_standard(tag))
+        {
+            let problem = "cloud-init knows no such tag; put a text that begins with `!` in quotes";
+            return Err(InputFault::new(line, problem));
+        }
         let (anchor, content) = match event {
             Event::Alias { anchor_id, .. } => return self.repeat(anchor_id, line, depth),
             Event::UnresolvedAlias { name, .. } => {
@@ -230,7 +272,7 @@ impl<'a> YamlReader<'a> {
                 );
             }
             Event::Scalar { value, style, .. }
-                if self.is_json && style.is_plain() && value.contains('"') =>
+                if self.dialect == Dialect::Json && style.is_plain() && value.contains('"') =>
             {
                 let problem = format!("a quote is missing at `{value}`");
                 return Err(InputFault::new(line, problem));
@@ -318,13 +360,22 @@ impl<'a> YamlReader<'a> {
             if let Some(problem) = self.wrong_name(&name, style, &event) {
                 return Err(InputFault::new(line, problem));
             }
+            let anchors = self.named.len();
             let value = self.node(event, value_line, depth + 1, "keep one of them")?;
+            if depth == 0 && self.named.len() > anchors {
+                self.anchor_holders.insert(name.clone());
+            }
             if name == "<<" && style.is_plain() {
                 merged.push(value);
             } else {
                 fields.push(Field { name, line, value });
             }
         }
+        let advice = if self.dialect == Dialect::CloudConfig {
+            JOIN
+        } else {
+            advice
+        };
         each_once(&mut fields, advice, &mut self.faults);
         if !merged.is_empty() {
             merge(&mut fields, merged)?;
@@ -403,6 +454,18 @@ const MAPS: [&str; 2] = ["map", "set"];
 /// The name of a standard YAML type, from the short or the long form of its tag.
 fn of_yaml(tag: &Tag) -> Option<Cow<'_, str>> {
     tag.suffix_in_namespace("tag:yaml.org,2002:")
+}
+
+fn is_standard(tag: &Tag) -> bool {
+    const SCALARS: [&str; 7] = ["int", "float", "bool", "null", "str", "timestamp", "binary"];
+    match of_yaml(tag) {
+        Some(known) => SCALARS
+            .iter()
+            .chain(&LISTS)
+            .chain(&MAPS)
+            .any(|name| known == *name),
+        None => tag.suffix() == "!",
+    }
 }
 
 fn check_tag(tag: Option<&Tag>, expected: &[&str], line: usize) -> Result<(), InputFault> {

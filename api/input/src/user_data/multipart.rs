@@ -6,7 +6,7 @@ use base64::prelude::BASE64_STANDARD;
 use mailparse::ParsedMail;
 
 use super::part::{self, CLOUD_CONFIG, SCRIPT};
-use super::{UserData, UserDataError, encoding};
+use super::{Part, UserData, UserDataError, encoding};
 
 /// Each part is parsed, and can have warnings.
 const PARTS_MAX: usize = 100;
@@ -14,6 +14,7 @@ const PARTS_MAX: usize = 100;
 const BOUNDARY: &str = "user-part";
 const TRANSFER_ENCODING: &str = "Content-Transfer-Encoding";
 const PLAIN: &str = "text/plain";
+const NOT_MULTIPART: &str = "text/x-not-multipart";
 
 pub fn is_mime(text: &str) -> bool {
     part::begins_with(text, "content-type:") || part::begins_with(text, "mime-version:")
@@ -37,16 +38,22 @@ pub fn read(text: &str, room: &Room) -> Result<UserData, UserDataError> {
     // Cloud-init garbles all but ASCII unless it is in base64, and Terraform does not encode it.
     let mut needs_repair = !text.is_ascii();
     let mut repaired = String::new();
+    let has_handler = parts.iter().any(|part| is_handler(part));
     for (number, part) in (1..).zip(parts) {
         if part.ctype.mimetype.starts_with("multipart/") {
             return Err(UserDataError::NoParts);
         }
         let mut body = part.get_body_raw()?;
-        let checked = read_body(&part.ctype.mimetype, &body, room);
+        let checked = read_body(&part.ctype.mimetype, &body, has_handler, room);
         if let Some(checked) = checked.map_err(|fault| UserDataError::Part(number, fault))? {
             for warning in checked.warnings {
                 data.warnings.push(format!("part {number}, {warning}"));
             }
+            let numbered = |found: Part| Part {
+                number: Some(number),
+                ..found
+            };
+            data.parts.extend(checked.parts.into_iter().map(numbered));
             needs_repair |= checked.text.as_bytes() != body.as_slice();
             body = checked.text.into_bytes();
         }
@@ -60,34 +67,47 @@ pub fn read(text: &str, room: &Room) -> Result<UserData, UserDataError> {
     Ok(data)
 }
 
+/// A part handler can take parts of any type.
+fn is_handler(mail: &ParsedMail<'_>) -> bool {
+    mail.ctype.mimetype == part::HANDLER
+        || (mail.get_body()).is_ok_and(|text| part::type_of(&text) == Some(part::HANDLER))
+}
+
 /// None for a part that is not text.
-fn read_body(declared: &str, body: &[u8], room: &Room) -> Result<Option<UserData>, InputFault> {
+fn read_body(
+    declared: &str,
+    body: &[u8],
+    has_handler: bool,
+    room: &Room,
+) -> Result<Option<UserData>, InputFault> {
     let text = match encoding::linux_text(body) {
         Ok(text) if declared.starts_with("text/") => text,
         Err(fault) if declared == CLOUD_CONFIG => return Err(fault),
         _ => return Ok(None),
     };
-    // Cloud-init looks at the first line only for these two types.
+    // Cloud-init looks at the first line only for these types.
     let by_first_line = part::type_of(&text);
     let used = match declared {
-        PLAIN | SCRIPT => by_first_line,
+        PLAIN | SCRIPT | NOT_MULTIPART => by_first_line,
         other => Some(other),
     };
     let mut data = part::read(&text, used, room)?;
-    if used.is_none() && !text.trim().is_empty() {
-        let warning =
-            "line 1: cloud-init will not use this part; begin it with `#cloud-config` or `#!`";
-        data.warnings.push(warning.to_owned());
-    }
-    if used.is_some_and(|mime_type| !part::is_known(mime_type)) {
-        let warning = "header: cloud-init skips this `Content-Type` unless a part handler takes it; check its spelling";
-        data.warnings.push(warning.to_owned());
-    }
-    if by_first_line == Some(part::JINJA) && used != by_first_line {
-        let warning =
-            "line 1: cloud-init will not render this template; give it the type `text/jinja2`";
-        data.warnings.push(warning.to_owned());
-    }
+    let is_template =
+        by_first_line == Some(part::JINJA) && (text.contains("{{") || text.contains("{%"));
+    let problem = match used {
+        _ if is_template && used != by_first_line => {
+            "cloud-init will not render this template; give it the type `text/jinja2`"
+        }
+        _ if has_handler || text.trim().is_empty() => return Ok(Some(data)),
+        None => "cloud-init will not use this part; begin it with `#cloud-config` or `#!`",
+        Some(mime_type) if part::is_known(mime_type) => return Ok(Some(data)),
+        Some(_) => "cloud-init skips a part with this `Content-Type`; check its spelling",
+    };
+    let faults = vec![InputFault::new(1, problem)];
+    data.parts.push(Part {
+        faults,
+        ..Part::default()
+    });
     Ok(Some(data))
 }
 

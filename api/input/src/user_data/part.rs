@@ -1,14 +1,13 @@
 //! Checks one document for cloud-init: the whole user data, or one part of a MIME message.
 
-use crate::read::{self, Content, Field, InputFault, InputNode, Room};
-use serde_json::Value;
-use serde_saphyr::{DuplicateKeyPolicy, TagPolicy};
+use crate::read::{self, CloudConfig, Content, Field, InputFault, Room};
 
-use super::UserData;
+use super::{Part, UserData};
 
 pub const CLOUD_CONFIG: &str = "text/cloud-config";
 pub const SCRIPT: &str = "text/x-shellscript";
 pub const JINJA: &str = "text/jinja2";
+pub const HANDLER: &str = "text/part-handler";
 const ARCHIVE: &str = "text/cloud-config-archive";
 const JSON_PATCH: &str = "text/cloud-config-jsonp";
 
@@ -21,13 +20,12 @@ const FIRST_LINES: [(&str, &str); 8] = [
     ("## template: jinja", JINJA),
     ("#include", "text/x-include-url"),
     ("#cloud-boothook", "text/cloud-boothook"),
-    ("#part-handler", "text/part-handler"),
+    ("#part-handler", HANDLER),
 ];
 
 /// The other types that cloud-init handles.
-const OTHER_TYPES: [&str; 5] = [
+const OTHER_TYPES: [&str; 4] = [
     "text/x-include-once-url",
-    "text/x-not-multipart",
     "text/x-shellscript-per-boot",
     "text/x-shellscript-per-instance",
     "text/x-shellscript-per-once",
@@ -59,17 +57,18 @@ pub fn is_known(mime_type: &str) -> bool {
 }
 
 pub fn read(text: &str, mime_type: Option<&str>, room: &Room) -> Result<UserData, InputFault> {
-    let checked = match mime_type {
-        Some(CLOUD_CONFIG) => cloud_config(text, room),
-        Some(ARCHIVE | JSON_PATCH) => document(text, room).map(|_| UserData::unchanged(text)),
-        _ => Ok(UserData::unchanged(text)),
-    };
-    let mut data = match checked {
-        Err(fault) if is_tolerated(text) => UserData {
-            text: text.to_owned(),
-            warnings: vec![fault.to_string()],
-        },
-        other => other?,
+    let mut data = match mime_type {
+        Some(CLOUD_CONFIG) => cloud_config(text, room)?,
+        Some(ARCHIVE | JSON_PATCH) => {
+            let mut data = UserData::unchanged(text);
+            let faults = read::only_document(text, room)?.repeated;
+            data.parts.push(Part {
+                faults,
+                ..Part::default()
+            });
+            data
+        }
+        _ => UserData::unchanged(text),
     };
     // A script does not run, and a template is not rendered, if anything comes before the first line.
     if type_of(text).is_some() {
@@ -78,53 +77,62 @@ pub fn read(text: &str, mime_type: Option<&str>, room: &Room) -> Result<UserData
     Ok(data)
 }
 
-/// Whether cloud-init can read a cloud-config that Muster's reader refuses, for example for a repeated key.
-fn is_tolerated(text: &str) -> bool {
-    let options = serde_saphyr::options! {
-        duplicate_keys: DuplicateKeyPolicy::LastWins,
-        tag_policy: TagPolicy::RejectUnsupported,
-        // Aliases could expand to gigabytes.
-        budget: serde_saphyr::budget! { max_aliases: 0 },
-    };
-    let mended = read::mended_for_cloud_init(text);
-    !text.contains(is_forbidden)
-        && serde_saphyr::from_str_with_options::<Value>(&mended, options)
-            .is_ok_and(|config| config.is_object())
-}
-
-fn is_forbidden(letter: char) -> bool {
-    letter.is_control() && !letter.is_ascii_whitespace()
-}
-
 fn cloud_config(text: &str, room: &Room) -> Result<UserData, InputFault> {
-    let Some(root) = document(text, room)? else {
+    let document = read::only_document(text, room)?;
+    let Some(root) = document.root else {
         return Ok(UserData::unchanged(text));
     };
-    let Content::Map(fields) = root.content else {
+    let Content::Map(mut fields) = root.content else {
         return Err(InputFault::new(
             root.line,
             "write a cloud-config as `key: value`",
         ));
     };
-    let mut lines = Vec::from_iter(text.split('\n'));
-    let mut warnings = Vec::new();
-    for Field { name, line, value } in &fields {
-        if !SHARED_LISTS.contains(&name.as_str()) || matches!(value.content, Content::List(_)) {
-            continue;
-        }
-        match lines.get_mut(line.saturating_sub(1)) {
-            // A loop over nothing in a Terraform template leaves such a key.
-            Some(written) if value.is_nothing() && written.trim() == format!("{name}:") => *written = "",
-            _ => warnings.push(format!(
-                "line {line}: `{name}` is not a list, so Muster cannot add its own entries; write it as a list"
-            )),
-        }
+    let mut data = UserData::unchanged(text);
+    if document.repeated.is_empty() {
+        data.text = without_empty_lists(text, &mut fields);
+        // This costs no more than the first reading, which was counted.
+        read::only_document(&data.text, &Room::new(read::SMALL_ROOM))?;
     }
-    warnings.extend(lockout_warning(&fields));
-    let text = lines.join("\n");
-    // This costs no more than the first reading, which was counted.
-    document(&text, &Room::new(read::SMALL_ROOM))?;
-    Ok(UserData { text, warnings })
+    data.warnings.extend(users_warning(&fields));
+    data.warnings.extend(lockout_warning(&fields));
+    data.parts.push(Part {
+        number: None,
+        faults: document.repeated,
+        config: Some(CloudConfig {
+            text: text.to_owned(),
+            fields,
+            anchor_holders: document.anchor_holders,
+        }),
+    });
+    Ok(data)
+}
+
+/// Removes shared lists without a value. A loop over nothing in a Terraform template leaves such a key.
+fn without_empty_lists(text: &str, fields: &mut Vec<Field>) -> String {
+    let mut lines = Vec::from_iter(text.split('\n'));
+    fields.retain(|Field { name, line, value }| {
+        let is_empty = SHARED_LISTS.contains(&name.as_str()) && value.is_nothing();
+        match lines.get_mut(line.saturating_sub(1)) {
+            Some(written) if is_empty && written.trim() == format!("{name}:") => {
+                *written = "";
+                false
+            }
+            _ => true,
+        }
+    });
+    lines.join("\n")
+}
+
+/// Of the shared lists, the schema lets only this one be something else.
+fn users_warning(fields: &[Field]) -> Option<String> {
+    let field = fields.iter().find(|field| field.name == "users")?;
+    (!matches!(field.value.content, Content::List(_))).then(|| {
+        format!(
+            "line {}: `users` is not a list, so Muster cannot add its own entries; write it as a list",
+            field.line
+        )
+    })
 }
 
 fn lockout_warning(fields: &[Field]) -> Option<String> {
@@ -137,25 +145,4 @@ fn lockout_warning(fields: &[Field]) -> Option<String> {
             field.line
         )
     })
-}
-
-/// The only YAML document of a text. None if it is empty.
-fn document(text: &str, room: &Room) -> Result<Option<InputNode>, InputFault> {
-    if let Some(index) = text.lines().position(|line| line.contains(is_forbidden)) {
-        return Err(InputFault::new(
-            index + 1,
-            "YAML cannot have control characters; remove them",
-        ));
-    }
-    let mut documents = match read::documents_sharing(text.as_bytes(), room) {
-        Ok(documents) => documents,
-        Err(faults) => return faults.into_iter().next().map_or(Ok(None), Err),
-    };
-    if let Some(second) = documents.get(1) {
-        return Err(InputFault::new(
-            second.line,
-            "cloud-init reads only one YAML document; merge this one into the first, with each key once",
-        ));
-    }
-    Ok(documents.pop().filter(|root| !root.is_nothing()))
 }

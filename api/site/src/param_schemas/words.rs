@@ -100,7 +100,7 @@ pub fn why(
     })
 }
 
-fn type_in_words(kind: JsonType) -> &'static str {
+pub fn type_in_words(kind: JsonType) -> &'static str {
     match kind {
         JsonType::Array => "a list",
         JsonType::Boolean => "true or false",

@@ -18,7 +18,7 @@ use muster_types::{Code, Problem};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::user_data::{self, user_data_text};
+use super::user_data::{self, read_user_data};
 use crate::cluster_error::OrProblem as _;
 
 /// How many objects are encrypted when a param becomes secure. They are written together with it.
@@ -286,8 +286,11 @@ fn seal_field(
         return seal_secret(keyring, &place, value);
     }
     let sealed = match name {
-        MachineClaim::USER_DATA => user_data_text(field, value)
-            .and_then(|text| seal_value(keyring, &place, field, &text, sealed)),
+        MachineClaim::USER_DATA => {
+            let is_same = |text: &Value| unchanged(keyring, &place, text, sealed).is_some();
+            read_user_data(field, value, is_same)
+                .and_then(|data| seal_value(keyring, &place, field, &data.text.into(), sealed))
+        }
         _ => seal_value(keyring, &place, field, value, sealed),
     };
     sealed.map_err(|problem| problem.inside(&owner.to_string()))

@@ -9,13 +9,21 @@ use muster_types::Problem;
 use serde_json::Value;
 
 use super::check::FoundProblem;
+use crate::cloud_config;
 
-/// The text that is stored for the user data in this field.
-pub fn user_data_text(field: &str, given: &Value) -> Result<Value, Problem> {
-    match UserData::of_value(given) {
-        Ok(data) => Ok(data.text.into()),
-        Err(error) => Err(Problem::invalid(field, error.to_string())),
+/// Reads the user data in this field. What cloud-init would ignore or fail on is refused, unless `is_stored` says
+/// that this text is there already: giving it again changes nothing.
+pub fn read_user_data(
+    field: &str,
+    given: &Value,
+    is_stored: impl FnOnce(&Value) -> bool,
+) -> Result<UserData, Problem> {
+    let data =
+        UserData::of_value(given).map_err(|error| Problem::invalid(field, error.to_string()))?;
+    if !is_stored(&Value::from(data.text.as_str())) {
+        cloud_config::check(&data).map_err(|faults| Problem::invalid(field, faults))?;
     }
+    Ok(data)
 }
 
 /// Whether an object has user data to encrypt.

@@ -57,12 +57,14 @@ async fn claim(
         ..ClaimOrder::default()
     };
     permit::command(&app, caller.permissions(), &command(&order))?;
+    let stored = stored_secrets(&app, &order);
     let (values, mut warnings) = os_inputs::read(
         &app,
         caller.permissions(),
         &new.params,
         &new.ssh_keys,
         new.user_data.as_deref(),
+        &stored,
     )?;
     (order.params, order.sealed) = os_inputs::sealed(&app, &order.holder, &values, &[])?;
     if let Some(condition) = &new.r#where {
@@ -76,7 +78,7 @@ async fn claim(
     }
     if !caller.repeats(&app) {
         warnings.extend(try_out(&app, &caller, &order, &values, force).await?);
-        check_same_secrets(&app, &order, &values)?;
+        check_same_secrets(&order.holder, stored_secrets(&app, &order), &values)?;
     }
     let written = write(&app, caller.clone(), None, command(&order)).await;
     written.map_err(|problem| explained(&order, problem))?;
@@ -97,15 +99,19 @@ fn plan_of(caller: &Caller, shown: &Claim) -> Vec<PlannedMachine> {
     plan.filter(|line| names.contains(&line.machine)).collect()
 }
 
-/// Refuses a repeated claim that brings other secrets. The state cannot compare them, because they are encrypted.
-fn check_same_secrets(app: &App, order: &ClaimOrder, values: &Values) -> Result<(), Problem> {
-    let holder = &order.holder;
+/// The secrets of the claim that an order repeats.
+fn stored_secrets(app: &App, order: &ClaimOrder) -> Values {
     let claim = app
         .cluster
-        .read(|state| state.claim(holder, &order.pool).cloned());
+        .read(|state| state.claim(&order.holder, &order.pool).cloned());
     let stored = claim.and_then(|claim| os_inputs::opened(app, &claim).ok());
+    stored.unwrap_or_default()
+}
+
+/// Refuses a repeated claim that brings other secrets. The state cannot compare them, because they are encrypted.
+fn check_same_secrets(holder: &str, stored: Values, values: &Values) -> Result<(), Problem> {
     let is_other = |(name, known): &(String, _)| values.get(name).is_some_and(|new| new != known);
-    match stored.into_iter().flatten().find(is_other) {
+    match stored.into_iter().find(is_other) {
         Some((name, _)) => Err(Problem::new(
             Code::Conflict,
             format!(

@@ -266,15 +266,17 @@ fn new_values(
     claim: &MachineClaim,
     asked: &Rebuild,
 ) -> Result<(Values, Vec<String>), Problem> {
+    let stored = os_inputs::opened(app, claim)?;
     let (given, mut warnings) = os_inputs::read(
         app,
         permissions,
         &asked.params,
         &asked.ssh_keys,
         asked.user_data.as_deref(),
+        &stored,
     )?;
     let mut values = claim.params.clone();
-    values.extend(os_inputs::opened(app, claim)?);
+    values.extend(stored);
     // The state cannot compare encrypted values.
     let is_changed = |name: &str| {
         given

@@ -7,7 +7,7 @@ use axum::extract::State;
 use muster_raft::Keyring;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::param_schemas::Declared;
-use muster_site::prepare::{check_bios_passwords, check_outputs, seal_secret, user_data_text};
+use muster_site::prepare::{check_bios_passwords, check_outputs, read_user_data, seal_secret};
 use muster_site::view;
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::model;
@@ -305,7 +305,9 @@ fn read(app: &App, caller: &Caller, keyring: &Keyring, new: NewJob) -> Result<Jo
         if secure.contains(&name) {
             let field = format!("params.{name}");
             let value = match name.as_str() {
-                model::MachineClaim::USER_DATA => user_data_text(&field, &value)?,
+                model::MachineClaim::USER_DATA => {
+                    read_user_data(&field, &value, |_| false)?.text.into()
+                }
                 _ => value,
             };
             muster_input::check_new_secret(&field, &value)?;

@@ -33,8 +33,14 @@ impl InstallInputs {
         if ssh_keys.is_empty() && user_data.is_none() {
             return Ok(None);
         }
-        let (params, warnings) =
-            os_inputs::read(app, permissions, &Values::new(), ssh_keys, user_data)?;
+        let (params, warnings) = os_inputs::read(
+            app,
+            permissions,
+            &Values::new(),
+            ssh_keys,
+            user_data,
+            &Values::new(),
+        )?;
         Ok(Some(Self { params, warnings }))
     }
 

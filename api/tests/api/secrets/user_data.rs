@@ -48,6 +48,7 @@ async fn what_cannot_become_a_secret_text_is_refused() {
     let step = json!({"approve": "Sure?", "params": {"user-data": SCRIPT}});
     for (object, words) in [
         (global(json!(["a"])), "must be a text"),
+        (global(json!({"pakages": ["git"]})), "write `packages`"),
         (global(json!("#cloud-config\nruncmd: [a\n")), "line"),
         (
             json!({"kind": "param", "name": "user-data", "default": SCRIPT}),
