@@ -45,13 +45,26 @@ libraries_of() {
     LC_ALL=C apt-cache depends "$@" | sed -n '/libc6/d; s/^ *\(Pre\)\?Depends: lib/lib/p' | sort -u
 }
 
+# Prints the drivers of network cards, and those that lead to them.
+nic_drivers() {
+    printf '%s\n' virtio_{pci,net} xen-netfront
+    drivers 'net/(ethernet|hyperv|phy|vmxnet3)|pci/controller'
+    # The NICs that are part of a chip depend on these, without naming them.
+    [ "$debian_arch" = amd64 ] || { echo virtio_mmio; drivers 'net/mdio|net/pcs|phy'; }
+}
+
 # add_network PACKAGE…: adds the drivers of network cards to `root`, the firmware in these packages, and /etc/fetch.sh.
 add_network() {
-    add_modules virtio_{pci,net} xen-netfront $(drivers 'net/(ethernet|hyperv|phy|vmxnet3)|pci/controller')
+    add_modules $(nic_drivers)
     if [ $# -gt 0 ]; then
         unpack "$work/firmware" "$@"
         find "$work/firmware" -path '*lib/firmware' -exec cp -r {} "$root/lib/" \; -prune
     fi
+    add_fetch
+}
+
+# Adds /etc/fetch.sh to `root`, with the program that it needs.
+add_fetch() {
     # The sha256sum of busybox is much slower.
     if [ "$debian_arch" = amd64 ]; then
         add_programs /usr/bin/sha256sum
@@ -60,8 +73,6 @@ add_network() {
         # shellcheck disable=SC2046 # A list of names.
         unpack "$work/tools" coreutils libc6 zlib1g libzstd1 $(libraries_of coreutils)
         add_programs "$work/tools/usr/bin/sha256sum"
-        # The NICs that are part of a chip depend on these, without naming them.
-        add_modules virtio_mmio $(drivers 'net/mdio|net/pcs|phy')
     fi
     write_fetch
 }
