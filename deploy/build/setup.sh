@@ -83,6 +83,8 @@ gate=(
     ipmitool        # checks the controller that the tests bring for cipher suite 17
     webhook         # the hook of a power driver
     wakeonlan       # sends the packet that ours must equal
+    squashfs-tools  # packs the rescue system and diskless images
+    acl             # removes what a squashfs cannot hold
 )
 suites=(
     rpm             # builds and tests the RPM
@@ -109,8 +111,7 @@ suites=(
     pdns-backend-sqlite3
     sqlite3
     fdisk           # partitions an image of the tests
-    squashfs-tools  # packs the rescue system
-    kmod            # lists its drivers, for arm64
+    kmod            # lists the drivers of the rescue system, for arm64
     qemu-utils      # converts images
     skopeo          # these two flatten container images
     umoci

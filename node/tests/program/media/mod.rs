@@ -2,6 +2,7 @@
 
 mod architectures;
 mod archive;
+mod diskless;
 mod ignition;
 mod import;
 mod listed;
