@@ -29,6 +29,7 @@ const SCRIPTS: &[(&str, &str)] = scripts![
     "container-image.sh",
     "debian.sh",
     "discovery.sh",
+    "diskless-image.sh",
     "diskless.sh",
     "image.sh",
     "installer-checks.sh",
