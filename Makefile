@@ -146,6 +146,7 @@ endif
 
 # The other tests of the gate: the simulation, and the program as users run it.
 test-slow: root compile-tests
+	@deploy/media/busybox.sh >/dev/null
 	@$(suites) gate slow
 
 # One upgrade from the last release, and the package in a clean Debian.

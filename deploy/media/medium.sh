@@ -12,7 +12,6 @@ set -euo pipefail
 here=$(dirname "${BASH_SOURCE[0]}")
 . "$here/assemble.sh"
 . "$here/target.sh"
-. "$here/container-image.sh"
 # The files of the systems get their modes from this.
 umask 022
 
@@ -65,34 +64,18 @@ take_disk() {
     esac >"$out/disk.img.gz" || refuse "cannot copy $disk; if it is damaged, download it again"
 }
 
-fact() { cat "$work/facts" "$work/image-facts" | sed -n "s/^$1: //p"; }
-
-check_archive() {
-    local digest
-    digest=$(fact image_digest)
-    NAME=$source_name IS_CONTAINER=$digest "$here/root-archive.sh" "$archive" "$recipe" >"$work/facts"
-}
+fact() { sed -n "s/^$1: //p" "$work/image/facts"; }
 
 # take_archive SOURCE: makes the files of the medium that come from a root archive or a container image, and notes what it has.
 take_archive() {
-    local archive=$1 source_name=$1
-    touch "$work/facts" "$work/image-facts"
-    [[ $archive != docker://* ]] || flatten_image "$archive"
-    echo "checking $source_name"
-    check_archive
-    if [ -n "$(fact container)" ]; then
-        flatten_archive "$(fact container)" "$(fact root)"
-        check_archive
-    fi
+    mkdir "$work/image"
+    "$here/root-archive.sh" "$1" "$recipe" "$work/image"
     if [ "$recipe" = diskless ]; then
-        NAME=$source_name "$here/diskless.sh" "$archive" "$(fact root)" "$(fact kernel)" "$out"
+        NAME=$1 "$here/diskless.sh" "$work/image/root" "$(fact kernel)" "$out"
+        rm -rf "$work/image/root"
         return
     fi
-    if [ "$(fact kernel_in)" = modules ]; then
-        copy_kernels_to_boot
-        check_archive
-    fi
-    cp "$archive" "$out/root.archive"
+    mv "$work/image/root.archive" "$out"
     # An encrypted OS sets up the network with this, to reach its Tang servers.
     [[ " $(fact tools) " != *" clevis "* ]] || cp "$here/network-arguments.sh" "$out"
 }
@@ -101,7 +84,7 @@ take_archive() {
 own_version() {
     local name digest=
     name=$(basename "$disk$archive" | tr -d '\n')
-    [ ! -s "$work/image-name" ] || name=$(basename "$(head -n 1 "$work/image-name")")
+    [ ! -s "$work/image/image-name" ] || name=$(basename "$(head -n 1 "$work/image/image-name")")
     [ -z "$archive" ] || digest=$(fact image_digest | cut -d : -f 2)
     [ "$recipe" != diskless ] || digest=${digest:-$(fact root_sha256)}
     [ -z "$digest" ] || name=${name%%@sha256:*}@${digest:0:12}
@@ -194,10 +177,10 @@ fi
 echo "ipv6: yes" >>"$out/about.txt"
 [ "$recipe" != disk ] || build installer '' "${firmware[@]}"
 if [ "$recipe" = root ]; then
-    cat "$work/facts" "$work/image-facts" >>"$out/about.txt"
+    cat "$work/image/facts" >>"$out/about.txt"
     build rescue '' "${firmware[@]}"
 elif [ "$recipe" = diskless ]; then
-    grep -hE '^(family|kernel|image_digest|image_id): ' "$work/facts" "$work/image-facts" >>"$out/about.txt"
+    grep -E '^(family|kernel|network_by|selinux|tools|image_digest|image_id): ' "$work/image/facts" >>"$out/about.txt"
     echo "diskless_mib: $(($(stat -c %s "$out/root.squashfs") / 1048576 + 1))" >>"$out/about.txt"
 fi
 add_signed_loaders

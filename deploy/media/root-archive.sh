@@ -1,115 +1,143 @@
 #!/usr/bin/env bash
-# Checks that a tar archive has a root file system that can be installed, and prints what the install needs to know.
+# Unpacks a root archive or a container image, and repairs it so that it boots on a machine, or refuses it. Needs root.
 #
-#   root-archive.sh FILE [diskless]
+#   root-archive.sh FILE|docker://REFERENCE root|diskless DIR
 #
-#   root: gzip|xz|zstd|none    how it is compressed
-#   root_sha256, root_bytes    its digest and its length
+# For `root` it writes DIR/root.archive, and for `diskless` the folder DIR/root. DIR is also its working directory, which other
+# users must not be able to enter. DIR/facts gets what machines need to know:
+#
+#   root: zstd                 how root.archive is compressed; older media also have gzip, xz or none
+#   root_sha256, root_bytes    its digest and its length; for `diskless`, the digest of FILE
 #   family: debian|el
-#   kernel: VERSION            its oldest kernel, or for diskless machines its newest
-#   kernel_in: boot|modules    whether that is in /boot, or only beside its modules
-#   tools: WORD…               `bios` and `uefi` for its GRUB; shim, mdadm, lvm2, cryptsetup, xfsprogs, clevis and clevis-tpm2
+#   kernel: VERSION            the oldest kernel; for `diskless`, the one that the distribution would boot
+#   network_by: netplan|network-manager|networkd|ifupdown     what takes cloud-init's network config
+#   selinux: enforcing|permissive     only if it has a policy that is not disabled
+#   tools: WORD…               `bios` and `uefi` for its GRUB, and the others in root-checks.sh
 #   sizes: /FOLDER=MIB…        the largest folders below /
+#   image_digest, image_id     only for a container image, whose tag is in DIR/image-name
 #
-# For the archive of a container image, it prints only `root`, and `container:` with the transport by which skopeo reads it.
-#
-# It only lists the archive, and unpacks nothing. A refusal ends with status 2. $MUSTER_ARCH is as in target.sh, and $NAME is
-# what messages call the archive. $IS_CONTAINER is set for a flattened image.
+# It prints each repair. A refusal names all faults, and ends with status 2. $MUSTER_ARCH is as in target.sh.
+# shellcheck disable=SC2034,SC2154 # Shares variables with the files that it sources.
 set -euo pipefail
 here=$(dirname "${BASH_SOURCE[0]}")
 . "$here/assemble.sh"
 . "$here/target.sh"
+. "$here/container-image.sh"
+. "$here/root-checks.sh"
 export LC_ALL=C
+umask 022
 
-file=$1 use=${2:-install}
-work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
-trap 'rm -rf "$work"' EXIT
+archive=$1 source_name=$1 use=$2 work=$3
+root=$work/root
 
-refuse() { echo "${NAME:-$file} $*" >&2; exit 2; }
+refuse() { echo "$*" >&2; exit 2; }
 
-# has PATTERN: whether a path in the archive matches. Programs and libraries may be below /usr.
-has() { grep -Eq "^(usr/)?($1)\$" "$work/paths"; }
+# Sets $compression too. GNU tar writes nothing through a link that leads out of the folder.
+unpack_root() {
+    case $(od -An -tx1 -N 4 "$archive" | tr -d ' ') in
+        1f8b*) compression=gzip ;;
+        fd377a58) compression=xz && need xz:xz-utils ;;
+        28b52ffd) compression=zstd ;;
+        *) compression=none ;;
+    esac
+    mkdir "$root"
+    tar --extract --numeric-owner --preserve-permissions --acls --selinux --xattrs --xattrs-include='*' --warning=no-timestamp \
+        --warning=no-unknown-keyword --force-local --file "$archive" --directory "$root" 2>"$work/errors" && [ -n "$(ls -A "$root")" ] ||
+        refuse "$source_name is no tar archive with gzip, xz or zstd, is damaged, or does not fit into ${TMPDIR:-/var/tmp};" \
+            "a disk image needs --disk. $(tail -n 2 "$work/errors")"
+    # tar only warns of these.
+    ! grep -Em 1 "Cannot set ('security\.|POSIX ACLs|SELinux)" "$work/errors" >&2 ||
+        refuse "the files of $source_name would lose their attributes in ${TMPDIR:-/var/tmp}; set TMPDIR to a folder on ext4 or XFS," \
+            "and run the command outside of a container"
+}
 
-case $(od -An -tx1 -N 4 "$file" | tr -d ' ') in
-    1f8b*) compression=gzip ;;
-    fd377a58) compression=xz && need xz:xz-utils ;;
-    28b52ffd) compression=zstd && need zstd:zstd ;;
-    *) compression=none ;;
-esac
-tar --list --verbose --numeric-owner --force-local --file "$file" >"$work/listing" 2>"$work/errors" && [ -s "$work/listing" ] ||
-    refuse "is no tar archive with gzip, xz or zstd, or is damaged; a disk image needs --disk. $(tail -n 1 "$work/errors")"
-# The size is the third field, and the path the sixth.
-awk '{ sub(/^\.?\//, "", $6); print $3, $6 }' "$work/listing" >"$work/files"
-cut -d ' ' -f 2 "$work/files" >"$work/paths"
+# Machines mount other file systems over these folders.
+empty_mount_points() {
+    local folder
+    for folder in "$root"/{dev,proc,sys}; do
+        [[ -d $folder && ! -L $folder ]] || { rm -f "$folder" && mkdir "$folder"; }
+        find "$folder" -mindepth 1 -delete
+    done
+}
 
-if has etc/debian_version; then
-    family=debian grub=grub
-elif has etc/redhat-release; then
-    family=el grub=grub2
-elif has 'manifest.json|oci-layout'; then
-    if has manifest.json; then transport=docker-archive; else transport=oci-archive; fi
-    printf 'root: %s\ncontainer: %s\n' $compression $transport
-    exit
-elif has '[^/]+/etc/os-release'; then
-    refuse "has its files in a folder; pack it again with: tar -C FOLDER --numeric-owner --xattrs -czf root.tar.gz ."
+# A write to a device would reach this host, and one to a pipe would hang. The device 0:0 is a whiteout of overlayfs.
+remove_special_files() {
+    local file
+    find "$root" -type b,c,p -print0 | while read -r -d '' file; do
+        [[ ! -c $file || $(stat -c %t:%T "$file") != 0:0 ]] || continue
+        rm "$file"
+        echo "repaired: removed the device or pipe ${file#"$root"}"
+    done
+}
+
+# In a chroot, no link of the image leads to this host. Only busybox runs there, which starts its commands as /proc/self/exe.
+repair_root() {
+    local busybox report
+    busybox=$("$here/busybox.sh")
+    empty_mount_points
+    remove_special_files >"$work/repairs"
+    install -D "$busybox" "$root/proc/self/exe"
+    mkdir "$root/proc/bin"
+    ln -s ../self/exe "$root/proc/bin/busybox"
+    cp "$here"/{repair,repair-cloud-init,repair-keys,repair-network,shared-repairs}.sh "$root/proc"
+    env -i "$(command -v chroot)" "$root" /proc/bin/busybox --install -s /proc/bin
+    env -i PATH=/proc/bin "$(command -v chroot)" "$root" /proc/bin/sh /proc/repair.sh "$use" "$family" "$is_container" >>"$work/repairs"
+    for report in facts faults kernels; do cp --no-dereference "$root/proc/$report" "$work/found-$report"; done
+    empty_mount_points
+    chown 0:0 "$root"
+    chmod 755 "$root"
+}
+
+# What this run has written gets the time of the image's newest file, so that the same image gives the same bytes.
+reset_times() {
+    local newest
+    newest=$(find "$root" ! -newermt "@$started" -printf '%Ts\n' | sort -n | tail -n 1)
+    find "$root" -newermt "@$started" -exec touch --no-dereference --date "@${newest:-0}" {} +
+}
+
+# ACLs go as extended attributes, because --acls would write the names that this host has for their users and groups. Later
+# formats for sparse files contain the ID of the process.
+pack_root() {
+    tar --create --sort=name --numeric-owner --xattrs --xattrs-include='*' --sparse --sparse-version=0.0 --directory "$root" \
+        --pax-option='exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime' . | zstd --quiet --force -T0 -o "$work/root.archive"
+    rm -rf "$root"
+}
+
+digest_of() { sha256sum <"$1" | cut -d ' ' -f 1; }
+
+[ "$(id -u)" = 0 ] || refuse "the files of $source_name must keep their owners; run this command again with sudo"
+need zstd:zstd
+# The clock of file systems lags by some milliseconds.
+started=$(date --date '-0.05 seconds' +%s.%N) is_container=
+: >"$work/facts"
+if [[ $archive = docker://* ]]; then
+    flatten_image "$archive"
 else
-    refuse "has no root file system of the Debian or the RHEL family"
+    echo "unpacking $source_name"
+    unpack_root
+    list_root
+    if has manifest.json && ! has etc; then
+        flatten_archive docker-archive "$compression"
+    elif has oci-layout && ! has etc; then
+        flatten_archive oci-archive "$compression"
+    fi
 fi
 
-case $debian_arch in
-    amd64) loader=lib64/ld-linux-x86-64.so.2 efi_platform=x86_64-efi ;;
-    arm64) loader=lib/ld-linux-aarch64.so.1 efi_platform=arm64-efi ;;
-esac
-has $loader || refuse "is not for ${MUSTER_ARCH:-x86_64}; name its architecture with --arch"
-
-tools=()
-! { has s?bin/$grub-install && has lib/grub/i386-pc/kernel.img; } || tools+=(bios)
-case $family in
-    debian) ! { has s?bin/grub-install && has lib/grub/$efi_platform/kernel.img; } || tools+=(uefi) ;;
-    el) ! has "boot/efi/EFI/[a-z]+/grub$efi_arch.efi" || tools+=(uefi) ;;
-esac
-
-lacking=()
-version='[1-9][0-9A-Za-z.+_-]*' kernel_in=boot
-kernels=$(sed -n "s,^boot/vmlinuz-\($version\)\$,\1,p" "$work/paths")
-[ -n "$kernels" ] || kernel_in=modules kernels=$(sed -En "s,^(usr/)?lib/modules/($version)/vmlinuz\$,\2,p" "$work/paths")
-[ -n "$kernels" ] || lacking+=("a kernel in /boot (install linux-image-$debian_arch or kernel; give packer-maas one with -var kernel=PACKAGE)")
-if [ "$use" = diskless ]; then
-    has lib/systemd/systemd || lacking+=("systemd")
-else
-    has 's?bin/(update-initramfs|dracut)' || lacking+=("initramfs-tools or dracut")
-    [ ${#tools[@]} -gt 0 ] && has s?bin/$grub-mkconfig || lacking+=("GRUB")
-    # Packages of Debian do not bring an init into a container image.
-    [ -z "${IS_CONTAINER:-}" ] || has s?bin/init || lacking+=("an init (install systemd-sysv or systemd)")
+echo "checking $source_name"
+[ -z "$is_container" ] || list_root
+find_family
+repair_root
+list_root
+find_tools
+choose_kernel
+refuse_faults
+cat "$work/repairs"
+reset_times
+printf '%s\n' "family: $family" "kernel: $kernel" "tools: ${tools[*]}" "sizes: $(folder_sizes)" | cat - "$work/found-facts" >>"$work/facts"
+if [ "$use" = root ]; then
+    echo "packing $source_name"
+    pack_root
+    printf '%s\n' "root: zstd" "root_sha256: $(digest_of "$work/root.archive")" "root_bytes: $(stat -c %s "$work/root.archive")" >>"$work/facts"
+elif [ -z "$is_container" ]; then
+    echo "root_sha256: $(digest_of "$archive")" >>"$work/facts"
 fi
-has bin/cloud-init || lacking+=("cloud-init")
-[ ${#lacking[@]} = 0 ] || refuse "lacks $(printf '%s, ' "${lacking[@]}")so it would not boot or admit anybody; build it with these"
-
-kernel=$(sort -V <<<"$kernels" | sed -n 1p)
-[ "$use" != diskless ] || kernel=$(sort -V <<<"$kernels" | tail -n 1)
-[ "${kernel%%.*}" -ge 4 ] || refuse "has the kernel $kernel, which cannot mount the file systems that Muster makes; use a disk image for such an OS"
-
-! has "lib/shim/shim$efi_arch.efi.signed.*|boot/efi/EFI/[a-z]+/shim$efi_arch.efi" || tools+=(shim)
-! has s?bin/mdadm || tools+=(mdadm)
-! has s?bin/lvm || tools+=(lvm2)
-! { has s?bin/cryptsetup && has 'share/initramfs-tools/hooks/cryptroot|bin/dracut'; } || tools+=(cryptsetup)
-! has s?bin/xfs_repair || tools+=(xfsprogs)
-if has bin/dracut; then unlocker='lib/dracut/modules.d/[0-9]+clevis/module-setup.sh'; else unlocker=share/initramfs-tools/hooks/clevis; fi
-! { has bin/clevis-luks-bind && has "$unlocker"; } || tools+=(clevis)
-! { has bin/clevis-encrypt-tpm2 && has bin/tpm2_createprimary; } || tools+=(clevis-tpm2)
-
-# Each file takes whole blocks of 4 KiB.
-sizes=$(awk '{ split($2, steps, "/"); blocks[steps[1]] += int(($1 + 4095) / 4096) }
-    END { for (folder in blocks) if (folder ~ /^[a-z0-9_-]+$/) printf "%d /%s\n", blocks[folder] / 256, folder }' "$work/files" |
-    sort -rn | awk 'NR <= 8 { printf "%s%s=%s", (NR > 1 ? " " : ""), $2, $1 }')
-
-cat <<FACTS
-root: $compression
-root_sha256: $(sha256sum <"$file" | cut -d ' ' -f 1)
-root_bytes: $(stat -L -c %s "$file")
-family: $family
-kernel: $kernel
-kernel_in: $kernel_in
-tools: ${tools[*]}
-sizes: $sizes
-FACTS

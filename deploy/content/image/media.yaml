@@ -25,6 +25,9 @@ forms:
       kernel: {file: about.txt, find: '(?m)^kernel: (\S+)$'}
       tools: {file: about.txt, find: '(?m)^tools: (.+)$'}
       sizes: {file: about.txt, find: '(?m)^sizes: (.+)$'}
+      # Older media lack these.
+      network_by: {file: about.txt, find: '(?m)^network_by: (netplan|network-manager|networkd|ifupdown)$'}
+      selinux: {file: about.txt, find: '(?m)^selinux: (enforcing|permissive)$'}
       # Only for a container image: the digests of its manifest and of its configuration.
       image_digest: {file: about.txt, find: '(?m)^image_digest: (\S+)$'}
       image_id: {file: about.txt, find: '(?m)^image_id: (\S+)$'}

@@ -26,6 +26,7 @@ const SCRIPTS: &[(&str, &str)] = scripts![
     "medium.sh",
     "assemble.sh",
     "bootstrap.sh",
+    "busybox.sh",
     "container-image.sh",
     "debian.sh",
     "discovery.sh",
@@ -37,8 +38,14 @@ const SCRIPTS: &[(&str, &str)] = scripts![
     "installer.sh",
     "netboot.sh",
     "network-arguments.sh",
+    "repair-cloud-init.sh",
+    "repair-keys.sh",
+    "repair-network.sh",
+    "repair.sh",
     "rescue.sh",
     "root-archive.sh",
+    "root-checks.sh",
+    "shared-repairs.sh",
     "target.sh"
 ];
 

@@ -7,6 +7,7 @@ mod ignition;
 mod import;
 mod listed;
 mod mirror;
+mod root_archives;
 
 use std::fs;
 use std::ops::Deref;

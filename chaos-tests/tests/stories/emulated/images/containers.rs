@@ -97,7 +97,6 @@ impl<'a> Registry<'a> {
 
 /// An image of three layers with the tag `12`. Its kernel is only beside its modules, and its last layer deletes a file.
 const MOCK_IMAGE: &str = "
-mkdir -p usr/lib/modules/6.1.0-1-amd64
 echo kernel >usr/lib/modules/6.1.0-1-amd64/vmlinuz
 rm boot/vmlinuz-*
 touch usr/sbin/init etc/deleted

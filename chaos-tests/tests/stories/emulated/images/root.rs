@@ -9,7 +9,10 @@ pub(super) const MOCK_ROOT: &str = "
 mkdir -p root/etc root/boot root/usr/bin root/usr/sbin root/usr/lib64 root/usr/lib/grub/i386-pc
 cd root
 touch etc/debian_version etc/os-release boot/vmlinuz-6.1.0-1-amd64 usr/lib64/ld-linux-x86-64.so.2 usr/bin/cloud-init
-touch usr/sbin/update-initramfs usr/sbin/grub-install usr/sbin/grub-mkconfig usr/lib/grub/i386-pc/kernel.img";
+touch usr/sbin/update-initramfs usr/sbin/grub-install usr/sbin/grub-mkconfig usr/lib/grub/i386-pc/kernel.img
+mkdir -p usr/lib/modules/6.1.0-1-amd64 usr/lib/systemd/system
+touch usr/lib/modules/6.1.0-1-amd64/modules.builtin usr/sbin/netplan
+echo '[Install]' >usr/lib/systemd/system/systemd-networkd.service";
 
 #[test]
 #[ignore = "needs the lab"]

@@ -1,0 +1,109 @@
+# Removes the private keys and identities that packages have generated: every host on the boot network can read a medium, and all
+# its machines would share them. Each machine makes its own. repair.sh sources this file.
+# shellcheck disable=SC2016,SC2154 # Machines expand the commands. Shares variables with repair.sh.
+
+# renew FILE COMMAND [SCRIPT]: removes a file, and adds the command that makes it as "$file" to a script in /etc/muster.
+renew() {
+    local script=/etc/muster/${3:-new-keys}
+    [ -s "$1" ] && [ ! -L "$1" ] || return 0
+    mkdir -p /etc/muster
+    [ -e "$script" ] || cat >"$script" <<'SCRIPT'
+# Makes the keys and identities that `muster media add` has removed from the image, unless they exist.
+umask 077
+status=0
+# It is the same at each boot, also on a diskless machine.
+uuid=$(sha256sum </etc/machine-id | sed -E 's/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/\1-\2-4\3-8\4-\5/')
+# renew FILE OWNER MODE COMMAND
+renew() {
+    file=$1
+    [ ! -s "$file" ] || return 0
+    eval "$4" && chown "$2" "$file" && chmod "$3" "$file" || status=1
+    ! command -v restorecon >/dev/null || restorecon -R "${file%/*}"
+}
+trap 'exit $status' EXIT
+SCRIPT
+    echo "renew $1 $(stat -c '%u:%g %a' "$1") '$2'" >>"$script"
+    rm "$1"
+    repaired "removed $1; each machine makes its own"
+}
+
+# renew_certificate KEY CERTIFICATE: for one that is self-signed.
+renew_certificate() {
+    renew "$1" 'openssl req -x509 -newkey rsa:3072 -nodes -days 3650 -subj "/CN=$(uname -n)" -keyout "$file" -out '"$2 && chmod 644 $2"
+}
+
+renew_keys() {
+    local type file
+    for type in dss rsa ecdsa ed25519; do
+        renew /etc/dropbear/dropbear_${type}_host_key "dropbearkey -t $type"' -f "$file"'
+        for file in /etc/dropbear/initramfs /etc/dropbear-initramfs; do
+            renew $file/dropbear_${type}_host_key "dropbearkey -t $type"' -f "$file"' new-initramfs-keys
+        done
+    done
+    [ ! -s /etc/munge/munge.key ] || echo "note: the machines of a Slurm cluster need one munge key; give it to them with \`write_files\` in the user data"
+    renew /etc/munge/munge.key 'head -c 128 /dev/urandom >"$file"'
+    renew /etc/ssl/private/ssl-cert-snakeoil.key 'make-ssl-cert generate-default-snakeoil --force-overwrite'
+    renew_certificate /etc/pki/tls/private/localhost.key /etc/pki/tls/certs/localhost.crt
+    renew_certificate /etc/pki/tls/private/postfix.key /etc/pki/tls/certs/postfix.pem
+    renew_certificate /etc/pki/tls/private/sendmail.key /etc/pki/tls/certs/sendmail.pem
+    renew_certificate /etc/pki/dovecot/private/dovecot.pem /etc/pki/dovecot/certs/dovecot.pem
+    renew_certificate /etc/xrdp/key.pem /etc/xrdp/cert.pem
+    renew /etc/xrdp/rsakeys.ini 'xrdp-keygen xrdp "$file"'
+    for file in /etc/bind/rndc.key /etc/rndc.key; do renew $file 'rndc-confgen -a -c "$file"'; done
+    for file in /etc/unbound/unbound_server /etc/unbound/unbound_control; do
+        renew $file.key 'rm -f /etc/unbound/unbound_*.pem && unbound-control-setup'
+    done
+}
+
+renew_identities() {
+    local authority
+    if [ -f /etc/iscsi/initiatorname.iscsi ]; then
+        authority=$(sed -En 's/^InitiatorName=(iqn\.[a-z0-9.-]+).*/\1/p' /etc/iscsi/initiatorname.iscsi | head -n 1)
+        [ -z "$authority" ] || renew /etc/iscsi/initiatorname.iscsi "echo InitiatorName=$authority"':${uuid##*-} >"$file"'
+    fi
+    renew /etc/nvme/hostnqn 'echo nqn.2014-08.org.nvmexpress:uuid:$uuid >"$file"'
+    renew /etc/nvme/hostid 'echo $uuid >"$file"'
+}
+
+# It runs before the services, and before cloud-init writes the files of the user data.
+add_key_service() {
+    cat >"$units/muster-new-keys.service" <<'UNIT'
+[Unit]
+Description=Make the keys and identities of this machine
+DefaultDependencies=no
+After=local-fs.target systemd-random-seed.service cloud-init-local.service
+Before=sysinit.target cloud-init.service cloud-init-network.service iscsid.service iscsi-init.service nvmf-autoconnect.service
+
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=/bin/sh /etc/muster/new-keys
+
+[Install]
+WantedBy=sysinit.target
+UNIT
+    link_unit muster-new-keys.service
+}
+
+repair_keys() {
+    local file
+    renew_keys
+    renew_identities
+    [ ! -e /etc/muster/new-keys ] || add_key_service
+    [ -L /var/lib/dbus/machine-id ] || remove "the machine id" /var/lib/dbus/machine-id
+    remove "keys and seeds that their programs make again" /var/lib/systemd/random-seed /var/lib/urandom/random-seed \
+        /boot/loader/random-seed /boot/efi/loader/random-seed /var/lib/systemd/credential.secret /var/lib/NetworkManager/secret_key \
+        /etc/cockpit/ws-certs.d/0-self-signed* /var/lib/fwupd/pki /var/lib/tang/*.jwk /var/db/tang/*.jwk /var/lib/sss/secrets/.secrets.mkey \
+        /var/lib/sss/secrets/secrets.ldb /etc/salt/pki/minion/minion.pem /etc/salt/pki/minion/minion.pub /var/lib/tailscale/tailscaled.state
+    remove "the DHCP leases of the builder" /var/lib/dhcp/dhclient*.leases /var/lib/dhclient/*.lease* /var/lib/NetworkManager/*.lease \
+        /var/lib/dhcpcd/*
+    # DKMS makes a new pair if the certificate is missing. Secure Boot needs the old one for the modules that are built already.
+    remove "the key that signs kernel modules" /var/lib/dkms/mok.key /var/lib/shim-signed/mok/MOK.priv /etc/pki/akmods/private/*
+    for file in /var/lib/dkms/mok.pub /var/lib/shim-signed/mok/MOK.der /etc/pki/akmods/certs/public_key.der; do
+        [ ! -e $file ] || { mv $file $file.image && repaired "renamed $file to $file.image"; }
+    done
+    # An initramfs has copies of keys and identities. An install makes a new one, and diskless machines need none.
+    remove "the initramfs of the builder" /boot/initrd.img-* /boot/initramfs-*.img /var/lib/kdump/initrd.img*
+    find /etc /root /home -maxdepth 6 -type f -size -64k -exec grep -l -e '^-----BEGIN .*PRIVATE KEY-----' {} + 2>/proc/errors | sort |
+        sed 's/.*/note: every host on the boot network can read the private key &; remove it from the image unless it is public/'
+}

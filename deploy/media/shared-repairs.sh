@@ -1,0 +1,1 @@
+../content/image/templates/repair.sh
