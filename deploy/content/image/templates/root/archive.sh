@@ -40,12 +40,13 @@ check_room() {
     [ -z "$too_small" ] || fail "The root archive does not fit into the storage layout: ${too_small}Nothing was erased."
 }
 
+{# Newer media have their ACLs as extended attributes, and --acls would remove those of folders. -#}
 unpack_archive() {
     mkfifo copy
     sha256sum <copy >sum &
     { pieces {{ medium.facts.root_bytes | int }} || : >unsent; } | tee copy | {
         tar --extract {{ decompressor[medium.facts.root] }} --directory /target --numeric-owner --preserve-permissions \
-            --acls --xattrs --xattrs-include='*' --warning=no-timestamp && cat >/dev/null && : >unpacked
+            {% if not medium.facts.network_by %}--acls {% endif %}--xattrs --xattrs-include='*' --warning=no-timestamp && cat >/dev/null && : >unpacked
     } || true
     wait
     [ ! -e unsent ] || again "no node sent all of the root archive"

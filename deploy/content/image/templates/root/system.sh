@@ -25,9 +25,18 @@ leave_target() {
 }
 
 configure_storage() {
+    {%- if medium.facts.network_by %}
+    # `media add` has left only the lines that need no local disk.
+    archived_fstab=$(grep -sv '^[[:space:]]*#' /target/etc/fstab || true)
+    {%- endif %}
     rm -f /target/etc/fstab /target/etc/crypttab
     sort -k 2,2 "$muster_storage/erased/fstab" >/target/etc/fstab
     muster_mount_kept /target
+    {%- if medium.facts.network_by %}
+    # The layout wins where both have a mount point.
+    archived_fstab=$(printf '%s\n' "$archived_fstab" | awk 'NR == FNR { taken[$2]; next } NF && !($2 in taken)' /target/etc/fstab -)
+    printf '%s\n' "$archived_fstab" >>/target/etc/fstab
+    {%- endif %}
     cat "$muster_storage"/*/crypttab >/target/etc/crypttab
     [ ! -d "/target${mdadm_conf%/*}" ] || { echo 'MAILADDR root'; cat "$muster_storage"/*/mdadm.conf; } >"/target$mdadm_conf"
     # LVM would see only the disks of the machine on which the archive was made.
