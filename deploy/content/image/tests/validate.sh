@@ -132,6 +132,89 @@ check_root_archive() {
     grep -q '/ has 888 MiB, but needs 1022 MiB' "$root/reports"
 }
 
+# A root archive with dracut, one kernel and the folder of a removed one, unpacked on LUKS. /data is a kept disk.
+unpacked_machine() {
+    machine "unpacked-${rendering##*-}"
+    mkdir -p "$root"/{proc,run/muster-storage/{erased,kept}} "$root"/target/{boot,etc/default,usr/bin,lib/modules/{6.1,6.12}}
+    touch "$root"/target/{usr/bin/dracut,boot/vmlinuz-{6.12,0-rescue}} "$root/proc/cmdline"
+    cp "${BASH_SOURCE[0]%/*}/../../../media/network-arguments.sh" "$root/tmp/"
+    printf '%s\n' 'search example.org' 'nameserver 192.0.2.53' >"$root/etc/resolv.conf"
+    printf '%s\n' 'system_crypt UUID=1111 none luks' 'data_crypt UUID=2222 none luks' >"$root/target/etc/crypttab"
+    printf '%s\n' rd.luks.uuid=1111 rd.lvm.vg=system >"$root/run/muster-storage/erased/arguments"
+    cat >>"$root/mocks" <<'END'
+chroot() { shift; case $1 in debconf-set-selections) cat ;; *) echo "$*" ;; esac >>/commands; }
+blkid() { echo "$*" | sed 's,.*UUID=,/dev/,; t; s,.*/,,'; }
+findmnt() { echo /dev/md127; }
+mount() { :; }
+umount() { :; }
+END
+}
+
+# Also a later initramfs finds the volumes, because the kernel line names them.
+check_dracut() {
+    unpacked_machine
+    install_root 'set -e; firmware=bios; write_initramfs; write_boot_loader' >&2
+    [ "$(grep ^dracut "$root/commands")" = 'dracut --force --no-hostonly --kver 6.12' ]
+    grep -rq '^GRUB_CMDLINE_LINUX=.* rd.luks.uuid=1111 rd.luks.uuid=2222 rd.lvm.vg=system' "$root/target/etc/default"
+    has_lines "$root/target/etc/crypttab" 'luks-2222 UUID=2222 none luks'
+    has_lines "$root/target/usr/lib/dracut/modules.d/99muster-network/resolv.conf" 'search example.org'
+}
+
+check_labels() {
+    local records=$root/run/muster-storage contexts=/etc/selinux/targeted/contexts/files/file_contexts
+    install -D /dev/null "$root/target$contexts"
+    printf '%s\n' SELINUX=enforcing SELINUXTYPE=targeted >"$root/target/etc/selinux/config"
+    : >"$root/target/.autorelabel"
+    printf '%s\n' '/boot/efi /dev/a vfat' '/boot /dev/b ext4' '/ /dev/c xfs' 'none /dev/d swap' >"$records/erased/mounts"
+    printf '%s\n' '/data /dev/e xfs' '/blank /dev/f xfs' >"$records/kept/mounts"
+    echo '/data /dev/e xfs' >"$records/kept/recognised"
+    install_root 'set -e; label_files' >&2
+    diff <(grep ^setfiles "$root/commands") <(printf "setfiles -F -m -r /run/muster-labels $contexts /run/muster-labels%s\n" /boot '' /blank) >&2
+    [ ! -e "$root/target/.autorelabel" ]
+}
+
+# networkd_files ARGUMENT…: an installer with these kernel arguments leaves files in the folder $files.
+networkd_files() {
+    echo "$*" >"$root/proc/cmdline"
+    install_root 'set -e; unlock_by_dracut' >&2
+    files=$root/target/usr/lib/dracut/modules.d/99muster-network/network
+}
+
+check_networkd() {
+    local files bond=$root/sys/class/net/bond0/bonding
+    install -D /dev/null "$root/target/lib/systemd/systemd-networkd"
+    mkdir -p "$bond"
+    echo '802.3ad 4' >"$bond/mode"
+    echo 'fast 1' >"$bond/lacp_rate"
+    echo 100 >"$bond/miimon"
+    networkd_files ifname=nic0:52:54:00:00:00:01 ifname=nic1:52:54:00:00:00:02 bond=bond0:nic0,nic1:mode=4,miimon=100,lacp_rate=fast:9000 \
+        vlan=vlan20:bond0 ip=bond0:none:9000:52:54:00:00:00:01 ip=192.0.2.10::192.0.2.1:255.255.255.192::vlan20:none \
+        rd.route=203.0.113.0/24:192.0.2.2:vlan20
+    has_lines "$files/00-muster-nic1.network" PermanentMACAddress=52:54:00:00:00:02 Bond=bond0
+    has_lines "$files/00-muster-bond0.netdev" Mode=802.3ad LACPTransmitRate=fast MIIMonitorSec=100ms MACAddress=52:54:00:00:00:01
+    has_lines "$files/00-muster-bond0.network" VLAN=vlan20 MTUBytes=9000
+    has_lines "$files/00-muster-vlan20.netdev" Id=20
+    has_lines "$files/00-muster-vlan20.network" Address=192.0.2.10/26 Gateway=192.0.2.1 Destination=203.0.113.0/24 Gateway=192.0.2.2
+
+    networkd_files ifname=nic0:52:54:00:00:00:01 'ip=[2001:db8::10]::[fe80::1]:64::nic0:none'
+    has_lines "$files/00-muster-nic0.network" Address=2001:db8::10/64 Gateway=fe80::1
+    networkd_files ifname=nic0:52:54:00:00:00:01 ip=nic0:dhcp6 muster.ipv6=2001:db8::11/64
+    has_lines "$files/00-muster-nic0.network" Address=2001:db8::11/64 IPv6AcceptRA=yes
+
+    mkdir "$root/sys/class/net/eth1"
+    echo 52:54:00:00:00:02 >"$root/sys/class/net/eth1/address"
+    echo "ip() { echo '3: eth1 inet 192.0.2.10/24'; }" >>"$root/mocks"
+    networkd_files BOOTIF=01-52-54-00-00-00-01
+    has_lines "$files/00-muster-boot.network" PermanentMACAddress=52:54:00:00:00:02 DHCP=ipv4 ClientIdentifier=mac
+}
+
+check_efi_partition() {
+    echo 'udevadm() { echo /dev/md/efi /dev/disk/by-id/md-uuid-1; }' >>"$root/mocks"
+    echo ID=ubuntu >"$root/target/usr/lib/os-release"
+    install_root 'set -e; firmware=uefi; write_boot_loader' >&2
+    has_lines "$root/commands" 'grub-common grub-efi/install_devices multiselect /dev/disk/by-id/md-uuid-1'
+}
+
 # unpack DIGEST: the installer unpacks root.archive into the folder unpacked-root, with the host's GNU tar.
 unpack() (
     rm -rf unpacked-root unpacking
@@ -163,7 +246,8 @@ for rendering; do
     [[ $rendering != *-own-sources ]] || check_own_sources "$rendering"
     [[ $rendering != *-full ]] || check_secrets "$rendering"
     [[ $rendering != *-infiniband ]] || check_infiniband "$rendering"
-    [[ $rendering != *-root-archive ]] || { check_root_archive; check_unpacking; }
+    [[ $rendering != *-root-archive ]] || { check_root_archive; check_unpacking; check_dracut; check_labels; }
+    [[ $rendering != *-root-networkd ]] || { check_dracut; check_networkd; check_efi_partition; }
     if [[ $rendering = *-trunk ]]; then
         # This case has an image of the site, and only those can have LVM.
         check_lvm_growth "$rendering"

@@ -6,15 +6,11 @@ mdadm_conf=/etc/mdadm/mdadm.conf
 {% include "image/root/unlock-initramfs.sh" %}
 {%- endif %}
 
+has_dracut() { [ -e /target/usr/bin/dracut ]; }
+
 write_initramfs() {
-    if [ -e /target/usr/bin/dracut ]; then
-        {%- if unlocks %}
-        muster_unlock_by_dracut /target
-        # dracut opens only those volumes of crypttab that the root needs.
-        sed -i 's/ luks$/ luks,force/' /target/etc/crypttab
-        echo "kernel_cmdline+=\" $(muster_luks_arguments /target) \"" >>/target/etc/dracut.conf.d/muster-unlock.conf
-        {%- endif %}
-        in_target dracut --force --regenerate-all --hostonly --hostonly-cmdline
+    if has_dracut; then
+        write_initramfs_by_dracut
         return
     fi
     {%- if unlocks %}
@@ -22,12 +18,10 @@ write_initramfs() {
     {%- endif %}
     mkdir -p /target/etc/initramfs-tools/conf.d
     echo RESUME=none >/target/etc/initramfs-tools/conf.d/resume
-    for kernel in /target/boot/vmlinuz-*; do
-        in_target update-initramfs -c -k "${kernel#*/vmlinuz-}"
-    done
+    for version in $(kernel_versions); do in_target update-initramfs -c -k "$version"; done
 }
 
-# stable_name DISK: prints a link to it that is the same at the next boot, if there is one.
+# stable_name DEVICE: prints a link to it that is the same at the next boot, if there is one.
 stable_name() { { udevadm info --query=symlink --root "$1" | tr ' ' '\n' | grep /by-id/ || echo "$1"; } | head -n 1; }
 
 write_boot_loader() {
@@ -36,6 +30,9 @@ write_boot_loader() {
     # not seen on a serial console, and can hang without a screen.
     printf '%s\n' 'unset GRUB_FORCE_PARTUUID GRUB_DEVICE GRUB_DISABLE_LINUX_UUID' GRUB_DISABLE_OS_PROBER=true \
         '[ -n "$GRUB_TERMINAL$GRUB_TERMINAL_OUTPUT" ] || GRUB_TERMINAL=console' >/target/etc/default/grub.d/98-muster-install.cfg
+    if has_dracut; then
+        echo "GRUB_CMDLINE_LINUX=\"\$GRUB_CMDLINE_LINUX $(dracut_arguments)\"" >>/target/etc/default/grub.d/98-muster-install.cfg
+    fi
     rm -f /target/boot/grub/device.map
     if [ $firmware = uefi ]; then
         vendor=debian
@@ -43,6 +40,9 @@ write_boot_loader() {
         in_target grub-install --target="$(uname -m | sed s/aarch64/arm64/)-efi" --bootloader-id=$vendor --no-nvram
         # An update of GRUB would fail to make an entry for an array, and would put one ahead of the network.
         echo 'grub2 grub2/update_nvram boolean false' | in_target debconf-set-selections
+        # Ubuntu's GRUB fails to update if this still names a partition of the machine on which the archive was made.
+        names=$(stable_name "$(findmnt -n -o SOURCE /target/boot/efi)")
+        echo "grub-common grub-efi/install_devices multiselect $names" | in_target debconf-set-selections
     else
         for disk in $system_disks; do in_target grub-install --target=i386-pc "$disk"; done
         names=$(for disk in $system_disks; do stable_name "$disk"; done | paste -s -d , | sed 's/,/, /g')

@@ -21,6 +21,8 @@
 {%- if unlocks %}
 {% include "common/unlock.sh" %}
 {%- endif %}
+{% include "image/root/dracut.sh" %}
+{% include "image/root/selinux.sh" %}
 {% if medium.facts.family == "debian" %}{% include "image/root/debian.sh" %}{% else %}{% include "image/root/el.sh" %}{% endif %}
 {%- if params["install-passphrase"] %}
 {% include "common/secret.sh" %}
@@ -139,6 +141,7 @@ run_steps() {
     write_initramfs
     write_boot_loader
     [ $firmware = bios ] || add_uefi_entries
+    label_files
     leave_target
     : >finished
 }

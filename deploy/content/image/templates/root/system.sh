@@ -3,6 +3,13 @@ case $(uname -m) in aarch64) efi_arch=aa64 ;; *) efi_arch=x64 ;; esac
 
 in_target() { chroot /target "$@"; }
 
+# Prints the version of each kernel. Removed kernels leave folders in /lib/modules, and RHEL's rescue kernel has none.
+kernel_versions() (
+    for kernel in /target/boot/vmlinuz-*; do
+        [ ! -d "/target/lib/modules/${kernel#*/vmlinuz-}" ] || echo "${kernel#*/vmlinuz-}"
+    done
+)
+
 # Their options are left out, because `noexec` or `ro` would stop the install. FAT cannot take owners, so it comes later.
 mount_target() {
     sort "$muster_storage/erased/mounts" | while read -r mount device type; do

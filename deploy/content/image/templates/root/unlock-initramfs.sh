@@ -7,6 +7,7 @@ unlock_by_initramfs_tools() {
     tools=/target/etc/initramfs-tools
     mkdir -p $tools/muster $tools/hooks $tools/scripts/init-premount $tools/scripts/local-bottom
     muster_unlock_network | tr ' ' '\n' >$tools/muster/arguments
+    cat /etc/resolv.conf >$tools/muster/resolv.conf
     install -m 644 network-arguments.sh $tools/muster/
     install /dev/stdin $tools/hooks/muster-network <<'END'
 {% include "image/root/initramfs/hook" %}END

@@ -17,4 +17,4 @@ arch: x86_64
 files: {kernel: made-up, initrd: made-up}
 boot: {kernel: kernel, initrds: [initrd]}
 facts: {root: zstd, root_sha256: "0", root_bytes: "7", family: el, kernel: 5.14.0-1.el9.x86_64,
-  tools: bios uefi mdadm lvm2 cryptsetup xfsprogs clevis, sizes: /usr=900}
+  tools: bios uefi mdadm lvm2 cryptsetup xfsprogs clevis dracut setfiles, selinux: enforcing, sizes: /usr=900}

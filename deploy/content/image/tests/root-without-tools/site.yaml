@@ -14,4 +14,5 @@ system: image
 arch: x86_64
 files: {kernel: made-up, initrd: made-up}
 boot: {kernel: kernel, initrds: [initrd]}
-facts: {root: zstd, root_sha256: "0", root_bytes: "7", family: debian, kernel: 6.1.0-1-amd64, tools: bios lvm2, sizes: /usr=900}
+facts: {root: zstd, root_sha256: "0", root_bytes: "7", family: debian, kernel: 6.1.0-1-amd64, tools: bios lvm2,
+  selinux: enforcing, sizes: /usr=900}
