@@ -1,5 +1,7 @@
 #!/bin/sh
 # The steps that start.sh has hooked into the installer.
+# From 9.2.9 on, the installer first asks `answers vlan-id` for the VLAN of the ISO, before it has a network. There is none.
+[ $# = 1 ] || exit 0
 mkdir -p /tmp/muster
 muster_failed=/tmp/muster/failed muster_notes=/tmp/muster/notes
 {% include "common/report.sh" %}

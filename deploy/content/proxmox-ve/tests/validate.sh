@@ -71,6 +71,17 @@ boot "$by_dhcp" bios
 touch "$root/files/no-router"
 check_failure step-answers no-handler 'no default route'
 
+# The installer asks for the VLAN of its ISO before DHCP, and must not get the answers.
+{ cat network; echo 'set -- answers vlan-id; . /files/install.sh'; } >step-vlan-id
+for rendering; do
+    is_new step-vlan-id "$rendering/install.sh" || continue
+    boot "$rendering" bios
+    touch "$root/files/no-router"
+    inside step-vlan-id >said 2>&1
+    [[ ! -s said && ! -s $root/reports && ! -e $root/tmp/muster/failed ]]
+    cmp "$rendering/answer.toml" "$root/muster-answer.toml"
+done
+
 # The installer starts only when a node has confirmed the install.
 for fault in no-node cancelled; do
     boot "$by_dhcp" bios
