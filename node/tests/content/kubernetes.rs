@@ -365,6 +365,22 @@ fn a_job_that_would_fail_after_its_installs_is_refused() {
     let why = request(&site, "create b1 b2 --param kubernetes-bootenv=rocky-own").unwrap_err();
     assert!(why.contains("neither Debian nor Ubuntu"), "{why}");
 
+    let with_storage = |address: &str| {
+        let network = json!({
+            "ethernets": {"eno1": {"dhcp4": true}},
+            "vlans": {"storage": {"id": 20, "link": "eno1", "addresses": [address, "2001:db8::10/64"]}},
+        });
+        let network = network.to_string();
+        site.operator()
+            .done(&["params", "set", "network", &network, "--machine", "b2"]);
+        install("create b1 b2")
+    };
+    for address in ["10.244.7.10/24", "10.100.0.10/24", "10.0.0.10/8"] {
+        let why = with_storage(address).unwrap_err();
+        assert!(why.contains(&format!("b2 has {address}")), "{why}");
+    }
+    with_storage("10.245.0.10/16").unwrap();
+
     let operator = site.operator();
     for (record, expected) in [("a", "has not left"), ("b", "its members: b1")] {
         operator.done(&[
@@ -431,5 +447,55 @@ fn a_machine_that_leaves_loses_only_the_cni_files_of_its_cluster() {
         let output = run_in(dir.path(), &(template("cni.sh") + call));
         assert!(output.status.success(), "{}", said(&output));
         assert_eq!(said(&output).trim(), expected, "{before}, {after}");
+    }
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_range_may_cover_the_bridge_of_former_pods_but_no_network_of_the_machine() {
+    let site = ContentTestSite::start();
+    set_params(&site, &least_params());
+    let mut tasks = kubernetes().tasks.iter();
+    let look = tasks.find(|it| it.name == "kubernetes-look").unwrap();
+    let look = script(&site, look, &[host(1, "", "no")]);
+    let links = "ip link add lan type veth peer name storage
+        ip link add pod type veth peer name in-pod
+        ip link add pods0 type bridge
+        ip link set pod master pods0
+        for link in lan storage pod in-pod pods0; do ip link set $link up; done
+        ip address add 192.0.2.11/24 dev lan
+        ip route add default via 192.0.2.1
+        ip address add 10.244.1.1/24 dev pods0
+        ip address add $1 dev storage
+        exec sh -c \"$0\"";
+    for (address, expected) in [
+        (
+            "10.244.7.11/24",
+            vec!["10.244.7.0/24 overlaps kubernetes-pods"],
+        ),
+        (
+            "10.100.0.11/16",
+            vec!["10.100.0.0/16 overlaps kubernetes-services"],
+        ),
+        ("198.51.100.11/24", vec![]),
+    ] {
+        let dir = TempDir::new().unwrap();
+        fs::create_dir(dir.path().join("outputs")).unwrap();
+        let mut shell = Command::new("unshare");
+        shell.args([
+            "--net",
+            "--map-root-user",
+            "sh",
+            "-ec",
+            links,
+            &look,
+            address,
+        ]);
+        let text = said(&shell.env("MUSTER_STEP", dir.path()).output().unwrap());
+        let faults = text
+            .lines()
+            .filter_map(|line| line.strip_prefix("Its network "));
+        let overlaps = Vec::from_iter(faults.filter_map(|fault| fault.split(',').next()));
+        assert_eq!(overlaps, expected, "{text}");
     }
 }

@@ -26,6 +26,18 @@ card_of() { ip -o -4 address show to "$1" | awk '{ print $2; exit }'; }
 link_route() { ip -4 route show match "$1" scope link | awk '$1 != "default" { print; exit }'; }
 network_of() { link_route "$1" | cut -d ' ' -f 1; }
 
+# A former member has the bridge of its pods until it reboots. No other machine is behind such a bridge.
+is_pod_bridge() {
+    ip -o link show type bridge | grep -qF ": $1: " &&
+        [ "$(ip -o link show master "$1" | wc -l)" = "$(ip -o link show master "$1" type veth | wc -l)" ]
+}
+# The networks that this machine shares with others.
+attached_networks() {
+    ip -4 route show scope link | while read -r network _ device _; do
+        case $network in */*) is_pod_bridge "$device" || echo "$network" ;; esac
+    done
+}
+
 number() { echo "$1" | awk -F . '{ printf "%.0f", (($1 * 256 + $2) * 256 + $3) * 256 + $4 }'; }
 # is_in ADDRESS NETWORK
 is_in() { [ $(($(number "$1") >> (32 - ${2#*/}))) = $(($(number "${2%/*}") >> (32 - ${2#*/}))) ]; }

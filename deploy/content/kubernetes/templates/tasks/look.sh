@@ -31,16 +31,16 @@ look_at_control_plane() {
         fault "It uses keepalived for something else"
     fi
 }
+own_networks() {
+    attached_networks
+    for own in "$address" $(ip -4 route show default | word_after via); do
+        network_of "$own" | grep / || echo "$own/32"
+    done
+}
 # look_at_range PARAM RANGE
 look_at_range() {
-    # Not all of its networks count, because a former member has those of its pods until it reboots.
-    for own in "$address" "$(ip -4 route show default | word_after via)"; do
-        [ -n "$own" ] || continue
-        range=$(network_of "$own" | grep / || echo "$own/32")
-        if overlap "$range" "$2"; then
-            fault "Its network $range overlaps $1, $2"
-            return
-        fi
+    for range in $(own_networks | sort -u); do
+        ! overlap "$range" "$2" || fault "Its network $range overlaps $1, $2"
     done
 }
 look_at_network() {
