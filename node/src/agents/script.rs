@@ -95,13 +95,17 @@ pub(super) async fn render(
     })))
 }
 
-/// The proxy of the machine on which the script runs, unless its step or its order says otherwise.
+/// The proxy of the machine on which the script runs, unless its step, its order or its task's profile says otherwise.
 fn proxy(state: &State, job: &Job, run: &Run, nodes: &[NodeView]) -> Option<Proxy> {
     let step = job.steps.get(run.step)?;
     let worker = state.machine_with_uuid(run.worker());
+    let profile = run.profile(run.step).and_then(|name| state.profile(name));
     let param = |name: &str| {
         let ordered = step.params.get(name).or(job.params.get(name));
-        ordered.or_else(|| state.plain_param_in_job(job, worker, name))
+        let of_profile = profile.and_then(|profile| profile.params.get(name));
+        ordered
+            .or(of_profile)
+            .or_else(|| state.plain_param_in_job(job, worker, name))
     };
     let url = param(PROXY)?.as_str().filter(|it| !it.is_empty())?;
     let of_nodes = nodes.iter().map(|it| it.address);

@@ -211,6 +211,22 @@ fn a_script_gets_the_proxy_but_not_for_the_nodes() {
 }
 
 #[test]
+fn the_proxy_in_the_profile_of_a_task_beats_that_of_the_machine() {
+    let lab = Lab::new();
+    let agent = lab.enrolled("web3");
+    Operator::of(&lab.site.dir).apply(
+        r#"
+- {kind: profile, name: cluster, params: {http-proxy: "http://cluster.example.org:3128", no-proxy: [.cluster]}}
+- {kind: task, name: pull, profile: cluster, script: "true"}"#,
+    );
+    lab.desk.done("run pull web3");
+    let script = agent.script();
+    assert_eq!(script["proxy"]["url"], "http://cluster.example.org:3128");
+    let except = json!(["localhost", "127.0.0.1", "::1", "127.0.0.1", ".cluster"]);
+    assert_eq!(script["proxy"]["except"], except);
+}
+
+#[test]
 fn a_secret_is_kept_in_the_profile_of_its_task() {
     let lab = Lab::new();
     let agent = lab.enrolled("web3");
