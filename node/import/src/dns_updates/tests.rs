@@ -202,6 +202,7 @@ fn the_names_that_hosts_have_in_dns_are_kept_or_reported() {
     let hosts = r#"allow client-updates;
         host a { hardware ethernet 02:00:00:00:00:01; fixed-address 10.0.0.21; ddns-hostname "printer"; }
         group { host b { hardware ethernet 02:00:00:00:00:02; fixed-address 10.0.0.22; ddns-hostname = "plotter"; option host-name "hp"; } }
+        host d { dynamic; hardware ethernet 02:00:00:00:00:04; fixed-address 10.0.0.24; supersede server.ddns-hostname = "node"; }
         host c { hardware ethernet 02:00:00:00:00:03; ddns-hostname "camera"; }"#;
     let dhcpd = format!("{DHCPD}{hosts}");
     let reservations = imported(ImportSource::Isc, &[&dhcpd]).objects.into_iter();
@@ -211,7 +212,11 @@ fn the_names_that_hosts_have_in_dns_are_kept_or_reported() {
     });
     assert_eq!(
         Vec::from_iter(names),
-        [("printer".to_owned(), 0), ("plotter".to_owned(), 1)]
+        [
+            ("printer".to_owned(), 0),
+            ("plotter".to_owned(), 1),
+            ("node".to_owned(), 0)
+        ]
     );
     let (.., report) = import(ImportSource::Isc, &[&dhcpd]);
     assert!(

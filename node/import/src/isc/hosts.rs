@@ -16,7 +16,11 @@ pub fn identifies(statement: &Statement) -> bool {
     matches!(
         statement.words()[..],
         ["hardware" | "uid" | "host-identifier", ..]
-            | ["option" | "supersede", "dhcp-client-identifier", ..]
+            | [
+                "option" | "supersede" | "send",
+                "dhcp-client-identifier",
+                ..
+            ]
     )
 }
 

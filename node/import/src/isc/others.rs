@@ -35,7 +35,7 @@ impl IscTranslator<'_, '_> {
 fn has_no_effect(words: &[&str]) -> bool {
     match *words {
         ["ddns-update-style", "none"]
-        | ["ddns-updates", "off" | "false"]
+        | ["ddns-updates" | "always-broadcast", "off" | "false"]
         | ["deny" | "ignore", "bootp" | "client-updates" | "duplicates"]
         | [_, "=", "none"] => true,
         ["update-conflict-detection", "off" | "false"] => false,
@@ -87,7 +87,11 @@ fn loss(words: &[&str]) -> (Option<Field>, &'static str) {
             "A `switch` is left out, with its block. Rewrite it with `if` and `elsif`, and import again.",
         ),
         ["subnet6", ..] => (None, "Muster serves no IPv6."),
-        ["server-name", ..] | [_, "server.server-name", ..] => (
+        ["always-broadcast", ..] => (
+            None,
+            "Muster does not set the broadcast flag for a client that has not set it.",
+        ),
+        ["server-name", ..] => (
             Some(Field::ServerName),
             "Muster does not fill in the field `sname`. Clients use `next_server`.",
         ),

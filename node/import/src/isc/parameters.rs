@@ -77,13 +77,10 @@ impl IscTranslator<'_, '_> {
         match statement.words()[..] {
             _ if statement.block.is_some() => self.other(statement),
             ["option", "space", ..] | ["option", _, "code", ..] => self.used(statement),
-            // A lease file writes all statements of a host with `supersede`.
-            ["option" | "supersede", name, ..] => {
+            // To dhcpd these are the same. A lease file has `supersede`.
+            ["option" | "supersede" | "send", name, ..] => {
                 let value = statement.items_from(2);
-                return match name.strip_prefix("server.") {
-                    Some(parameter) => self.parameter(statement, parameter, value),
-                    None => self.option(statement, name.trim_start_matches("dhcp."), value),
-                };
+                return self.option(statement, name.trim_start_matches("dhcp."), value);
             }
             [verb @ ("allow" | "deny" | "ignore"), ref whom @ ..] => match permission(whom) {
                 Some(variable) => return Some(flag(variable, verb == "allow")),
@@ -271,10 +268,18 @@ fn plain_parameter(name: &str, text: &str) -> Option<Assignment> {
         "off" | "false" | "0" | "00" => Some(vec![0]),
         _ => None,
     };
+    // A lease file writes a time as four bytes.
+    let secs = || match text.split(':').count() {
+        4 => text
+            .split(':')
+            .map(|byte| u8::from_str_radix(byte, 16).ok())
+            .collect(),
+        _ => values::number(text, 4),
+    };
     let (variable, value) = match name {
-        "default-lease-time" => (Variable::DefaultLease, values::number(text, 4)?),
-        "max-lease-time" => (Variable::MaxLease, values::number(text, 4)?),
-        "min-lease-time" => (Variable::MinLease, values::number(text, 4)?),
+        "default-lease-time" => (Variable::DefaultLease, secs()?),
+        "max-lease-time" => (Variable::MaxLease, secs()?),
+        "min-lease-time" => (Variable::MinLease, secs()?),
         "allow-booting" => (Variable::AllowsBooting, switch()?),
         "boot-unknown-clients" => (Variable::AllowsUnknown, switch()?),
         "use-host-decl-names" => (Variable::SendsLabels, switch()?),

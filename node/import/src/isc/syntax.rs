@@ -32,6 +32,7 @@ impl Statement {
             Item::Word(word) => word.to_ascii_lowercase(),
             Item::Quoted(_) => "\"".to_owned(),
         };
+        let items = as_in_configuration(items);
         Self {
             place,
             words: items.iter().map(word).collect(),
@@ -119,6 +120,35 @@ impl Statement {
     pub fn mark_all(&self, report: &mut MigrationReport) {
         self.visit(&mut |statement| report.used(&statement.place));
     }
+}
+
+/// A lease file writes each parameter of a host as an option of the space `server`, and its flags as bytes:
+/// `supersede server.ddns-updates = 00` is `ddns-updates off`.
+fn as_in_configuration(items: Vec<Item>) -> Vec<Item> {
+    let [Item::Word(verb), Item::Word(option), value @ ..] = items.as_slice() else {
+        return items;
+    };
+    let (verb, option) = (verb.to_ascii_lowercase(), option.to_ascii_lowercase());
+    let ("option" | "supersede" | "send", Some(name)) =
+        (verb.as_str(), option.strip_prefix("server."))
+    else {
+        return items;
+    };
+    let is_on = match value {
+        [Item::Word(sign), Item::Word(byte)]
+            if sign == "=" && ["00", "01"].contains(&byte.as_str()) =>
+        {
+            byte == "01"
+        }
+        _ => return [&[Item::Word(name.to_owned())], value].concat(),
+    };
+    let words = match name.trim_start_matches("allow-") {
+        whom @ ("booting" | "bootp" | "client-updates" | "declines" | "duplicates") => {
+            [if is_on { "allow" } else { "deny" }, whom]
+        }
+        _ => [name, if is_on { "on" } else { "off" }],
+    };
+    Vec::from(words.map(|word| Item::Word(word.to_owned())))
 }
 
 /// Enters statements into the ledger, and all in their blocks.

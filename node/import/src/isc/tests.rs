@@ -265,3 +265,31 @@ fn a_condition_that_muster_only_comes_close_to_is_reported() {
         assert_eq!(site.warnings(), expected, "{text}");
     }
 }
+
+#[test]
+fn a_host_of_xcat_in_a_lease_file_is_read_as_in_the_configuration() {
+    let import = |statements: &str| {
+        IscTestImport::of(&format!(
+            "{SUBNET} {{ }} host n1 {{ dynamic; {NIC} fixed-address 10.0.0.7; {statements} }}"
+        ))
+    };
+    for (in_leases, in_configuration) in [
+        (r#"server.ddns-hostname = "n1""#, r#"ddns-hostname "n1""#),
+        (r#"host-name = "n1""#, r#"send host-name "n1""#),
+        (r#"server.filename = "a.0""#, r#"filename "a.0""#),
+        (r#"server.server-name = "mn""#, r#"server-name "mn""#),
+        ("server.next-server = 0a:00:00:02", "next-server 10.0.0.2"),
+        ("server.always-broadcast = 01", "always-broadcast on"),
+        ("server.ddns-updates = 00", "ddns-updates off"),
+        ("server.allow-booting = 00", "deny booting"),
+        ("server.allow-bootp = 00", "deny bootp"),
+        ("server.max-lease-time = 00:00:02:58", "max-lease-time 600"),
+    ] {
+        let logged = import(&format!("supersede {in_leases};"));
+        let written = import(&format!("{in_configuration};"));
+        assert_eq!(logged.reservations, written.reservations, "{in_leases}");
+        assert_eq!(logged.warnings(), written.warnings(), "{in_leases}");
+        let findings = format!("{:?}", logged.findings);
+        assert!(!findings.contains("misspelled"), "{findings}");
+    }
+}
