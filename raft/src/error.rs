@@ -33,6 +33,11 @@ pub enum ClusterError {
     /// The cluster did not admit this node, for a reason other than the token.
     #[error("the cluster did not let this node join: {0}")]
     NotAdmitted(String),
+    /// Another service has answered a joining node, such as the API.
+    #[error(
+        "{0} is not the peer port of a node; give --join the port 8093, or the --peer-port of that node"
+    )]
+    NotPeerPort(String),
     /// The directory does not belong to a cluster, and the options do not say to found or join one.
     #[error("{} does not belong to a cluster; start with --found to create one, or with --join to join \
              one", .0.display())]

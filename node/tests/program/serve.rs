@@ -3,7 +3,7 @@ use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use crate::process::workstation::until;
+use crate::process::workstation::{Workstation, until};
 use crate::process::{NodeProcess, check_private, free_port, serve, started};
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 
@@ -79,6 +79,29 @@ fn a_token_that_cannot_be_read_yet_is_waited_for() {
     std::fs::write(&file, "mustertoken").unwrap();
     tries_again("cannot join the cluster yet");
     assert_eq!(node.stop(), 0);
+}
+
+#[test]
+fn a_join_at_another_port_of_a_node_names_the_peer_port() {
+    let desk = Workstation::new();
+    let site = desk.site("lab");
+    let token = desk.path("token");
+    std::fs::write(&token, desk.done("--data-dir lab cluster join-token")).unwrap();
+    for port in ["api_port", "boot_port"] {
+        let peer = format!("127.0.0.1:{}", site.record[port]);
+        let data = desk.path(port);
+        let mut command = serve(&data);
+        command
+            .args(["--join", &peer, "--join-token-file"])
+            .arg(&token);
+        let node = NodeProcess(command.spawn().unwrap());
+        let advice = format!("{peer} is not the peer port of a node; give --join the port 8093");
+        until(&advice, || {
+            let log = std::fs::read_to_string(data.with_extension("log")).unwrap();
+            log.contains(&advice)
+        });
+        assert_eq!(node.stop(), 0);
+    }
 }
 
 /// A collector of logs that hangs does not make the node hang.

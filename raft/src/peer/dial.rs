@@ -272,8 +272,23 @@ pub async fn join_channel(address: &str, tls: ClientConfig) -> Result<Channel, C
     endpoint()
         .connect_with_connector(connector)
         .await
-        .map_err(|error| ClusterError::Io {
-            doing: format!("cannot reach {address}"),
-            source: io::Error::other(crate::peer::root_cause(&error)),
+        .map_err(|error| {
+            if is_without_tls(&error) {
+                return ClusterError::NotPeerPort(address.to_owned());
+            }
+            ClusterError::Io {
+                doing: format!("cannot reach {address}"),
+                source: io::Error::other(crate::peer::root_cause(&error)),
+            }
         })
+}
+
+/// Whether the other side has answered with something else than TLS, as the boot port does.
+fn is_without_tls(error: &(dyn std::error::Error + 'static)) -> bool {
+    let inner = error
+        .downcast_ref::<io::Error>()
+        .and_then(io::Error::get_ref);
+    let of_tls = inner.and_then(|inner| inner.downcast_ref::<rustls::Error>());
+    matches!(of_tls, Some(rustls::Error::InvalidMessage(_)))
+        || error.source().is_some_and(is_without_tls)
 }

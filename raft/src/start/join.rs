@@ -67,7 +67,7 @@ pub async fn join(
                 Ok(reply) => return settle(files, &token, reply),
                 Err(ClusterError::TokenRefused) => return Err(ClusterError::TokenRefused),
                 // The reason may go away, for example when an old node with the same name is removed.
-                Err(error @ ClusterError::NotAdmitted(_)) => {
+                Err(error @ (ClusterError::NotAdmitted(_) | ClusterError::NotPeerPort(_))) => {
                     tracing::error!(%peer, %error, "cannot join the cluster")
                 }
                 Err(error) => {
@@ -89,9 +89,14 @@ async fn ask(
     let call = PeerClient::new(channel);
     let mut call = call.max_decoding_message_size(16 << 20);
     let reply = tokio::time::timeout(Duration::from_secs(15), call.join(request)).await;
-    let status = |status: Status| ClusterError::Io {
-        doing: format!("cannot join through {peer}"),
-        source: std::io::Error::other(status.message().to_owned()),
+    let status = |status: Status| {
+        if is_plain_http(&status) {
+            return ClusterError::NotPeerPort(peer.to_owned());
+        }
+        ClusterError::Io {
+            doing: format!("cannot join through {peer}"),
+            source: std::io::Error::other(status.message().to_owned()),
+        }
     };
     let reply = reply
         .map_err(|_| ClusterError::Timeout)?
@@ -110,6 +115,12 @@ async fn ask(
     } else {
         Err(ClusterError::NotAdmitted(reply.problem))
     }
+}
+
+/// Whether an answer has come that is not gRPC. The API has a certificate of the cluster too.
+fn is_plain_http(status: &Status) -> bool {
+    let content_type = status.metadata().get("content-type");
+    content_type.is_some_and(|it| !it.as_encoded_bytes().starts_with(b"application/grpc"))
 }
 
 fn settle(
