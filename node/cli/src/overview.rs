@@ -133,16 +133,13 @@ impl Overview {
             .filter(|install| install.ended_at.is_none())
     }
 
-    /// What people call the OS that it has, or else the one that it is getting.
+    /// What people call the OS that it has.
     pub fn os(&self) -> Option<&String> {
         if let Some(running) = self.running_diskless() {
             return Some(&running.title);
         }
         let title = self.disk.as_ref().and_then(|disk| disk.title.as_ref());
-        let installed = self.installed_os().map(|bootenv| title.unwrap_or(bootenv));
-        installed.or(self
-            .open_install()
-            .map(|install| install.title.as_ref().unwrap_or(&install.bootenv)))
+        self.installed_os().map(|bootenv| title.unwrap_or(bootenv))
     }
 
     /// Whether the user may read only some of its fields. An empty one then says nothing.
@@ -160,8 +157,18 @@ impl Overview {
             || self.has_failed()
             || self.is(MachineStatus::Maintenance)
             || self.is(MachineStatus::Netboot);
+        let first_install = self
+            .open_install()
+            .filter(|_| !needs_reason && self.installed_os().is_none());
+        let coming_os = first_install.map(|install| {
+            format!(
+                "gets {}",
+                install.title.as_ref().unwrap_or(&install.bootenv)
+            )
+        });
         let notes = [
             self.reason().filter(|_| needs_reason),
+            coming_os.as_deref(),
             self.obstacle(),
             self.running_diskless()
                 .filter(|os| !os.current && self.is(MachineStatus::Diskless))

@@ -201,7 +201,7 @@ fn people_get_statuses_and_programs_the_released_columns() {
     let desk = &rack.desk;
     desk.done("machines install web1 --bootenv os");
     desk.done("machines lock web2 --reason database");
-    let rows = "web1 pending os - - - - - web2 unknown - - - - - locked";
+    let rows = "web1 pending - - - - - gets os web2 unknown - - - - - locked";
     assert_eq!(
         words(&desk.done("machines list -l rack=r1")),
         format!("NAME STATUS OS POWER HEALTH ADDRESS SEEN NOTES {rows}")

@@ -163,7 +163,7 @@ fn machines_with_different_images_show_different_oses() {
     );
     desk.done("params set install-medium noble --machine web2");
     desk.done("machines install -l rack=r1 --bootenv own --yes");
-    assert!(words(&desk.done("machines list")).contains("web1 pending Debian 12"));
+    assert!(words(&desk.done("machines list")).contains("web1 pending - - - - - gets Debian 12"));
     (1..=2).for_each(|number| rack.boot(number, "done"));
     let list = words(&desk.done("machines list"));
     assert!(
