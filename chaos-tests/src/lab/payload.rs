@@ -110,6 +110,12 @@ pub fn os_image() -> Result<PathBuf> {
     Ok(assemble("os-image", &["compute.tar"])?.join("compute.tar"))
 }
 
+/// The directory with Debian 13 in the guise of other distributions; `look-alike.sh` lists its files. It takes minutes
+/// the first time.
+pub fn look_alike() -> Result<PathBuf> {
+    assemble("look-alike", &["el.tar.zst", "ubuntu.tar.zst", "disk.img"])
+}
+
 /// The directory with `grubx64.efi` and `grub.0`.
 pub fn grub() -> Result<PathBuf> {
     assemble("grub", &["grubx64.efi", "grub.0"])
@@ -227,6 +233,7 @@ fn make(name: &str, options: &[&str], dir: &Path, files: &[&str]) -> Result<()> 
         "ipxe" => "scripts/newer-ipxe.sh".to_owned(),
         "kubernetes" => "scripts/kubernetes-programs.sh".to_owned(),
         "container-lab"
+        | "look-alike"
         | "os-image"
         | "kubernetes-root"
         | "kubernetes-keystone"
