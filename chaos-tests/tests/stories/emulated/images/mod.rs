@@ -5,11 +5,13 @@ mod checks;
 mod containers;
 mod debian;
 mod diskless;
+mod look_alike;
 mod memtest;
 mod own;
 mod repository;
 mod rescue;
 mod root;
+mod tang;
 mod unlock;
 mod user_data;
 

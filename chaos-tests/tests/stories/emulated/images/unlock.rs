@@ -1,21 +1,19 @@
 //! Encrypted machines restart without a person, by Tang and by a TPM. `power::unlock` has the quick stories.
 
 mod long {
-    use std::process::{Command, Stdio};
+    use std::process::Command;
 
     use anyhow::{Result, ensure};
     use muster_chaos::lab::daemon::Daemon;
     use muster_chaos::lab::machine::{Firmware, Machine};
     use muster_chaos::lab::{payload, wait_until};
 
+    use crate::emulated::images::tang::{TANG, start_tang, use_tang};
     use crate::emulated::images::{ImageSite, SET_UP, STEP, has_all};
     use crate::{TIMEOUT, curl};
 
     const PASSPHRASE: &str = "seven-green-herons";
     const PROMPT: &str = "Please unlock disk";
-
-    /// On the operator's host.
-    const TANG: &str = "http://10.77.0.3:7500";
 
     const DISKS: [&str; 2] = ["system", "data"];
     const LAYOUT: &str = "
@@ -36,34 +34,6 @@ mod long {
         site.disk("data", 256)
     }
 
-    /// Starts a Tang server with new keys, and returns their thumbprint too.
-    fn start_tang(site: &ImageSite) -> Result<(Daemon, String)> {
-        let thumbprint = site.shell(
-            "rm -rf tang && mkdir tang && /usr/libexec/tangd-keygen tang signing exchange
-            jose jwk thp -a S256 -i tang/signing.jwk",
-        )?;
-        let mut listener = site.operator.command("systemd-socket-activate");
-        listener.args([
-            "--inetd",
-            "--accept",
-            "--listen",
-            "0.0.0.0:7500",
-            "/usr/libexec/tangd",
-        ]);
-        let daemon = Daemon::start(listener.arg(site.file("tang")).stderr(Stdio::null()))?;
-        wait_until("Tang to answer", TIMEOUT, || {
-            Ok(curl(&site.operator, &[&format!("{TANG}/adv")]).ok())
-        })?;
-        Ok((daemon, thumbprint.trim().to_owned()))
-    }
-
-    fn use_tang(site: &ImageSite, thumbprint: &str) -> Result<()> {
-        site.set(
-            "install-unlock",
-            &format!("{{tang: [{{url: '{TANG}', thumbprint: '{thumbprint}'}}]}}"),
-        )
-    }
-
     /// Waits for the OS, without typing, and runs a script in it.
     fn comes_up_alone(site: &ImageSite, mut machine: Machine, script: &str) -> Result<String> {
         println!("set up after {:?}", machine.wait_for(SET_UP, STEP)?);
@@ -79,7 +49,7 @@ mod long {
         ImageSite::with_nodes(1, |site| {
             prepare(site)?;
             let (tang, thumbprint) = start_tang(site)?;
-            use_tang(site, &thumbprint)?;
+            use_tang(site, TANG, &thumbprint)?;
             site.install(Firmware::Bios, &DISKS, "installed")?;
             comes_up_alone(
                 site,
@@ -102,7 +72,7 @@ mod long {
                 &site.install(Firmware::Bios, &DISKS, "failed")?,
                 &["has no key with the thumbprint", "Nothing was erased"],
             )?;
-            use_tang(site, &new_thumbprint)?;
+            use_tang(site, TANG, &new_thumbprint)?;
             site.use_bond()?;
             site.install(Firmware::Bios, &DISKS, "installed")?;
             let script = "cat /data/file; clevis luks list -d /dev/disk/by-id/nvme-QEMU_NVMe_Ctrl_data-part1";
