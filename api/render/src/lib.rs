@@ -8,6 +8,7 @@ mod answers;
 pub mod kernel;
 pub mod machine_token;
 mod nodes;
+pub mod param_schemas;
 pub mod template;
 pub mod virtual_media;
 

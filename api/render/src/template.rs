@@ -22,6 +22,7 @@ mod others;
 mod preview;
 mod reader;
 mod references;
+mod set_params;
 mod step;
 mod tags;
 pub mod trial;
@@ -38,8 +39,8 @@ pub use reader::{
     may_open, only_readable, readable_params, reads_credentials, reads_params, reads_storage_plan,
 };
 pub use step::{
-    StepScript, kinds_shown_to, may_read_param, params_named_by, reads_job_machines,
-    reads_reservations, script_as_template,
+    NO_PROXY, PROXY, StepScript, kinds_shown_to, may_read_param, params_named_by,
+    reads_job_machines, reads_reservations, script_as_template,
 };
 pub use worker::{COMMAND as WORKER_COMMAND, isolate, work};
 
@@ -329,6 +330,7 @@ impl RenderJob {
 
 /// Renders all jobs, those with the same templates together. Blocks, so do not call it from an async task.
 pub fn run_all(mut jobs: Vec<RenderJob>) -> Vec<Result<String, Problem>> {
+    set_params::refuse_unfit(&mut jobs);
     let lacking: Vec<_> = jobs.iter_mut().map(RenderJob::open_secrets).collect();
     let mut rendered = render_all(&jobs);
     let mut again = Vec::new();

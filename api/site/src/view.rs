@@ -36,6 +36,7 @@ pub use unerased::{coming_release_failure, missing_erase, release_failure};
 use std::sync::Arc;
 
 use muster_raft::Cluster;
+use muster_render::param_schemas::{Declared, Schemas};
 use muster_render::template::{Compiled, Sources, options_with_token};
 use muster_storage::event::{StateChange, Subject};
 use muster_storage::model::TimelineStep;
@@ -52,8 +53,6 @@ use muster_types::{cluster, leases};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
-
-use crate::param_schemas::{Declared, Schemas};
 
 /// Adds what else is wrong with an object.
 pub fn add_problems(object: &mut Value, problems: Vec<String>) {
@@ -99,7 +98,7 @@ pub fn version_fields(state: &State, object: &Object, written: Revision) -> Valu
 /// What tells which objects work.
 pub struct Checks {
     templates: Arc<Compiled>,
-    schemas: Arc<Schemas>,
+    schemas: Schemas,
 }
 
 impl Checks {

@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 
 use muster_raft::{Cluster, Keyring, Purpose};
-use muster_site::param_schemas::Declared;
+use muster_render::param_schemas::Declared;
 use muster_storage::State;
 use muster_storage::command::StepReport;
 use muster_storage::model::{

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use muster_input::secrets::hidden_text;
-use muster_render::template::{self, NodeView, RenderContext, StepScript, nodes_for};
+use muster_render::template::{
+    self, NO_PROXY, NodeView, PROXY, RenderContext, StepScript, nodes_for,
+};
 use muster_storage::command::StepReport;
 use muster_storage::model::{Job, Run};
 use muster_storage::{Revision, State};
@@ -13,12 +15,6 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use super::{AgentRefusal, Agents, secrets};
-
-/// The param with the proxy of installs and scripts.
-const PROXY: &str = "http-proxy";
-
-/// The param with further hosts that scripts reach without it: a list, or a text with commas.
-const NO_PROXY: &str = "no-proxy";
 
 const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 

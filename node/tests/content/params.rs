@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use muster_render::param_schemas::Schemas;
 use serde_json::{Value, json};
 
 use crate::assert_none;
@@ -336,4 +337,76 @@ fn a_refused_value_is_explained_without_its_secret() {
         );
         assert!(said.contains(expected) && !said.contains("hush"), "{said}");
     }
+}
+
+#[test]
+fn every_built_in_param_refuses_a_wrong_type() {
+    let params = Vec::from_iter(CATALOG.iter().flat_map(|it| &it.declares));
+    let (schemas, invalid) = Schemas::of(params.iter().copied());
+    assert_eq!(invalid, []);
+    for param in params {
+        let name = param.name.as_str();
+        let is_flag = param.schema.as_ref().expect(name)["type"] == "boolean";
+        let scalar = if is_flag { json!("no") } else { json!(false) };
+        for value in [scalar, json!(null), json!(1.5), json!({"a": [1]})] {
+            let checked = schemas.check("", name, &value);
+            assert!(checked.is_err(), "{name}: {value} is accepted");
+        }
+        // Its items are checked when they are read as keys.
+        if name != "ssh_authorized_keys" {
+            let checked = schemas.check("", name, &json!([["a"]]));
+            assert!(checked.is_err(), "{name}: a list of lists is accepted");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_value_that_is_older_than_its_schema_is_not_rendered() {
+    let site = ContentTestSite::empty();
+    let operator = site.operator();
+    for (name, contents) in [
+        ("reads", "{{ params.speed }}"),
+        ("other", "{{ machine.name }}"),
+    ] {
+        let template = json!({"kind": "template", "name": name, "contents": contents});
+        operator.apply(&template.to_string());
+    }
+    let file = site.home.path().join("param.yaml");
+    for secure in [false, true] {
+        let declare = |schema: Value| {
+            let param =
+                json!({"kind": "param", "name": "speed", "secure": secure, "schema": schema});
+            fs::write(&file, param.to_string()).unwrap();
+            operator.done(&["apply", "--force", "-f", file.to_str().unwrap()]);
+        };
+        declare(json!({}));
+        site.replace(machine(&json!({"speed": ["fast"]})));
+        declare(json!({"type": "string"}));
+
+        let refusal = site.render("reads").unwrap_err();
+        assert!(refusal.contains("param `speed` in machine m1"), "{refusal}");
+        assert!(!refusal.contains("fast"), "{refusal}");
+        assert_eq!(site.render("other").unwrap(), MACHINE);
+
+        site.replace(machine(&json!({"speed": "slow"})));
+        assert_eq!(site.render("reads").unwrap(), "slow");
+    }
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_value_that_does_not_fit_stops_an_install_whose_templates_do_not_name_it() {
+    let site = ContentTestSite::start();
+    let os = oses().find(|it| it.name == "debian-13").unwrap();
+    let with = |speed: Value| machine(&merged(&VALUES.base, &json!({"speed": speed})));
+    site.replace(with(json!(["fast"])));
+    let file = site.home.path().join("param.yaml");
+    fs::write(&file, "{kind: param, name: speed, schema: {type: string}}").unwrap();
+    site.operator()
+        .done(&["apply", "--force", "-f", file.to_str().unwrap()]);
+
+    let refusal = site.assign(os, &with(json!(["fast"]))).unwrap();
+    assert!(refusal.contains("param `speed` in machine m1"), "{refusal}");
+    assert_eq!(site.assign(os, &with(json!("fast"))), None);
 }

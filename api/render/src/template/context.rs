@@ -18,6 +18,7 @@ use serde_json::{Map, Value, json};
 
 use super::artifacts::Artifacts;
 use super::families;
+use super::set_params::SetParam;
 use crate::nodes::NodeView;
 
 impl NodeView {
@@ -52,9 +53,18 @@ pub(super) struct Seen {
     /// The names of the secrets that the machine's pool does not share. They are in neither.
     pub withheld: BTreeSet<String>,
     pub artifacts: Artifacts,
+    /// The values that are checked against their schemas before a text is rendered.
+    pub set_params: Arc<Vec<SetParam>>,
+    /// Whether the bootenv installs an OS.
+    pub installs: bool,
 }
 
 impl Seen {
+    /// Checks only the params for which `is_checked` holds.
+    pub fn check_only(&mut self, is_checked: impl Fn(&str) -> bool) {
+        Arc::make_mut(&mut self.set_params).retain(|it| is_checked(&it.name));
+    }
+
     /// With an address for a machine that has none now: it has one when it boots.
     pub fn with_address(mut self) -> Self {
         let machine = Arc::make_mut(&mut self.variables).get_mut("machine");
@@ -310,6 +320,11 @@ impl RenderContext<'_> {
         {
             variables.insert("takes_layout".to_owned(), takes_layout.into());
         }
+        let set_params = values
+            .iter()
+            .filter(|(name, _)| !withheld.contains(**name))
+            .filter_map(|(name, found)| SetParam::of(state, name, found));
+        let set_params = Arc::new(Vec::from_iter(set_params));
         let (mut params, secrets) = granted(values, &withheld);
         let mut plan = state.storage_plan(self.machine, |name| params.get(name), medium);
         if let Some((machine, bootenv)) = self.machine.zip(bootenv) {
@@ -336,6 +351,8 @@ impl RenderContext<'_> {
             secrets,
             withheld,
             artifacts: Artifacts::of(state),
+            set_params,
+            installs: bootenv.is_some_and(|bootenv| bootenv.installs),
         }
     }
 

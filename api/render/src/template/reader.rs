@@ -117,6 +117,7 @@ impl RenderJob {
         self.seen
             .withheld
             .retain(|name| readable.contains_key(name.as_str()));
+        self.seen.check_only(|name| readable.contains_key(name));
         // An installer gets the serial of its disk also if no object sets the param.
         let is_derived =
             |name: &str| name == INSTALL_DISK && state.plain_param(Some(machine), name).is_none();

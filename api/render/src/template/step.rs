@@ -18,11 +18,18 @@ use uuid::Uuid;
 use super::context::{OUTPUTS, PARAMS, Secret, Seen, harmless};
 use super::others::{Others, addresses_in_job, permissions_of};
 use super::preview::{LATER, Preview};
+use super::set_params::SetParam;
 use super::tags::{fields_of, is_in_word, tags, takes_any_field};
 use super::{RenderContext, RenderJob, Sources, What, withheld};
 
 /// What a dry run shows for a delegate, which is chosen later.
 const DELEGATE: &str = "<delegate>";
+
+/// The param with the proxy that the node gives to every script.
+pub const PROXY: &str = "http-proxy";
+
+/// The param with the hosts that scripts reach without that proxy: a list, or a text with commas.
+pub const NO_PROXY: &str = "no-proxy";
 
 /// The script of one task for one machine.
 pub struct StepScript<'a> {
@@ -198,6 +205,19 @@ impl StepScript<'_> {
             place: model::Job::place(name),
             sealed: sealed.clone(),
         }));
+        let set_params = Arc::make_mut(&mut seen.set_params);
+        let plain = given.iter().map(|(name, value)| (*name, Some(*value)));
+        let secret = job.sealed.keys().map(|name| (name, None));
+        set_params.extend(plain.chain(secret).filter_map(|(name, value)| {
+            let owner = match of_step.is_some_and(|params| params.contains_key(name)) {
+                true => "the step of the workflow",
+                false => "the order of the job",
+            };
+            SetParam::new(state, name, owner.to_owned(), value)
+        }));
+        for param in set_params {
+            param.is_read_by_node = [PROXY, NO_PROXY].contains(&param.name.as_str());
+        }
         let variables = Arc::make_mut(&mut seen.variables);
         for (name, value) in given {
             variables[PARAMS][name] = value.clone();
@@ -258,15 +278,11 @@ pub fn params_named_by(state: &State, task: &Task) -> BTreeSet<String> {
 /// computes, or as an address in `reservations`.
 pub fn may_read_param(state: &State, task: &Task, name: &str, value: &Value) -> bool {
     let (script, sources) = (script_as_template(&task.script), Sources::of(state));
-    let texts = Texts::of(&script, &sources);
-    if texts.0.iter().any(|text| takes_any_field(PARAMS, text)) {
-        return true;
-    }
-    let texts = texts.with_computed(&sources);
+    let texts = Texts::of(&script, &sources).with_computed(&sources);
     let is_address = value
         .as_str()
         .is_some_and(|text| text.parse::<IpAddr>().is_ok());
-    texts.fields_of(PARAMS).contains(name) || is_address && texts.have_variable(RESERVATIONS)
+    Texts::may_read(&script, &sources, name) || is_address && texts.have_variable(RESERVATIONS)
 }
 
 /// Whether the script of a task can tell which machines its job has: by `job.machines`, or by `in_job` or `outputs` in a
@@ -279,7 +295,7 @@ pub fn reads_job_machines(state: &State, task: &Task) -> bool {
 }
 
 /// A script, and the templates that it may use.
-struct Texts<'a>(Vec<&'a str>);
+pub(super) struct Texts<'a>(Vec<&'a str>);
 
 impl<'a> Texts<'a> {
     fn of(script: &'a str, sources: &'a Sources) -> Self {
@@ -287,6 +303,16 @@ impl<'a> Texts<'a> {
         let mut texts = Vec::from_iter(included.iter().filter_map(|it| sources.text(it)));
         texts.push(script);
         Self(texts)
+    }
+
+    /// Whether a text may read a param: by its name, with all others, or in a template whose name it computes.
+    pub(super) fn may_read(text: &'a str, sources: &'a Sources, param: &str) -> bool {
+        let texts = Self::of(text, sources);
+        texts.0.iter().any(|text| takes_any_field(PARAMS, text))
+            || texts
+                .with_computed(sources)
+                .fields_of(PARAMS)
+                .contains(param)
     }
 
     /// A text that computes the name of a template may use any.

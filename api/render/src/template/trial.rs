@@ -16,7 +16,7 @@ use muster_storage::model::{Bootenv, Listed, Machine, Object, ObjectKind, Param,
 use muster_storage::state::{InstallFindings, ParamValue, resolve};
 use muster_types::writes::{InTemplate, RenderFailure};
 
-use super::context::MEDIUM;
+use super::context::{MEDIUM, Seen};
 use super::inspection::{Inspection, NEVER_REPORTS};
 use super::others::is_discovery_rule;
 use super::{NodeView, Problem, RenderContext, RenderJob, Sources, What};
@@ -344,8 +344,7 @@ impl<'a> Overlay<'a> {
             token: Some(machine_token::HIDDEN.to_owned()),
             client: None,
         };
-        let params = self.params(machine);
-        let seen = context.seen(self.state, bootenv, params);
+        let seen = self.seen(&context, bootenv, machine);
         let seen = seen.with_bootenv(self.bootenv_of(machine)).with_address();
         let public = |text: &str| seen.text(&self.sources, text);
         let private = |name: &str| RenderJob {
@@ -402,6 +401,22 @@ impl<'a> Overlay<'a> {
         params
     }
 
+    fn seen(
+        &self,
+        context: &RenderContext<'_>,
+        bootenv: Option<&Bootenv>,
+        machine: &Machine,
+    ) -> Seen {
+        let mut seen = context.seen(self.state, bootenv, self.params(machine));
+        // The stored schema of these is no longer theirs, and the write itself checks values against the new one.
+        seen.check_only(|name| {
+            !self
+                .changed
+                .contains_key(&(ObjectKind::Param, name.to_owned()))
+        });
+        seen
+    }
+
     /// A template by name, for a machine.
     pub fn template(
         &self,
@@ -419,8 +434,7 @@ impl<'a> Overlay<'a> {
         };
         let booted = self.bootenv_of(machine);
         let bootenv = context.bootenv_with(self.state, booted, name);
-        context
-            .seen(self.state, bootenv, self.params(machine))
+        self.seen(&context, bootenv, machine)
             .with_bootenv(booted)
             .named(&self.sources, name)
     }
@@ -546,7 +560,15 @@ fn run_case(
             Some(why) => Err(Problem::message(why)),
             None => Ok(text),
         });
+        let is_repeated = |problem: &Problem| {
+            let last = tried.failures.last();
+            problem.quotes_nothing
+                && problem.template.is_none()
+                && last.is_some_and(|it| it.machine == case.machine && it.problem == *problem)
+        };
         match text {
+            // One param can be the reason for refusing every file.
+            Err(problem) if is_repeated(&problem) => {}
             Err(problem) if problem.unreached => tried.complete = false,
             Ok(printed) if place == CHECKS => is_refused = tried.checked(&case.machine, &printed),
             // Templates may rely on what the checks demand.

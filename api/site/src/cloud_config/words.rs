@@ -3,12 +3,12 @@
 use jsonschema::JsonType;
 use jsonschema::paths::{Location, LocationSegment};
 use muster_input::read::{Content, Field, InputFault, InputNode};
+use muster_render::param_schemas::type_in_words;
 use muster_types::nearest::nearest;
 use serde_json::Value;
 
 use super::schema::{self, Misfit, Reason};
 use super::typing;
-use crate::param_schemas::words::type_in_words;
 
 /// Cloud-init has set up the network before it reads user data.
 pub const NETWORK: &str = "network";

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use muster_input::options;
+use muster_render::param_schemas::{Schemas, is_hidden};
 use muster_render::template::{Sources, TEMPLATE_MAX, TEMPLATES_MAX};
 use muster_storage::State;
 use muster_storage::model::{Listed as _, Object, Param};
@@ -12,7 +13,6 @@ use serde_json::Value;
 
 use super::content::{origins, unpacked};
 use super::{bios_passwords, newer_params, ratcheting, shared_secrets, size, user_data};
-use crate::param_schemas::{Schemas, is_hidden};
 
 /// A problem of an object, with the position of the object among those that were checked.
 pub type FoundProblem = (usize, Problem);

@@ -13,10 +13,10 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use muster_input::secrets::{hidden_code, hide_inside};
 use muster_render::machine_token;
+use muster_render::param_schemas::Declared;
 use muster_render::template::trial::Overlay;
 use muster_render::template::{self, NodeView, RenderContext, RenderJob};
 use muster_site::cluster_error::OrProblem as _;
-use muster_site::param_schemas::Declared;
 use muster_site::{prepare, visible};
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::{

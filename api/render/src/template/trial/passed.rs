@@ -76,8 +76,10 @@ fn hash_seen(seen: &Seen, hasher: &mut impl Hasher) {
         secrets,
         withheld,
         artifacts,
+        set_params,
+        installs,
     } = seen;
-    (variables, withheld).hash(hasher);
+    (variables, withheld, set_params, installs).hash(hasher);
     Vec::from_iter(artifacts.revisions()).hash(hasher);
     for secret in secrets {
         (&secret.place, secret.sealed.key, &secret.sealed.octets).hash(hasher);
