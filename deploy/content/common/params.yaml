@@ -407,13 +407,27 @@ schema:
             routes: {type: array, items: {$ref: "#/$defs/route"}}
             nameservers: {$ref: "#/$defs/nameservers"}
             routing-policy: {type: array}
-            # Only systems with netplan have these: see common/network-checks.
+            # Only systems with netplan have these, and the others that common/netplan-checks does not list.
             accept-ra: {type: boolean}
-            dhcp4-overrides: {type: object}
-            dhcp6-overrides: {type: object}
-            ipv6-mtu: {}
-            ipv6-privacy: {}
-            link-local: {type: array}
+            dhcp4-overrides: {$ref: "#/$defs/overrides"}
+            dhcp6-overrides: {$ref: "#/$defs/overrides"}
+            ignore-carrier: &truth {$ref: "#/$defs/truth"}
+            ipv6-address-token: {$ref: "#/$defs/address"}
+            ipv6-mtu: &number {$ref: "#/$defs/number"}
+            ipv6-privacy: *truth
+            link-local: {type: array, items: {enum: [ipv4, ipv6]}}
+            optional-addresses: {type: array, items: {enum: [ipv4-ll, ipv6-ra, dhcp4, dhcp6, static]}}
+          emit-lldp: *truth
+          receive-checksum-offload: *truth
+          transmit-checksum-offload: *truth
+          tcp-segmentation-offload: *truth
+          tcp6-segmentation-offload: *truth
+          generic-segmentation-offload: *truth
+          generic-receive-offload: *truth
+          large-receive-offload: *truth
+          virtual-function-count: *number
+          embedded-switch-mode: {enum: [switchdev, legacy]}
+          delay-virtual-functions-rebind: *truth
           infiniband-mode: {enum: [datagram, connected]}
           set-name: *name
           wakeonlan: {type: boolean}
@@ -454,6 +468,12 @@ schema:
               down-delay: *count
               gratuitous-arp: *count
               min-links: *count
+              arp-interval: &time {$ref: "#/$defs/time"}
+              arp-ip-targets: {type: array, maxItems: 16, items: {$ref: "#/$defs/address"}}
+              arp-validate: {enum: [none, active, backup, all]}
+              arp-all-targets: {enum: [any, all]}
+              learn-packet-interval: *time
+              resend-igmp: *number
     bridges:
       type: object
       propertyNames: *name
@@ -471,6 +491,10 @@ schema:
               stp: {type: boolean}
               forward-delay: {type: integer, minimum: 0, maximum: 30}
               priority: {type: integer, minimum: 0, maximum: 65535}
+              ageing-time: *time
+              aging-time: *time
+              hello-time: *time
+              max-age: *time
     vlans:
       type: object
       propertyNames: *name
@@ -507,6 +531,28 @@ schema:
         from: {type: string}
         mtu: *count
         table: *count
+        congestion-window: *number
+        advertised-receive-window: *number
+    # These reach netplan as they are written. It would refuse the whole file for one wrong word.
+    truth:
+      description: true or false
+      type: [boolean, string]
+      pattern: '^([Tt]rue|TRUE|[Ff]alse|FALSE|[Yy](es)?|YES|[Nn]o?|NO|[Oo]n|ON|[Oo]ff|OFF)$'
+    number: {description: a whole number, type: [integer, string], minimum: 0, maximum: 4294967295, pattern: '^[0-9]{1,9}$'}
+    time: {description: "a time such as 2, 2s or 200ms", type: [integer, string], minimum: 0, pattern: '^[0-9]+(m?s)?$'}
+    overrides:
+      type: object
+      additionalProperties: false
+      properties:
+        hostname: {description: a host name, type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9_.-]*$'}
+        route-metric: *number
+        send-hostname: *truth
+        use-dns: *truth
+        use-domains: {if: {const: route}, else: *truth}
+        use-hostname: *truth
+        use-mtu: *truth
+        use-ntp: *truth
+        use-routes: *truth
     nameservers:
       type: object
       additionalProperties: false

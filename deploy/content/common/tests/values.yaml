@@ -83,6 +83,8 @@ wrong:
   packages: [["%end"], [--force]]
   network:
     - {ethernets: {lan: {dhcp: true}}}
+    - {ethernets: {lan: {dhcp4: true, dhcp4-overrides: {use-dsn: false}}}}
+    - {ethernets: {lan: {dhcp4: true, emit-lldp: sometimes}}}
     - {ethernets: {ib0: {infiniband-mode: reliable}}}
     - {ethernets: {ib0: {match: {macaddress: "00:02:c9:03:00:31:78:f2"}}}}
     - {ethernets: {lan: {match: {macaddress: "52:54:00:00:00:01"}, gateway4: router}}}

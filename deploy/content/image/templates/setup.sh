@@ -7,7 +7,12 @@
 {% include "image/infiniband.sh" %}
 {%- endif %}
 {%- if params.network and not params["network-hook"] and not medium.facts.suite %}
+{%- set network_by = medium.facts.network_by | default(value="") %}
+{%- if network_by in ["", "network-manager"] %}
 {% include "image/network-manager.sh" %}
+{%- else %}
+{% include "image/resolver.sh" %}
+{%- endif %}
 {%- endif %}
 {%- if infiniband %}
 {#- The image may have loaded the module before it had the rules. #}

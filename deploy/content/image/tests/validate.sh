@@ -24,6 +24,76 @@ check_rhel_network() {
     has_lines "$root/commands" 'connection reload'
 }
 
+# translate RENDERING SUITE RENDERER COMMAND: that cloud-init writes the network of a machine whose NIC eno1 has the first MAC.
+# The command then runs in its /etc.
+translate() {
+    local reader=$cache/readers/$2
+    mkdir -p translating/class/net/eno1/device
+    echo 52:54:00:00:00:01 >translating/class/net/eno1/address
+    echo 0 >translating/class/net/eno1/addr_assign_type
+    { cat "$reader/etc/passwd"; echo systemd-network:x:0:0::/:/bin/false; } >translating/passwd
+    { cat "$reader/etc/group"; echo systemd-network:x:0:; } >translating/group
+    env -i PATH="$PATH" unshare --mount --net sh -ec 'mount -t tmpfs none "$0/tmp"
+        mount --bind translating "$0/sys"
+        for file in passwd group; do mount --bind "translating/$file" "$0/etc/$file"; done
+        exec chroot "$0" sh -ec "$1"' "$reader" "cat >/tmp/config
+        cloud-init devel net-convert -p /tmp/config -k yaml -D debian -O $3 -d /tmp/root >&2
+        cd /tmp/root/etc
+        $4" <"$1/network-config"
+}
+
+# run_bootcmd RENDERING: on a machine on which no service is enabled or running.
+run_bootcmd() {
+    machine "bootcmd-${1##*-}"
+    mkdir -p "$root/etc/cloud/cloud.cfg.d"
+    printf '#!/bin/sh\nexit 1\n' | install /dev/stdin "$root/bin/systemctl"
+    echo 'modprobe() { :; }' >>"$root/mocks"
+    as_json <"$1/user-data" | jq -r '"set -e", .bootcmd[0][-1]' >bootcmd
+    inside bootcmd >&2
+}
+
+check_ifupdown() {
+    local suite
+    for suite in bookworm trixie; do
+        translate "$1" $suite eni 'ifup --no-act --no-scripts --state-dir /tmp -i network/interfaces.d/50-cloud-init* -a 2>&1' >said
+        grep -q 'addr add 192.0.2.10/.* dev eno1' said
+        grep -q 'mtu 9000' said
+        grep -q 'route add default via 192.0.2.1 .*dev eno1' said
+        grep -Eq 'route (add|replace) default via 2001:db8::1 .*dev eno1' said
+        grep -q 'link add link bond0 name bond0.20 type vlan id 20' said
+        if grep '^route ' said >&2; then false; fi
+        translate "$1" $suite eni 'ifquery -i network/interfaces.d/50-cloud-init* eno2' >said
+        has_lines said 'bond-master: bond0' 'bond-primary: eno3'
+    done
+    run_bootcmd "$1"
+    has_lines "$root/etc/resolv.conf" 'nameserver 192.0.2.53' 'search example.org'
+}
+
+check_translation_for_networkd() {
+    local suite
+    for suite in bookworm trixie; do
+        translate "$1" $suite networkd 'cd systemd/network; grep . *' | sed 's/^10-cloud-init-//; s/\.network:/ /' >said
+        has_lines said 'eno1 '{Name=eno1,Address=192.0.2.10/24,MTUBytes=9000,Gateway=192.0.2.1,Gateway=2001:db8::1,Destination=203.0.113.0/24} \
+            'eno1 DNS=192.0.2.53' 'eno2 '{Name=eno2,DHCP=ipv4} 'fabric '{Name=fabric,Address=10.0.8.5/24}
+    done
+    run_bootcmd "$1"
+    has_lines "$root/etc/resolv.conf" 'nameserver 192.0.2.53'
+    grep -q 'NAME="fabric"' "$root/etc/udev/rules.d/90-muster-infiniband.rules"
+}
+
+check_profiles_by_fact() {
+    run_bootcmd "$1"
+    check_connection "$root/etc/NetworkManager/system-connections/lan.nmconnection"
+    has_lines "$root/etc/NetworkManager/system-connections/lan.nmconnection" address1=192.0.2.10/24 route1=0.0.0.0/0,192.0.2.1
+}
+
+check_passed_to_netplan() {
+    local suite
+    for suite in bookworm trixie; do
+        diff <(translate "$1" $suite netplan 'cat netplan/*' | as_json | jq -S .network) <(as_json <"$1/network-config" | jq -S .) >&2
+    done
+}
+
 # The image has netplan, and then NetworkManager instead.
 check_infiniband() {
     machine infiniband
@@ -243,6 +313,12 @@ machine_for "$1" bios
 check_stops cancelled choose-disk
 
 for rendering; do
+    case $rendering in
+        *-by-ifupdown) check_ifupdown "$rendering" ;;
+        *-by-networkd) check_translation_for_networkd "$rendering" ;;
+        *-by-network-manager) check_profiles_by_fact "$rendering" ;;
+        *-by-netplan) check_passed_to_netplan "$rendering" ;;
+    esac
     [[ $rendering != *-own-sources ]] || check_own_sources "$rendering"
     [[ $rendering != *-full ]] || check_secrets "$rendering"
     [[ $rendering != *-infiniband ]] || check_infiniband "$rendering"
