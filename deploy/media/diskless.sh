@@ -38,10 +38,10 @@ add_firmware() {
 
 # busybox can neither check a certificate nor choose its own port.
 add_busybox_and_curl() {
-    local package
+    local package busybox
     if [ "$debian_arch" = amd64 ]; then
-        unpack "$work/host" busybox-static
-        install -m 755 "$(find "$work/host" -path '*/bin/busybox')" "$root/bin/busybox"
+        busybox=$("$here/busybox.sh")
+        install -m 755 "$busybox" "$root/bin/busybox"
         add_programs /usr/bin/curl
         return
     fi
@@ -106,7 +106,7 @@ done
 echo "MUSTER-STARTING ${image%%\?*}"
 echo /sbin/modprobe >/proc/sys/kernel/modprobe
 for folder in dev sys proc; do mount -o move /$folder /target/$folder; done
-exec switch_root /target /usr/lib/systemd/systemd
+exec switch_root /target /lib/systemd/systemd
 INIT
 }
 

@@ -138,6 +138,7 @@ grep -qsx ID=debian /etc/os-release && [ "$(dpkg --print-architecture)" = amd64 
 [ "$debian_arch" = amd64 ] || need readelf:binutils
 work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
 trap 'rm -rf "$work"' EXIT
+[ -z "$rebuild" ] || rm -f "$cache/busybox"
 [ -z "$disk" ] || take_disk
 [ -z "$archive" ] || take_archive "$archive"
 

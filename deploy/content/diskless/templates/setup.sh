@@ -29,8 +29,10 @@ before_loading() {
 }
 
 keep_off_disks() {
-    # File systems of other hosts stay.
+    {%- if not medium.facts.network_by %}
+    # Older media still have the builder's disks. File systems of other hosts stay.
     [ ! -f /target/etc/fstab ] || sed -i -E '/^[[:space:]]*(\/[^/]|(PART)?(UUID|LABEL)=)/d' /target/etc/fstab
+    {%- endif %}
     rm -f /target/etc/crypttab /target/.autorelabel
     # These rules would start RAIDs and volume groups, which can write.
     mkdir -p /target/etc/udev/rules.d
