@@ -27,13 +27,13 @@ SCRIPT
     repaired "removed $1; each machine makes its own"
 }
 
-# renew_certificate KEY CERTIFICATE: for one that is self-signed.
+# renew_certificate KEY CERTIFICATE [COPY]: for one that is self-signed.
 renew_certificate() {
-    renew "$1" 'openssl req -x509 -newkey rsa:3072 -nodes -days 3650 -subj "/CN=$(uname -n)" -keyout "$file" -out '"$2 && chmod 644 $2"
+    renew "$1" 'openssl req -x509 -newkey rsa:3072 -nodes -days 3650 -subj "/CN=$(uname -n)" -keyout "$file" -out '"$2 && chmod 644 $2${3:+ && cp -p $2 $3}"
 }
 
 renew_keys() {
-    local type file
+    local type file name
     for type in dss rsa ecdsa ed25519; do
         renew /etc/dropbear/dropbear_${type}_host_key "dropbearkey -t $type"' -f "$file"'
         for file in /etc/dropbear/initramfs /etc/dropbear-initramfs; do
@@ -46,12 +46,13 @@ renew_keys() {
     renew_certificate /etc/pki/tls/private/localhost.key /etc/pki/tls/certs/localhost.crt
     renew_certificate /etc/pki/tls/private/postfix.key /etc/pki/tls/certs/postfix.pem
     renew_certificate /etc/pki/tls/private/sendmail.key /etc/pki/tls/certs/sendmail.pem
+    renew_certificate /etc/mail/tls/sendmail-common.key /etc/mail/tls/sendmail-server.crt /etc/mail/tls/sendmail-client.crt
     renew_certificate /etc/pki/dovecot/private/dovecot.pem /etc/pki/dovecot/certs/dovecot.pem
     renew_certificate /etc/xrdp/key.pem /etc/xrdp/cert.pem
     renew /etc/xrdp/rsakeys.ini 'xrdp-keygen xrdp "$file"'
     for file in /etc/bind/rndc.key /etc/rndc.key; do renew $file 'rndc-confgen -a -c "$file"'; done
-    for file in /etc/unbound/unbound_server /etc/unbound/unbound_control; do
-        renew $file.key 'rm -f /etc/unbound/unbound_*.pem && unbound-control-setup'
+    for name in unbound nsd; do
+        for type in server control; do renew /etc/$name/${name}_$type.key "rm -f /etc/$name/${name}_*.pem && $name-control-setup"; done
     done
 }
 
@@ -65,13 +66,14 @@ renew_identities() {
     renew /etc/nvme/hostid 'echo $uuid >"$file"'
 }
 
-# It runs before the services, and before cloud-init writes the files of the user data.
+# It runs before the services, and before cloud-init writes the files of the user data. It cannot wait for
+# cloud-init-local.service, which in the RHEL family comes after sysinit.target.
 add_key_service() {
     cat >"$units/muster-new-keys.service" <<'UNIT'
 [Unit]
 Description=Make the keys and identities of this machine
 DefaultDependencies=no
-After=local-fs.target systemd-random-seed.service cloud-init-local.service
+After=local-fs.target systemd-random-seed.service
 Before=sysinit.target cloud-init.service cloud-init-network.service iscsid.service iscsi-init.service nvmf-autoconnect.service
 
 [Service]
@@ -94,7 +96,12 @@ repair_keys() {
     remove "keys and seeds that their programs make again" /var/lib/systemd/random-seed /var/lib/urandom/random-seed \
         /boot/loader/random-seed /boot/efi/loader/random-seed /var/lib/systemd/credential.secret /var/lib/NetworkManager/secret_key \
         /etc/cockpit/ws-certs.d/0-self-signed* /var/lib/fwupd/pki /var/lib/tang/*.jwk /var/db/tang/*.jwk /var/lib/sss/secrets/.secrets.mkey \
-        /var/lib/sss/secrets/secrets.ldb /etc/salt/pki/minion/minion.pem /etc/salt/pki/minion/minion.pub /var/lib/tailscale/tailscaled.state
+        /var/lib/sss/secrets/secrets.ldb /etc/salt/pki/minion/minion.pem /etc/salt/pki/minion/minion.pub /var/lib/tailscale/tailscaled.state \
+        /etc/tinyssh/sshkeydir /var/lib/pcsd/pcsd.key /var/lib/pcsd/pcsd.crt /var/lib/rabbitmq/.erlang.cookie /etc/docker/key.json
+    # MySQL makes its keys again only if its certificates are missing too.
+    for file in ca ca-key server-cert server-key client-cert client-key private_key public_key; do
+        remove "a key or certificate that MySQL makes again" /var/lib/mysql/$file.pem
+    done
     remove "the DHCP leases of the builder" /var/lib/dhcp/dhclient*.leases /var/lib/dhclient/*.lease* /var/lib/NetworkManager/*.lease \
         /var/lib/dhcpcd/*
     # DKMS makes a new pair if the certificate is missing. Secure Boot needs the old one for the modules that are built already.
@@ -104,6 +111,6 @@ repair_keys() {
     done
     # An initramfs has copies of keys and identities. An install makes a new one, and diskless machines need none.
     remove "the initramfs of the builder" /boot/initrd.img-* /boot/initramfs-*.img /var/lib/kdump/initrd.img*
-    find /etc /root /home -maxdepth 6 -type f -size -64k -exec grep -l -e '^-----BEGIN .*PRIVATE KEY-----' {} + 2>/proc/errors | sort |
+    find /etc /root /home /var/lib -maxdepth 6 -type f -size -64k -exec grep -l -e '^-----BEGIN .*PRIVATE KEY-----' {} + 2>/proc/errors | sort |
         sed 's/.*/note: every host on the boot network can read the private key &; remove it from the image unless it is public/'
 }

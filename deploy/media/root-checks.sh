@@ -31,7 +31,9 @@ tool() {
 }
 
 find_tools() {
-    local unlocker=share/initramfs-tools/hooks/clevis
+    local opener=share/initramfs-tools/hooks/cryptroot unlocker=share/initramfs-tools/hooks/clevis
+    # The install prefers dracut, whose initramfs has systemd.
+    ! has bin/dracut || opener='(bin|lib/systemd)/systemd-cryptsetup' unlocker='lib/dracut/modules.d/[0-9]+clevis/module-setup.sh'
     tools=()
     tool bios "s?bin/$grub-install" lib/grub/i386-pc/kernel.img
     case $family in
@@ -41,9 +43,8 @@ find_tools() {
     tool shim "lib/shim/shim$efi_arch.efi.signed.*|boot/efi/EFI/[a-z]+/shim$efi_arch.efi"
     tool mdadm 's?bin/mdadm'
     tool lvm2 's?bin/lvm'
-    tool cryptsetup 's?bin/cryptsetup' 'share/initramfs-tools/hooks/cryptroot|bin/dracut'
+    tool cryptsetup 's?bin/cryptsetup' "$opener"
     tool xfsprogs 's?bin/xfs_repair'
-    ! has bin/dracut || unlocker='lib/dracut/modules.d/[0-9]+clevis/module-setup.sh'
     tool clevis bin/clevis-luks-bind "$unlocker"
     tool clevis-tpm2 bin/clevis-encrypt-tpm2 bin/tpm2_createprimary
     tool dracut bin/dracut

@@ -36,5 +36,6 @@ cases![
     no_generated_key_stays_and_machines_make_their_own,
     files_keep_their_attributes_and_give_the_same_bytes,
     links_and_programs_of_an_image_do_not_reach_the_host,
+    dracut_opens_volumes_only_with_systemd_cryptsetup,
     a_refusal_names_all_faults
 ];

@@ -164,7 +164,8 @@ only_the_disks_of_the_builder_are_not_mounted() {
 
 no_generated_key_stays_and_machines_make_their_own() {
     local secrets=(etc/ssh/ssh_host_rsa_key etc/dropbear/{,initramfs/}dropbear_rsa_host_key etc/munge/munge.key etc/nvme/host{nqn,id}
-        etc/ssl/private/ssl-cert-snakeoil.key etc/pki/tls/private/postfix.key etc/bind/rndc.key boot/initrd.img-4.9.0-1
+        etc/ssl/private/ssl-cert-snakeoil.key etc/pki/tls/private/postfix.key etc/bind/rndc.key etc/nsd/nsd_server.key
+        etc/mail/tls/sendmail-common.key boot/initrd.img-4.9.0-1 etc/tinyssh/sshkeydir/.ed25519.sk var/lib/mysql/{ca-key,private_key}.pem
         var/lib/{systemd/{random-seed,credential.secret},NetworkManager/secret_key,dbus/machine-id,dkms/mok.key})
     image
     files "${secrets[@]}" etc/machine-id
@@ -178,16 +179,22 @@ no_generated_key_stays_and_machines_make_their_own() {
     is etc/shadow 'ubuntu:!$6$known:1::::::' 'daemon:*:1::::::'
     said 'one munge key' 'can read the private key /root/.ssh/id_own'
     stays $units/sysinit.target.wants/muster-new-keys.service
+    # As in the RHEL family. systemd breaks a cycle by leaving out one of its units.
+    put $units/cloud-init-local.service '[Unit]' After=sysinit.target '[Service]' ExecStart=/bin/true
+    for name in muster-new-keys.service cloud-init-local.service; do
+        sed -n 's/^After=//p' $units/$name | xargs -r printf "%s $name\n"
+        sed -n 's/^Before=//p' $units/$name | xargs -r printf "$name %s\n"
+    done | tsort >/dev/null
 
     # The first boot, with stand-ins for the programs of the packages.
     install -D "$("$media/busybox.sh")" proc/self/exe
     link /proc/self/exe bin/sh
-    files dev/urandom etc/machine-id etc/pki/tls/certs/postfix.pem
-    for program in dropbearkey make-ssl-cert openssl rndc-confgen; do
+    files dev/urandom etc/machine-id etc/pki/tls/certs/postfix.pem etc/mail/tls/sendmail-server.crt
+    for program in dropbearkey make-ssl-cert openssl rndc-confgen nsd-control-setup; do
         put bin/$program '#!/bin/sh' 'echo key >"$file"' && chmod +x bin/$program
     done
     for script in new-keys new-initramfs-keys; do chroot . /bin/sh -a /etc/muster/$script; done
-    stays "${secrets[@]:1:8}"
+    stays "${secrets[@]:1:10}" etc/mail/tls/sendmail-client.crt
     [ "$(stat -c '%u:%g %a' etc/munge/munge.key)" = '123:456 400' ]
     grep -Eqx 'InitiatorName=iqn.1993-08.org.debian:[0-9a-f]{12}' etc/iscsi/initiatorname.iscsi
     grep -Eqx 'nqn.2014-08.org.nvmexpress:uuid:[0-9a-f-]{36}' etc/nvme/hostnqn
@@ -240,6 +247,16 @@ links_and_programs_of_an_image_do_not_reach_the_host() {
     diff -r "$host" "$scratch/before"
     is host/locale LANG=C.UTF-8
     gone ran proc/self
+}
+
+dracut_opens_volumes_only_with_systemd_cryptsetup() {
+    image
+    files usr/sbin/cryptsetup usr/share/initramfs-tools/hooks/cryptroot
+    add root
+    fact tools 'bios dracut networkd'
+    files "$scratch/image/usr/lib/systemd/systemd-cryptsetup"
+    add root
+    fact tools 'bios cryptsetup dracut networkd'
 }
 
 a_refusal_names_all_faults() {
