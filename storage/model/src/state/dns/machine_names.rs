@@ -22,12 +22,19 @@ impl State {
         let in_zones = [machine.name.as_str()].into_iter().chain(hosts);
         let in_zones = in_zones.flat_map(|name| self.names_in_zones(name));
         let is_served = |name: &String| self.stands_for(name, &addresses, now) == Some(true);
+        // A resolver completes a short name with a zone.
+        let is_of_other_host =
+            |name: &String| self.stands_for(name, &addresses, now) == Some(false);
 
         let mut names = vec![machine.name.to_ascii_lowercase()];
         names.extend(self.os_names(machine).into_iter().filter(|name| {
             match self.stands_for(name, &addresses, now) {
                 Some(is_own) => is_own,
-                None => !self.may_be_of_other_machine(name, machine),
+                None => {
+                    !self.may_be_of_other_machine(name, machine)
+                        && (name.contains('.')
+                            || !self.names_in_zones(name).iter().any(is_of_other_host))
+                }
             }
         }));
         names.extend(in_zones.filter(is_served));
@@ -49,10 +56,11 @@ impl State {
     }
 
     /// The host name of the OS, alone and with its domain. Installers take that from the machine's name or else from the
-    /// param (`common/domain`), and a cloud image from the subnet.
+    /// param (`common/domain`), and a cloud image from the subnet. The param of a claim does not count, or a tenant
+    /// could put its host key under the name of a host in any domain.
     fn os_names(&self, machine: &Machine) -> Vec<String> {
         let host = os_host_name(&machine.name);
-        let param = self.plain_param(Some(machine), self.install_param(DOMAIN));
+        let param = self.plain_param_without_claim(Some(machine), self.install_param(DOMAIN));
         let of_subnet = || {
             let mut leases = self.leases_on_nics(machine);
             leases.find_map(|lease| self.subnet(&lease.subnet)?.domain_name.as_deref())
