@@ -6,12 +6,14 @@
 mod claims;
 mod events;
 mod interfaces;
+mod names;
 
 pub use claims::{claim, pooled};
 pub use events::{
     OF_PROFILE, act, change, is_before_claim, machine_of, machine_of_object, scopes_of, subject,
 };
 pub use interfaces::{address_conflict, interfaces, network_omission, network_warnings};
+pub use names::machine_names;
 
 use muster_input::secrets;
 use muster_storage::State;

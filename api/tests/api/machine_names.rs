@@ -83,6 +83,64 @@ async fn a_machine_has_the_names_of_its_os_and_of_dns_but_not_those_of_another()
 }
 
 #[tokio::test]
+async fn a_short_name_that_dns_gives_to_another_host_is_left_out() {
+    let other =
+        json!({"kind": "reservation", "address": "10.77.0.50", "mac": mac(2), "name": "db"});
+    let api = site(json!([machine("db.a.example", 1), other])).await;
+    assert_eq!(
+        column(&api, "search/machines?fields=names&", "names").await,
+        json!([["db.a.example"]])
+    );
+}
+
+#[tokio::test]
+async fn a_claim_gives_its_machine_no_name_in_another_domain() {
+    let api = crate::claims::site(1).await;
+    let claim =
+        json!({"pool": "ci", "holder": "a", "count": 1, "params": {"domain": "corp.example"}});
+    api.post("/api/v1/claims", &claim).await.expect(200);
+    assert_eq!(
+        column(&api, "search/machines?fields=names&", "names").await,
+        json!([["m1"], ["m2"]])
+    );
+}
+
+#[tokio::test]
+async fn names_show_nothing_of_hidden_params_and_zones() {
+    let mut web = machine("web1", 1);
+    web["params"] = json!({"domain": "corp.example"});
+    let api = site(json!([web])).await;
+    lease(&api, 1, 101).await;
+    let whole = json!({"verbs": ["read"], "kinds": ["machines"]});
+    let address = json!({"verbs": ["read"], "kinds": ["machines"], "fields": ["address"]});
+    for (user, rule, names) in [
+        (
+            "whole",
+            whole,
+            json!(["web1", "web1.corp.example", "web1.lab.example"]),
+        ),
+        ("address", address, json!(["web1"])),
+    ] {
+        let header = api.service_account(user, json!([rule])).await;
+        let page = api
+            .by(&header, "GET /search/machines?fields=names", Value::Null)
+            .await;
+        assert_eq!(page.expect(200).json()["items"][0]["names"], names);
+    }
+}
+
+#[tokio::test]
+async fn discovery_rules_are_listed_in_the_order_in_which_they_are_tried() {
+    let rules = ["9-db", "10-web", "100-rest"]
+        .map(|name| json!({"kind": "rule", "name": name, "match": {"model": name}}));
+    let api = site(json!(rules)).await;
+    assert_eq!(
+        column(&api, "rules?", "name").await,
+        json!(["10-web", "100-rest", "9-db"])
+    );
+}
+
+#[tokio::test]
 async fn a_reserved_address_is_not_the_machines_while_another_host_has_it() {
     let api = site(json!([machine("before", 1), machine("after", 2)])).await;
     lease(&api, 1, 100).await;

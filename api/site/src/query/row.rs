@@ -326,6 +326,9 @@ impl ItemReader {
                 let agent = self.hearing.as_ref().map(|it| it.agent(state, machine));
                 Some(to_json(&agent.filter(|it| it.state.is_some())))
             }
+            (Object::Machine(machine), fields::NAMES) => {
+                Some(visible::machine_names(&self.permissions, state, machine).into())
+            }
             (Object::Machine(machine), _) => of_machine(state, machine, name),
             _ => None,
         }
@@ -379,7 +382,6 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
         "address" => state
             .address_of_machine(machine, state.time())
             .map(|it| it.to_string().into()),
-        fields::NAMES => Some(state.machine_names(machine, state.time()).into()),
         fields::ADDRESSES6 => Some(view::addresses6(state, machine).into()),
         "last_seen" => {
             let facts = state.timeline(uuid).into_iter().flat_map(|it| &it.facts);

@@ -78,7 +78,11 @@ impl<'a> Scan<'a> {
             reader: ItemReader::new(permissions, cluster, resource, fields()),
             allowed: require(permissions, resource, fields()),
             query: Arc::new((condition, order)),
-            names: cluster.read(State::name_order),
+            names: match resource {
+                // They are listed in the order in which they are tried.
+                Resource::Objects(ObjectKind::DiscoveryRule) => NameOrder::Bytes,
+                _ => cluster.read(State::name_order),
+            },
             after,
             rest: Vec::new(),
         }
