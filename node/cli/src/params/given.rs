@@ -101,7 +101,12 @@ impl Given {
         for warning in data.warnings {
             eprintln!("muster: warning: user data: {warning}");
         }
-        Ok(data.text.into())
+        // The node removes the blank lines before a cloud-config, but its refusals must count them.
+        let alone = data.parts.first().filter(|part| part.number.is_none());
+        let config = alone.and_then(|part| part.config.as_ref());
+        let lines = config.into_iter().flat_map(|config| config.text.lines());
+        let blank = lines.take_while(|line| line.trim().is_empty()).count();
+        Ok(format!("{}{}", "\n".repeat(blank), data.text).into())
     }
 }
 

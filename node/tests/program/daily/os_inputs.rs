@@ -74,6 +74,11 @@ fn secret_user_data_outlasts_changes_of_its_machine_but_not_an_offer() {
     desk.check("machines secrets db1 user-data", 0, "hunter2");
 
     fs::write(desk.path("new.yaml"), CONFIG.replace("hunter2", "hunter3")).unwrap();
+    let late = "\n\n#cloud-config\npakages: [git]\n";
+    fs::write(desk.path("late.yaml"), late).unwrap();
+    let mut refused = desk.command("params set user-data -f late.yaml --machine db1");
+    let refusal = crate::process::said(&refused.output().unwrap());
+    assert!(refusal.contains("line 4: cloud-init ignores"), "{refusal}");
     desk.done("params set user-data -f new.yaml --machine db1");
     assert!(!desk.done("machines get db1").contains("hunter3"));
     desk.check("machines secrets db1 user-data", 0, "hunter3");
