@@ -3,6 +3,7 @@
 //! Before new user data is stored, a node also checks its [`Part`]s, against the schema of cloud-init.
 //! Formats that are not known here pass. The checks of a bootenv decide what its OS can read.
 
+mod archive;
 mod encoding;
 mod multipart;
 mod part;
@@ -31,10 +32,21 @@ pub struct UserData {
 pub struct Part {
     /// Its place in a MIME message, counted from 1.
     pub number: Option<usize>,
+    /// Its place in a `#cloud-config-archive`, counted from 1. Its lines then count from the start of its content.
+    pub entry: Option<usize>,
     /// What cloud-init would drop.
     pub faults: Vec<InputFault>,
     /// Its contents, if it is a cloud-config.
     pub config: Option<CloudConfig>,
+}
+
+impl Part {
+    fn with_faults(faults: Vec<InputFault>) -> Self {
+        Self {
+            faults,
+            ..Self::default()
+        }
+    }
 }
 
 /// Why user data is refused.

@@ -40,10 +40,11 @@ pub fn check(data: &UserData) -> Result<(), String> {
         faults.sort_by_key(|fault| fault.line);
         // Several modules describe some keys.
         faults.dedup();
-        faults.into_iter().map(move |fault| match part.number {
-            Some(number) => format!("part {number}, {fault}"),
-            None => fault.to_string(),
-        })
+        let number = part.number.map(|it| format!("part {it}, "));
+        let entry = part.entry.map(|it| format!("entry {it}, "));
+        let place = String::from_iter(number.into_iter().chain(entry));
+        let placed = move |fault: InputFault| format!("{place}{fault}");
+        faults.into_iter().map(placed)
     });
     let mut told = Vec::from_iter(faults.take(FAULTS_MAX + 1));
     if let Some(last) = told.get_mut(FAULTS_MAX) {

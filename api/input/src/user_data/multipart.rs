@@ -86,28 +86,14 @@ fn read_body(
         _ => return Ok(None),
     };
     // Cloud-init looks at the first line only for these types.
-    let by_first_line = part::type_of(&text);
     let used = match declared {
-        PLAIN | SCRIPT | NOT_MULTIPART => by_first_line,
+        PLAIN | SCRIPT | NOT_MULTIPART => part::type_of(&text),
         other => Some(other),
     };
     let mut data = part::read(&text, used, room)?;
-    let is_template =
-        by_first_line == Some(part::JINJA) && (text.contains("{{") || text.contains("{%"));
-    let problem = match used {
-        _ if is_template && used != by_first_line => {
-            "cloud-init will not render this template; give it the type `text/jinja2`"
-        }
-        _ if has_handler || text.trim().is_empty() => return Ok(Some(data)),
-        None => "cloud-init will not use this part; begin it with `#cloud-config` or `#!`",
-        Some(mime_type) if part::is_known(mime_type) => return Ok(Some(data)),
-        Some(_) => "cloud-init skips a part with this `Content-Type`; check its spelling",
-    };
-    let faults = vec![InputFault::new(1, problem)];
-    data.parts.push(Part {
-        faults,
-        ..Part::default()
-    });
+    let skipped = part::skipped(&text, used, has_handler);
+    data.parts
+        .extend(skipped.map(|fault| Part::with_faults(vec![fault])));
     Ok(Some(data))
 }
 

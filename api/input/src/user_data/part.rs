@@ -2,11 +2,11 @@
 
 use crate::read::{self, CloudConfig, Content, Field, InputFault, Room};
 
-use super::{Part, UserData};
+use super::{Part, UserData, archive};
 
 pub const CLOUD_CONFIG: &str = "text/cloud-config";
 pub const SCRIPT: &str = "text/x-shellscript";
-pub const JINJA: &str = "text/jinja2";
+const JINJA: &str = "text/jinja2";
 pub const HANDLER: &str = "text/part-handler";
 const ARCHIVE: &str = "text/cloud-config-archive";
 const JSON_PATCH: &str = "text/cloud-config-jsonp";
@@ -52,24 +52,36 @@ pub fn type_of(text: &str) -> Option<&'static str> {
         .find_map(|(prefix, mime_type)| begins_with(text, prefix).then_some(mime_type))
 }
 
-pub fn is_known(mime_type: &str) -> bool {
+fn is_known(mime_type: &str) -> bool {
     OTHER_TYPES.contains(&mime_type) || FIRST_LINES.iter().any(|(_, known)| *known == mime_type)
 }
 
-pub fn read(text: &str, mime_type: Option<&str>, room: &Room) -> Result<UserData, InputFault> {
-    let mut data = match mime_type {
-        Some(CLOUD_CONFIG) => cloud_config(text, room)?,
-        Some(ARCHIVE | JSON_PATCH) => {
-            let mut data = UserData::unchanged(text);
-            let faults = read::only_document(text, room)?.repeated;
-            data.parts.push(Part {
-                faults,
-                ..Part::default()
-            });
-            data
+/// Why cloud-init would not do what is meant with one of several parts, if it takes that for the type `used`.
+pub fn skipped(text: &str, used: Option<&str>, has_handler: bool) -> Option<InputFault> {
+    let is_template = type_of(text) == Some(JINJA) && (text.contains("{{") || text.contains("{%"));
+    let problem = match used {
+        _ if is_template && used != Some(JINJA) => {
+            "cloud-init will not render this template; give it the type `text/jinja2`"
         }
-        _ => UserData::unchanged(text),
+        _ if has_handler || text.trim().is_empty() => return None,
+        None => "cloud-init will not use this part; begin it with `#cloud-config` or `#!`",
+        Some(mime_type) if is_known(mime_type) => return None,
+        Some(_) => "cloud-init skips a part of this type; check its spelling",
     };
+    Some(InputFault::new(1, problem))
+}
+
+pub fn read(text: &str, mime_type: Option<&str>, room: &Room) -> Result<UserData, InputFault> {
+    let mut data = UserData::unchanged(text);
+    match mime_type {
+        Some(CLOUD_CONFIG) => data = cloud_config(text, room)?,
+        Some(ARCHIVE) => data.parts = archive::parts(text, room)?,
+        Some(JSON_PATCH) => {
+            let faults = read::only_document(text, room)?.repeated;
+            data.parts.push(Part::with_faults(faults));
+        }
+        _ => {}
+    }
     // A script does not run, and a template is not rendered, if anything comes before the first line.
     if type_of(text).is_some() {
         data.text = data.text.trim_start().to_owned();
@@ -77,34 +89,41 @@ pub fn read(text: &str, mime_type: Option<&str>, room: &Room) -> Result<UserData
     Ok(data)
 }
 
-fn cloud_config(text: &str, room: &Room) -> Result<UserData, InputFault> {
+/// A cloud-config as it is written.
+pub fn config_part(text: &str, room: &Room) -> Result<Part, InputFault> {
     let document = read::only_document(text, room)?;
     let Some(root) = document.root else {
-        return Ok(UserData::unchanged(text));
+        return Ok(Part::default());
     };
-    let Content::Map(mut fields) = root.content else {
+    let Content::Map(fields) = root.content else {
         return Err(InputFault::new(
             root.line,
             "write a cloud-config as `key: value`",
         ));
     };
-    let mut data = UserData::unchanged(text);
-    if document.repeated.is_empty() {
-        data.text = without_empty_lists(text, &mut fields);
-        // This costs no more than the first reading, which was counted.
-        read::only_document(&data.text, &Room::new(read::SMALL_ROOM))?;
-    }
-    data.warnings.extend(users_warning(&fields));
-    data.warnings.extend(lockout_warning(&fields));
-    data.parts.push(Part {
-        number: None,
-        faults: document.repeated,
+    Ok(Part {
         config: Some(CloudConfig {
             text: text.to_owned(),
             fields,
             anchor_holders: document.anchor_holders,
         }),
-    });
+        ..Part::with_faults(document.repeated)
+    })
+}
+
+fn cloud_config(text: &str, room: &Room) -> Result<UserData, InputFault> {
+    let mut part = config_part(text, room)?;
+    let mut data = UserData::unchanged(text);
+    if let Some(CloudConfig { fields, .. }) = &mut part.config {
+        if part.faults.is_empty() {
+            data.text = without_empty_lists(text, fields);
+            // This costs no more than the first reading, which was counted.
+            read::only_document(&data.text, &Room::new(read::SMALL_ROOM))?;
+        }
+        data.warnings.extend(users_warning(fields));
+        data.warnings.extend(lockout_warning(fields));
+    }
+    data.parts.push(part);
     Ok(data)
 }
 

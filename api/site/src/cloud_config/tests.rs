@@ -164,6 +164,44 @@ fn each_part_of_a_message_is_checked() {
 }
 
 #[test]
+fn each_entry_of_an_archive_is_checked() {
+    let archive = |entries: &str| refusal_of(&format!("#cloud-config-archive\n{entries}\n"));
+    for good in [
+        "- type: text/cloud-config\n  content: |\n    packages: [git]\n- '#!/bin/sh'",
+        "- {type: text/cloud-boothook, content: echo a}\n- content: 'locale: C'",
+        "- '#part-handler'\n- {type: text/own, content: a}",
+    ] {
+        assert_eq!(archive(good), "", "{good}");
+    }
+    for (bad, words) in [
+        (
+            "- '#!/bin/sh'\n- content: |\n    locale: C\n    pakages: [hunter2]",
+            "entry 2, line 2: cloud-init ignores `pakages`",
+        ),
+        ("- echo hunter2", "entry 1, line 1: write a cloud-config as"),
+        (
+            "- 'packages:'",
+            "entry 1, line 1: `packages` must be a list",
+        ),
+        (
+            "- {type: text/cloudconfig, content: hunter2}",
+            "entry 1, line 1: cloud-init skips",
+        ),
+        (
+            "- content: {fqdn: hunter2}",
+            "line 2: this entry has no text",
+        ),
+        ("fqdn: hunter2", "line 2: write an archive as a list"),
+    ] {
+        let refusal = archive(bad);
+        assert!(refusal.contains(words), "{bad}: {refusal}");
+        assert!(!refusal.contains("hunter2"), "{refusal}");
+        let stored = format!("#cloud-config-archive\n{bad}\n").into();
+        assert!(read_user_data("user_data", &stored, |_| true).is_ok());
+    }
+}
+
+#[test]
 fn stored_user_data_can_be_given_again_as_it_was_saved() {
     let stored = "#cloud-config\nnetwork: {}\nlocale: C\nlocale: C\n";
     let given: serde_json::Value = stored.replace('\n', "\r\n").into();
