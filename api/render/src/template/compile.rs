@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use tera::{Context, ErrorKind, Tera};
 
 use super::context::{OUTPUTS, PARAMS};
-use super::engine::{NOT_DEFINED, engine};
+use super::engine::{NOT_DEFINED, NOT_ONE_WORD, engine};
 use super::tags::first_field;
 use super::withheld::NOT_SHARED;
 use super::{SharedSet, What, limits, worker};
@@ -139,7 +139,8 @@ impl Problem {
         lacking: &BTreeMap<String, &'static str>,
     ) -> Self {
         let mut range = self.range.take().map(|it| *it);
-        if self.message == NOT_DEFINED || self.message.contains("of type undefined") {
+        let is_about_input = [NOT_DEFINED, NOT_ONE_WORD].contains(&self.message.as_str());
+        if is_about_input || self.message.contains("of type undefined") {
             range = text
                 .zip(range.as_ref())
                 .and_then(|(text, it)| input_of_filter(text, it.start))

@@ -280,10 +280,17 @@ fn yaml_documents(text: &str) -> TeraResult<Vec<Value>> {
 /// What a filter says of an input that does not exist.
 pub(super) const NOT_DEFINED: &str = "the value is not defined";
 
+/// What `shell` says of an input that has parts.
+pub(super) const NOT_ONE_WORD: &str =
+    "`shell` takes no list or map; use `join(sep=\" \")` or `json` first";
+
 /// The value as one word of a POSIX shell.
 fn shell(value: tera::Value, _: Kwargs, _: &State<'_>) -> TeraResult<String> {
     if value.is_undefined() {
         return Err(tera::Error::message(NOT_DEFINED));
+    }
+    if value.is_array() || value.is_map() {
+        return Err(tera::Error::message(NOT_ONE_WORD));
     }
     Ok(format!("'{}'", value.to_string().replace('\'', r"'\''")))
 }
@@ -355,6 +362,22 @@ mod tests {
         let template = format!("{{{{ text | {filter} | json }}}}");
         let rendered = engine().render_str(&template, &context, false);
         rendered.map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn shell_takes_a_list_or_a_map_only_as_a_text() {
+        for text in ["[hunter2]", "{a: hunter2}", "[]"] {
+            let problem = read_with("from_yaml | shell", text).unwrap_err();
+            assert!(problem.contains("`json` first"), "{problem}");
+            assert!(!problem.contains("hunter2"), "{problem}");
+        }
+        for (filter, text, expected) in [
+            ("from_yaml | join(sep=' ') | shell", "[a, b]", r#""'a b'""#),
+            ("from_yaml | json | shell", "[1]", r#""'[1]'""#),
+            ("from_yaml | shell", "1", r#""'1'""#),
+        ] {
+            assert_eq!(read_with(filter, text), Ok(expected.to_owned()), "{filter}");
+        }
     }
 
     #[test]
