@@ -10,7 +10,8 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
-use jsonschema::error::ValidationErrorKind;
+use jsonschema::ValidationError;
+use jsonschema::error::ValidationErrorKind as Kind;
 use muster_input::params::{Fitted, fit, is_cut_hash, netplan};
 use muster_input::read::{SMALL_ROOM, documents_within};
 use muster_input::secrets;
@@ -183,14 +184,10 @@ impl Schemas {
         if check.secure || param == MachineClaim::USER_DATA || !measured.can_explain(&value) {
             return Err((field.to_owned(), UNFIT.to_owned() + &check.advice));
         }
-        // An encrypted BIOS password was checked when it was written. Its placeholder need not fit.
-        let is_placeholder = |place: &str| {
-            param == BIOS_PARAM && value.pointer(place).is_some_and(|part| part == HIDDEN)
-        };
         let errors = measured
             .validator
             .iter_errors(&value)
-            .filter(|error| !is_placeholder(error.instance_path().as_str()));
+            .filter(|error| !is_placeholder(param, &value, error));
         let errors: Vec<_> = errors.take(CAUSES_MAX).collect();
         if errors.is_empty() {
             return Ok(());
@@ -220,15 +217,19 @@ impl Schemas {
         let Some(check) = self.0.get(param) else {
             return false;
         };
-        if self.check("", param, value).is_ok() {
+        let (measured, value) = (&check.measured, check.normalized(value));
+        if !measured.can_check(&value) {
+            return true;
+        }
+        // Each boot comes here, so certificates and layouts are not parsed.
+        if measured.validator.is_valid(&value) {
             return false;
         }
-        let (measured, value) = (&check.measured, check.normalized(value));
-        if !measured.can_check(&value) || !measured.can_explain(&value) {
+        if !measured.can_explain(&value) {
             return true;
         }
         let mut errors = measured.validator.iter_errors(&value);
-        errors.any(|error| !matches!(error.kind(), ValidationErrorKind::Pattern { .. }))
+        errors.any(|error| !is_about_spelling(&error) && !is_placeholder(param, &value, &error))
     }
 
     /// The visible params of an object that do not fit: where, and why.
@@ -241,6 +242,24 @@ impl Schemas {
             self.check(&field, name, value).err()
         });
         unfit.collect()
+    }
+}
+
+/// An encrypted BIOS password was checked when it was written. Its placeholder need not fit.
+fn is_placeholder(param: &str, value: &Value, error: &ValidationError<'_>) -> bool {
+    let part = value.pointer(error.instance_path().as_str());
+    param == BIOS_PARAM && part.is_some_and(|part| part == HIDDEN)
+}
+
+/// Whether only a pattern or a format stands between a value and its schema.
+fn is_about_spelling(error: &ValidationError<'_>) -> bool {
+    match error.kind() {
+        Kind::Pattern { .. } | Kind::BacktrackLimitExceeded { .. } | Kind::Format { .. } => true,
+        Kind::PropertyNames { error } => is_about_spelling(error),
+        Kind::AnyOf { context } | Kind::OneOfNotValid { context } => context
+            .iter()
+            .any(|errors| errors.iter().all(is_about_spelling)),
+        _ => false,
     }
 }
 
@@ -263,5 +282,34 @@ pub(crate) fn has_declared_type(schema: &Value, value: &Value) -> bool {
     match &schema["type"] {
         Value::Array(names) => names.iter().any(is_of),
         name => is_of(name),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn patterns_and_formats_keep_no_stored_value_from_machines() {
+        const OLD: &str = "http://json-schema.org/draft-07/schema#";
+        let word = json!({"type": "string", "pattern": r"^\w+$"});
+        let address = json!({"$schema": OLD, "type": "string", "format": "ipv4"});
+        let names = json!({"type": "object", "propertyNames": word});
+        for (schema, stored) in [
+            (word.clone(), json!("é")),
+            (json!({"anyOf": [word, {"type": "array"}]}), json!("é")),
+            (json!({"oneOf": [word, {"type": "array"}]}), json!("é")),
+            (names, json!({"é": 1})),
+            (address, json!("a")),
+        ] {
+            let param: Param =
+                serde_json::from_value(json!({"name": "p", "schema": schema})).unwrap();
+            let (schemas, _) = Schemas::of([&param]);
+            assert!(schemas.check("", "p", &stored).is_err(), "{schema}");
+            assert!(!schemas.is_unusable("p", &stored), "{schema}");
+            assert!(schemas.is_unusable("p", &json!(1)), "{schema}");
+        }
     }
 }
