@@ -276,3 +276,23 @@ kind: param
 name: kubernetes-backup-file
 description: The file in kubernetes-backup-url that kubernetes-restore takes. Without it, the latest backup.
 schema: {description: the name of a file, type: string, pattern: '^[A-Za-z0-9_.-]+$', examples: [prod-20260301T020000Z.tar.gpg]}
+---
+kind: param
+name: kubernetes-may-found
+description: Set by kubernetes-create for its own steps. The cluster need not exist yet.
+schema: {type: boolean, examples: [false]}
+---
+kind: param
+name: kubernetes-may-restore
+description: Set by kubernetes-restore for its own steps. The cluster may have lost all control planes.
+schema: {type: boolean, examples: [false]}
+---
+kind: param
+name: kubernetes-is-replacing
+description: Set by kubernetes-replace for its own steps. The machine takes the place of a former node.
+schema: {type: boolean, examples: [false]}
+---
+kind: param
+name: kubernetes-is-drained
+description: Set by kubernetes-patch for its own steps. The node has been drained.
+schema: {type: boolean, examples: [false]}
