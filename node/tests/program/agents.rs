@@ -227,6 +227,28 @@ fn the_proxy_in_the_profile_of_a_task_beats_that_of_the_machine() {
 }
 
 #[test]
+fn a_script_is_not_sent_with_a_value_that_is_older_than_its_schema() {
+    let lab = Lab::new();
+    let agent = lab.enrolled("web3");
+    let operator = Operator::of(&lab.site.dir);
+    operator.apply(
+        r#"
+- {kind: task, name: reads, script: "echo {{ params.speed }}"}
+- {kind: workflow, name: both, steps: [{task: plain}, {task: reads}]}"#,
+    );
+    lab.desk.done("run both web3 --param speed=fast");
+    operator.apply("{kind: param, name: speed, schema: {type: integer}}");
+
+    // The first script does not read the param.
+    agent.end(&agent.script(), json!({}));
+    until("the refusal", || {
+        assert_eq!(agent.call_from(&json!({})).unwrap()["script"], Value::Null);
+        let job = said(&lab.desk.command("jobs get 1 -o json").output().unwrap());
+        job.contains("param `speed` in the order of the job does not fit")
+    });
+}
+
+#[test]
 fn a_secret_is_kept_in_the_profile_of_its_task() {
     let lab = Lab::new();
     let agent = lab.enrolled("web3");
