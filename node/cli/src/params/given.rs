@@ -101,12 +101,12 @@ impl Given {
         for warning in data.warnings {
             eprintln!("muster: warning: user data: {warning}");
         }
-        // The node removes the blank lines before a cloud-config, but its refusals must count them.
+        // Blank lines before `#cloud-config` move behind it, so that the node's refusals name the lines of the file.
         let alone = data.parts.first().filter(|part| part.number.is_none());
         let config = alone.and_then(|part| part.config.as_ref());
         let lines = config.into_iter().flat_map(|config| config.text.lines());
         let blank = lines.take_while(|line| line.trim().is_empty()).count();
-        Ok(format!("{}{}", "\n".repeat(blank), data.text).into())
+        Ok(data.text.replacen('\n', &"\n".repeat(blank + 1), 1).into())
     }
 }
 
