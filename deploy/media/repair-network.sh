@@ -64,6 +64,25 @@ forget_network() {
     done
 }
 
+# systemd-networkd gives its name servers only to systemd-resolved. Without that, the builder's /etc/resolv.conf would stay.
+add_resolver() {
+    mkdir -p /etc/muster
+    cat >/etc/muster/resolver <<'SCRIPT'
+# Writes the name servers of systemd-networkd to /etc/resolv.conf, if it has any.
+servers=$(sed -n 's/^DNS=//p' /run/systemd/netif/state)
+[ -n "$servers" ] || exit 0
+{ printf 'nameserver %s\n' $servers && sed -n 's/^DOMAINS=\(.\)/search \1/p' /run/systemd/netif/state; } >/etc/resolv.conf.new
+mv /etc/resolv.conf.new /etc/resolv.conf
+SCRIPT
+    printf '%s\n' '[Unit]' 'Description=Write /etc/resolv.conf' DefaultDependencies=no StartLimitIntervalSec=0 \
+        After=systemd-remount-fs.service '[Service]' Type=oneshot 'ExecStart=/bin/sh /etc/muster/resolver' >"$units/muster-resolver.service"
+    printf '%s\n' '[Unit]' 'Description=Watch the name servers of systemd-networkd' DefaultDependencies=no \
+        Before=systemd-networkd.service '[Path]' PathChanged=/run/systemd/netif/state '[Install]' WantedBy=sysinit.target \
+        >"$units/muster-resolver.path"
+    link_unit muster-resolver.path
+    repaired "added a unit that writes /etc/resolv.conf, because systemd-resolved is not enabled"
+}
+
 repair_network() {
     local service
     forget_network
@@ -85,6 +104,7 @@ repair_network() {
         esac
     fi
     enable_unit "$(unit_of "$service")"
+    [ "$service" != networkd ] || is_enabled systemd-resolved.service || add_resolver
     has_unit "$(unit_of "$service")" ||
         fault "has netplan, but not $(unit_of "$service"), for which netplan writes; install that, or set another \`renderer\` in /etc/netplan"
 }

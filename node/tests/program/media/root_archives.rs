@@ -32,6 +32,7 @@ cases![
     a_container_becomes_a_machine,
     nothing_overrides_the_settings_for_cloud_init,
     one_service_sets_up_the_network,
+    networkd_sets_the_name_servers_also_without_resolved,
     only_the_disks_of_the_builder_are_not_mounted,
     no_generated_key_stays_and_machines_make_their_own,
     files_keep_their_attributes_and_give_the_same_bytes,

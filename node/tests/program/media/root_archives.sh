@@ -147,6 +147,27 @@ one_service_sets_up_the_network() {
     network_is netplan netplan NetworkManager.service
 }
 
+networkd_sets_the_name_servers_also_without_resolved() {
+    image
+    put etc/resolv.conf 'nameserver 192.0.2.99'
+    add diskless
+    stays $units/sysinit.target.wants/muster-resolver.path
+    install -D "$("$media/busybox.sh")" proc/self/exe
+    link /proc/self/exe bin/sh
+    put run/systemd/netif/state OPER_STATE=off
+    chroot . /bin/sh /etc/muster/resolver
+    is etc/resolv.conf 'nameserver 192.0.2.99'
+    put run/systemd/netif/state 'DNS=192.0.2.1 192.0.2.2' DOMAINS=lab.example
+    chroot . /bin/sh /etc/muster/resolver
+    is etc/resolv.conf 'nameserver 192.0.2.1' 'nameserver 192.0.2.2' 'search lab.example'
+
+    image
+    unit systemd-resolved.service sysinit.target
+    link /usr/lib/systemd/system/systemd-resolved.service $units/sysinit.target.wants/systemd-resolved.service
+    add diskless
+    gone $units/muster-resolver.path
+}
+
 only_the_disks_of_the_builder_are_not_mounted() {
     local kept=('nfs:/home /home nfs defaults 0 0' '//files/all /all cifs guest' 'tmpfs /tmp tmpfs size=1G' '/home/opt /opt none bind')
     image
