@@ -100,6 +100,7 @@ pub fn why(
     })
 }
 
+/// What users call a type.
 pub fn type_in_words(kind: JsonType) -> &'static str {
     match kind {
         JsonType::Array => "a list",

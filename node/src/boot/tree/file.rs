@@ -22,7 +22,10 @@ use crate::spans::Protocol;
 /// What there is at a path.
 enum FoundBootFile {
     /// A file of the bootenv: its public rendering, and the one with secrets.
-    File { open: RenderJob, whole: RenderJob },
+    File {
+        open: Box<RenderJob>,
+        whole: Box<RenderJob>,
+    },
     /// The default metadata, and the secure params that it was made with.
     Metadata(String, Vec<String>),
     /// Something that this client does not get, whatever its token.
@@ -90,12 +93,12 @@ impl Tree {
             }
             FoundBootFile::File { whole, .. } if private => {
                 let secrets = whole.secret_names();
-                let text = rendered(whole).await?;
+                let text = rendered(*whole).await?;
                 self.recorder
                     .gave_secrets(machine, client.address, &secrets);
                 text
             }
-            FoundBootFile::File { open, whole } => public_text(open, whole).await?,
+            FoundBootFile::File { open, whole } => public_text(*open, *whole).await?,
         };
         Ok(Content {
             provenance: Some(provenance),
@@ -191,8 +194,8 @@ impl Tree {
                 false => token.unwrap_or(machine_token::HIDDEN).to_owned(),
             };
             let found = FoundBootFile::File {
-                open: job(None),
-                whole: job(Some(token)).with_secrets(keyring.clone()),
+                open: Box::new(job(None)),
+                whole: Box::new(job(Some(token)).with_secrets(keyring.clone())),
             };
             let provenance = Provenance::of(state, Some(machine), Some(bootenv), [template]);
             Some((found, provenance))
