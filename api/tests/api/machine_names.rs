@@ -83,6 +83,16 @@ async fn a_machine_has_the_names_of_its_os_and_of_dns_but_not_those_of_another()
 }
 
 #[tokio::test]
+async fn a_cname_of_a_cname_is_a_name_too() {
+    let records = json!([{"name": "w3", "type": "CNAME", "value": "www.lab.example."}]);
+    let other = json!({"kind": "zone", "name": "other.example", "records": records});
+    let api = site(json!([machine("web1", 1), other])).await;
+    lease(&api, 1, 101).await;
+    let names = column(&api, "search/machines?fields=names&", "names").await;
+    assert!(names.to_string().contains("w3.other.example"), "{names}");
+}
+
+#[tokio::test]
 async fn a_short_name_that_dns_gives_to_another_host_is_left_out() {
     let other =
         json!({"kind": "reservation", "address": "10.77.0.50", "mac": mac(2), "name": "db"});
@@ -112,21 +122,18 @@ async fn names_show_nothing_of_hidden_params_and_zones() {
     let api = site(json!([web])).await;
     lease(&api, 1, 101).await;
     let whole = json!({"verbs": ["read"], "kinds": ["machines"]});
-    let address = json!({"verbs": ["read"], "kinds": ["machines"], "fields": ["address"]});
-    for (user, rule, names) in [
-        (
-            "whole",
-            whole,
-            json!(["web1", "web1.corp.example", "web1.lab.example"]),
-        ),
-        ("address", address, json!(["web1"])),
-    ] {
+    let labels = json!({"verbs": ["read"], "kinds": ["machines"], "fields": ["labels"]});
+    let names_for = async |user: &str, rule: Value| {
         let header = api.service_account(user, json!([rule])).await;
-        let page = api
-            .by(&header, "GET /search/machines?fields=names", Value::Null)
-            .await;
-        assert_eq!(page.expect(200).json()["items"][0]["names"], names);
-    }
+        api.by(&header, "GET /search/machines?fields=names", Value::Null)
+            .await
+    };
+    assert_eq!(
+        names_for("whole", whole).await.expect(200).json()["items"][0]["names"],
+        json!(["web1", "web1.corp.example", "web1.lab.example"])
+    );
+    let hidden = names_for("labels", labels).await.text;
+    assert!(!hidden.contains(".example"), "{hidden}");
 }
 
 #[tokio::test]

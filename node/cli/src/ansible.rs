@@ -122,8 +122,9 @@ pub fn inventory(hosts: &[InventoryHost], has_cobbler_groups: bool) -> Value {
     };
     let hostvars = Map::from_iter(hosts.iter().map(|it| (host_name(&it.name), variables(it))));
     let groups = groups.iter().map(|(name, members)| {
-        let mut hosts = Vec::from_iter(members.iter().copied().map(host_name));
-        hosts.sort_by(|one, other| NameOrder::Numbers.compare(one, other));
+        let mut members = Vec::from_iter(members.iter().copied());
+        members.sort_by(|one, other| NameOrder::Numbers.compare(one, other));
+        let hosts = Vec::from_iter(members.into_iter().map(host_name));
         (name.clone(), json!({"hosts": hosts}))
     });
     let meta = Value::from_iter([("hostvars", hostvars)]);

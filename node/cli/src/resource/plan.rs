@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use muster_model::NameOrder;
 use muster_types::lifecycle::{PlannedEffect, PlannedMachine};
 
 use crate::{confirm, terminal};
@@ -11,7 +12,8 @@ const WITH_SERIALS_MAX: usize = 10;
 
 /// Prints a line for the machines with the same effect and reason, on standard error.
 pub fn tell<'a>(plan: impl IntoIterator<Item = &'a PlannedMachine>) {
-    let plan = Vec::from_iter(plan);
+    let mut plan = Vec::from_iter(plan);
+    plan.sort_by(|one, other| NameOrder::Numbers.compare(&one.machine, &other.machine));
     let has_room = plan.len() <= WITH_SERIALS_MAX;
     let mut groups = BTreeMap::<(&str, &str, String), Vec<String>>::new();
     for line in plan {

@@ -196,6 +196,11 @@ mod long {
             add(site, "image", "el.tar.zst")?;
             use_static_address(site)?;
             site.set("install-storage", LAYOUT)?;
+            // QEMU 7.2 corrupts the flags of the CPU while Linux 6.12 syncs a mirror. So the installer finishes that.
+            site.cluster.apply(
+                "kind: template\nname: sync-fast\ncontents: 'modprobe raid1 && echo 200000 >/proc/sys/dev/raid/speed_limit_min'\n",
+            )?;
+            site.set("install-early", "sync-fast")?;
             site.disk("left", 3072)?;
             site.disk("right", 3072)?;
             let check = |address: &str, version: &str| {

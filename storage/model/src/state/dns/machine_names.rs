@@ -38,9 +38,15 @@ impl State {
             }
         }));
         names.extend(in_zones.filter(is_served));
-        let aliases = self.all::<Zone>().flat_map(|zone| zone.aliases_of(&names));
-        let aliases = Vec::from_iter(aliases);
-        names.extend(aliases);
+        let mut targets = names.clone();
+        // A CNAME can point to another one.
+        while !targets.is_empty() {
+            let aliases = self
+                .all::<Zone>()
+                .flat_map(|zone| zone.aliases_of(&targets));
+            targets = aliases.filter(|alias| !names.contains(alias)).collect();
+            names.extend(targets.iter().cloned());
+        }
         let mut seen = BTreeSet::new();
         names.retain(|name| is_host_name(name) && seen.insert(name.clone()));
         names
