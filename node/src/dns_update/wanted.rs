@@ -45,6 +45,8 @@ pub struct WantedRecords {
     subnets: BTreeMap<Ipv4Addr, Ipv4Net>,
     /// The names that stand for each address. A change does not say which name an address had before.
     names_by_address: BTreeSet<(IpAddr, Arc<str>)>,
+    /// The names of reservations whose addresses another host has. They have no records, but hide clients of the same name.
+    names_without_address: BTreeMap<Ipv4Addr, String>,
     /// The addresses whose PTR records lead to each machine or reservation, by its name with hyphens. Not all of them are in the
     /// records of that name.
     addresses_by_host: BTreeSet<(Arc<str>, IpAddr)>,
@@ -344,6 +346,7 @@ impl WantedRecords {
                 self.touch_names_at(state, zone, *address);
                 self.read_client(state, zone, *address, now);
                 self.read_reservation(state, *address, &records);
+                self.read_name_without_address(state, zone, *address, now);
             }
             DnsKey::Name(name) if name.len() > NAME_MAX => return,
             DnsKey::Name(_) => {}
@@ -416,6 +419,29 @@ impl WantedRecords {
                 true => self.reserved_without_name.insert(address),
                 false => self.reserved_without_name.remove(&address),
             };
+        }
+    }
+
+    fn read_name_without_address(
+        &mut self,
+        state: &State,
+        zone: &Zone,
+        address: IpAddr,
+        now: Timestamp,
+    ) {
+        let IpAddr::V4(address) = address else {
+            return;
+        };
+        let former = self.names_without_address.remove(&address);
+        let keys = former
+            .iter()
+            .flat_map(|name| state.dns_keys_of_host(zone, name));
+        self.touched.extend(keys);
+        let name = state
+            .reservation_at(address)
+            .and_then(|it| it.name.as_ref());
+        if let Some(name) = name.filter(|_| state.foreign_lease(address, now).is_some()) {
+            self.names_without_address.insert(address, name.clone());
         }
     }
 
