@@ -49,5 +49,6 @@ write_boot_loader() {
         echo "grub-pc grub-pc/install_devices multiselect $names" | in_target debconf-set-selections
     fi
     {%- set keep %}{% include "common/keep-args.sh" %}{% endset %}
+    # shellcheck disable=SC1003 # The script is quoted twice.
     in_target sh -ec {{ keep | trim | shell }}
 }
