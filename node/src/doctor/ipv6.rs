@@ -76,7 +76,7 @@ pub fn served(state: &State, most: usize) -> Vec<ServedSubnet6> {
     let with_machines = subnets_with_machines(state);
     let uses_secure_boot = state.wants_secure_boot(None)
         || state
-            .all::<Machine>()
+            .all_listed::<Machine>()
             .any(|machine| state.wants_secure_boot(Some(machine)));
     let has_forwarders = super::dns::has_forwarders(state);
     let facts = |subnet: &Subnet6| {
@@ -103,7 +103,7 @@ pub fn served(state: &State, most: usize) -> Vec<ServedSubnet6> {
 
 fn subnets_with_machines(state: &State) -> BTreeSet<&str> {
     let taken = state
-        .all::<Machine>()
+        .all_listed::<Machine>()
         .flat_map(|machine| state.taken_addresses6(machine));
     let discovered = state
         .all_discovered()

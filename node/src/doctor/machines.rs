@@ -179,7 +179,7 @@ fn failed_diskless_boots(state: &State) -> Vec<(String, String)> {
             .is_diskless(state.bootenv_of(machine))
             .then(|| (machine.name.clone(), why))
     };
-    state.all().filter_map(failure).collect()
+    state.all_listed().filter_map(failure).collect()
 }
 
 /// Machines that a pool has set aside, or could not release, have findings of their own.
@@ -196,7 +196,7 @@ fn failed_installs(state: &State) -> Vec<(String, String)> {
         (state.machine_status(machine).0 == MachineStatus::Failed && !is_told_by_pool)
             .then(|| (machine.name.clone(), why))
     };
-    state.all().filter_map(failure).collect()
+    state.all_listed().filter_map(failure).collect()
 }
 
 fn stalled(state: &State) -> Vec<String> {
@@ -204,7 +204,7 @@ fn stalled(state: &State) -> Vec<String> {
         view::status_flag(state, machine, |_| true, || true) == Some(StatusFlag::Late)
     };
     state
-        .all()
+        .all_listed()
         .filter(is_late)
         .map(|machine: &Machine| machine.name.clone())
         .collect()
