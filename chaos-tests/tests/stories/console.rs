@@ -96,6 +96,8 @@ fn restore(node: &LabNode) -> Result<()> {
     with_backup("restore")?.ok()?;
     node.start()?;
     node.wait_serving(TIMEOUT)?;
+    node.cli(&["cluster", "pending", "confirm", "user/admin"])?
+        .ok()?;
     Ok(fs::write(password_file, password)?)
 }
 
