@@ -3,5 +3,6 @@
 mod addresses;
 mod ids;
 mod loaders;
+mod name_order;
 mod pools;
 mod selectors;
