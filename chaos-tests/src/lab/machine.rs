@@ -202,6 +202,10 @@ impl Machine {
         let (emulator, board) = firmware.board();
         let mut qemu = lab.on_switch(emulator);
         qemu.args(board);
+        if firmware != Firmware::Arm64 {
+            // With this instruction, QEMU 7.2 corrupts the flags of the CPU, and Linux 6.12 panics. A later `-cpu` wins.
+            qemu.args(["-cpu", "qemu64,-cx16"]);
+        }
         // QEMU would take the first of two accelerators. KVM runs only the architecture of the host.
         if !arguments.contains(&"-accel") {
             let chosen = Accelerator::chosen()?.filter(|_| firmware != Firmware::Arm64);

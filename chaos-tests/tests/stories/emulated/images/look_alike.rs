@@ -196,7 +196,7 @@ mod long {
             add(site, "image", "el.tar.zst")?;
             use_static_address(site)?;
             site.set("install-storage", LAYOUT)?;
-            // QEMU 7.2 corrupts the flags of the CPU while Linux 6.12 syncs a mirror. So the installer finishes that.
+            // The installer finishes the sync of the mirror, so that it slows down no boot.
             site.cluster.apply(
                 "kind: template\nname: sync-fast\ncontents: 'modprobe raid1 && echo 200000 >/proc/sys/dev/raid/speed_limit_min'\n",
             )?;
