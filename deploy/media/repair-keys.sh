@@ -112,5 +112,8 @@ repair_keys() {
     # An initramfs has copies of keys and identities. An install makes a new one, and diskless machines need none.
     remove "the initramfs of the builder" /boot/initrd.img-* /boot/initramfs-*.img /var/lib/kdump/initrd.img*
     find /etc /root /home /var/lib -maxdepth 6 -type f -size -64k -exec grep -l -e '^-----BEGIN .*PRIVATE KEY-----' {} + 2>/proc/errors | sort |
-        sed 's/.*/note: every host on the boot network can read the private key &; remove it from the image unless it is public/'
+        while read -r file; do
+            grep -qxF -e "$file" /proc/allowed-keys ||
+                fault "has the private key $file, which every host on the boot network could read; remove it, or add --allow-key $file"
+        done
 }

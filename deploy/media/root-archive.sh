@@ -17,6 +17,7 @@
 #   image_digest, image_id     only for a container image, whose tag is in DIR/image-name
 #
 # It prints each repair. A refusal names all faults, and ends with status 2. $MUSTER_ARCH is as in target.sh.
+# Each line of $ALLOWED_KEYS is the path of a private key that the image may have.
 # shellcheck disable=SC2034,SC2154 # Shares variables with the files that it sources.
 set -euo pipefail
 here=$(dirname "${BASH_SOURCE[0]}")
@@ -80,6 +81,7 @@ repair_root() {
     mkdir "$root/proc/bin"
     ln -s ../self/exe "$root/proc/bin/busybox"
     cp "$here"/{repair,repair-cloud-init,repair-keys,repair-network,shared-repairs}.sh "$root/proc"
+    printf '%s\n' "${ALLOWED_KEYS:-}" >"$root/proc/allowed-keys"
     env -i "$(command -v chroot)" "$root" /proc/bin/busybox --install -s /proc/bin
     env -i PATH=/proc/bin "$(command -v chroot)" "$root" /proc/bin/sh /proc/repair.sh "$use" "$family" "$is_container" >>"$work/repairs"
     for report in facts faults kernels; do cp --no-dereference "$root/proc/$report" "$work/found-$report"; done

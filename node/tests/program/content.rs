@@ -524,6 +524,29 @@ fn a_site_with_undeclared_params_of_the_common_names_keeps_working() {
 }
 
 #[test]
+fn content_uses_a_declaration_of_the_site_only_if_that_takes_no_other_types() {
+    let (user, _site) = with_folder();
+    let install = "content install common --keep-param timezone";
+    for schema in ["{}", "{type: [string, array]}"] {
+        apply(
+            &user,
+            &format!("{{kind: param, name: timezone, schema: {schema}}}"),
+            0,
+            "",
+        );
+        user.check(install, 4, "`timezone` to have the type string");
+    }
+    apply(
+        &user,
+        "{kind: param, name: timezone, schema: {type: string}}",
+        0,
+        "",
+    );
+    user.done(install);
+    user.done("content install memtest");
+}
+
+#[test]
 fn secrets_of_content_are_not_in_the_params_that_go_by_http() {
     check_pin_is_withheld(ready());
 }

@@ -78,7 +78,7 @@ impl Taken {
     async fn read(context: &Context, installed: &Catalog) -> Result<Self, CliError> {
         let mut taken = BTreeMap::new();
         for (kind, fields) in [
-            (ObjectKind::Param, "name,secure"),
+            (ObjectKind::Param, "name,secure,schema"),
             (ObjectKind::Template, "name,contents"),
             (ObjectKind::Bootenv, "name"),
             (ObjectKind::Task, "name,script"),
@@ -172,6 +172,40 @@ impl Taken {
             ))),
             None => Ok(()),
         }
+    }
+
+    /// Refuses to use a declaration of the site that takes other types than the pack's, whose templates would print
+    /// such values. A choice that was made for an installed pack stands.
+    fn check_kept_types(
+        &self,
+        content: &Content,
+        names: &PackNames,
+        earlier: &PackNames,
+    ) -> Result<(), CliError> {
+        let newly_kept = content.declares.iter().filter(|it| {
+            names.site_params.contains(&it.name) && !earlier.site_params.contains(&it.name)
+        });
+        for Param { name, schema, .. } in newly_kept {
+            let wanted = schema.as_ref().map(types_of).unwrap_or_default();
+            let own = self.get(ObjectKind::Param, name);
+            let taken = own.map(|it| types_of(&it["schema"])).unwrap_or_default();
+            if !wanted.is_empty() && (taken.is_empty() || !taken.is_subset(&wanted)) {
+                return Err(CliError::Conflict(format!(
+                    "the content pack needs param `{name}` to have the type {}, but the site's declaration takes other values \
+                     too; give its schema that `type` with `muster params edit {name}`, or leave out --keep-param {name}",
+                    Vec::from_iter(wanted).join(" or ")
+                )));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The types that a JSON Schema names.
+fn types_of(schema: &Value) -> BTreeSet<&str> {
+    match &schema["type"] {
+        Value::Array(names) => names.iter().filter_map(Value::as_str).collect(),
+        name => name.as_str().into_iter().collect(),
     }
 }
 
@@ -279,9 +313,10 @@ pub async fn settle(
     command: &str,
 ) -> Result<Vec<Content>, CliError> {
     let taken = Taken::read(context, installed).await?;
-    wanted
-        .iter()
-        .try_for_each(|it| taken.check_kept(it, &names))?;
+    for content in wanted {
+        taken.check_kept(content, &names)?;
+        taken.check_kept_types(content, &names, &PackNames::of(installed))?;
+    }
     let offers: Vec<_> = wanted
         .iter()
         .flat_map(|it| taken.offers(&names.applied_to(it), &BTreeSet::new()))

@@ -67,6 +67,9 @@ pub struct MediaBuildOptions {
     #[arg(long, value_name = "FILE", conflicts_with = "disk")]
     #[allow(clippy::option_option)] // This is how clap takes a flag whose value is optional.
     root: Option<Option<PathBuf>>,
+    /// A private key that may stay in the image of --root, although every host on the boot network can read it. Can be repeated.
+    #[arg(long = "allow-key", value_name = "PATH", requires = "root")]
+    allowed_keys: Vec<String>,
     /// The agent for the discovery system [default: that of the package, or `muster-agent` or `muster-agent-arm64` beside this program].
     #[arg(long, value_name = "FILE")]
     agent: Option<PathBuf>,
@@ -161,6 +164,7 @@ pub fn make(
     }
     command.arg(out).args(&options.packages);
     command.env("MUSTER_ARCH", arch.to_string());
+    command.env("ALLOWED_KEYS", options.allowed_keys.join("\n"));
     command.env("MIRROR", mirror.unwrap_or_default());
     if let Some(proxy) = proxy {
         command.env("http_proxy", proxy).env("https_proxy", proxy);

@@ -194,11 +194,14 @@ no_generated_key_stays_and_machines_make_their_own() {
     put etc/shadow 'ubuntu:$6$known:1::::::' 'daemon:*:1::::::'
     put root/.ssh/id_own '-----BEGIN OPENSSH PRIVATE KEY-----'
     chown 123:456 etc/munge/munge.key && chmod 400 etc/munge/munge.key
-    add root
+    pack
+    ALLOWED_KEYS=/root/.ssh/id refused root 'add --allow-key /root/.ssh/id_own'
+    ALLOWED_KEYS=$'/etc/other\n/root/.ssh/id_own' add root
+    stays root/.ssh/id_own
     gone "${secrets[@]}" etc/iscsi/initiatorname.iscsi
     [[ -f etc/machine-id && ! -s etc/machine-id ]]
     is etc/shadow 'ubuntu:!$6$known:1::::::' 'daemon:*:1::::::'
-    said 'one munge key' 'can read the private key /root/.ssh/id_own'
+    said 'one munge key'
     stays $units/sysinit.target.wants/muster-new-keys.service
     # As in the RHEL family. systemd breaks a cycle by leaving out one of its units.
     put $units/cloud-init-local.service '[Unit]' After=sysinit.target '[Service]' ExecStart=/bin/true
