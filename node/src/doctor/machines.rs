@@ -6,7 +6,7 @@ use muster_render::agent;
 use muster_site::view;
 use muster_storage::model::{
     Arch, BmcCause, DiscoveryRule, HealthLevel, InstallPhase, JobPhase, Mac, Machine, NameOrder,
-    ObjectKind, PoolPhase, Pooled, PowerPhase, Zone,
+    ObjectKind, PoolPhase, Pooled, PowerPhase,
 };
 use muster_storage::state::{Budget, DISCOVERY, MachineStatus, PendingAction};
 use muster_storage::{State, Timestamp};
@@ -21,7 +21,6 @@ const POWER_FAILURE_SECS: u64 = 24 * 3600;
 /// What the state says about BMCs, discovery and jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Machines {
-    /// Whether the cluster is paused, and has BMCs, rules or jobs.
     pub is_paused: bool,
     /// For each kind of problem: the machines whose BMCs have it, and what the first one says.
     pub problems: BTreeMap<BmcCause, (Vec<String>, String)>,
@@ -274,12 +273,7 @@ impl Machines {
             .collect();
         let has_rules = state.all::<DiscoveryRule>().next().is_some();
         Self {
-            is_paused: state.is_paused()
-                && (has_rules
-                    || !by_address.is_empty()
-                    || !discovering.is_empty()
-                    || state.all::<Zone>().any(Zone::publishes)
-                    || state.all_jobs().next().is_some()),
+            is_paused: state.is_paused(),
             sharing: by_address.into_values().filter(|it| it.len() > 1).collect(),
             has_idle_rules: has_rules && discovering.is_empty(),
             without_medium: if state

@@ -17,7 +17,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         warning(
             "power",
             finding,
-            "it powers no machine on or off, runs no job, applies no rule, and sends no DNS updates, webhooks or syslog messages",
+            "it powers no machine on or off, runs no job, makes no claim, applies no rule, and sends no DNS updates, webhooks or syslog messages",
             "make sure that the old cluster is gone, then run `muster cluster resume`",
         )
     });
