@@ -13,7 +13,7 @@ use crate::{BOOT, curl};
 
 const ADDRESS: [u8; 4] = [10, 77, 0, 50];
 
-/// Stands in for the initrd, with its own `/tmp`, `/sbin` and `/target`. `$LINE` is the kernel's line. It prints the host key.
+/// Stands in for the initrd, with its own `/tmp`, `/sbin` and `/target`. `$LINE` is the kernel's line. It prints the host key last.
 const INITRD: &str = r#"
 mount -t tmpfs none /tmp && cd /tmp
 mkdir -p root/etc/ssh && touch root/etc/shadow
@@ -86,9 +86,8 @@ impl DisklessServer<'_> {
     fn boot(&self) -> Result<String> {
         let mut shell = self.host.command("unshare");
         let shell = shell.args(["--mount", "sh", "-c", INITRD]);
-        Ok(run(shell.env("LINE", self.kernel_line()?))?
-            .trim()
-            .to_owned())
+        let printed = run(shell.env("LINE", self.kernel_line()?))?;
+        Ok(printed.lines().last().unwrap_or_default().to_owned())
     }
 
     /// Runs a command that restarts the machine and waits for it. Returns its answer, and how the boot has ended.
