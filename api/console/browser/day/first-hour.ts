@@ -81,7 +81,7 @@ async function learnsThatItAskedFromAWrongAddress(tab: Tab) {
   await askForScript(mac(2));
   await tab.go('/console/machines/first-astray');
   await tab.page.getByRole('region', { name: 'Why first-astray does not boot' }).getByText(DESK).waitFor();
-  await steps(tab).getByText('told to wait: ').waitFor();
+  await steps(tab).getByText('told to wait, for the reason above').waitFor();
   await tab.isAccessible();
   await tab.go('/console/boots?q=is:waiting');
   await row(tab, 'first-astray').getByText(DESK).waitFor();

@@ -108,6 +108,7 @@ async function readsTheLastScreenOnlyOnRequest(tab: Tab) {
   assert.equal(reads, 0);
   await tab.press('Show its last screen');
   await tab.sees('Nothing is recorded.');
+  await tab.go('/console/machines');
   await api('DELETE', '/machines/hw-failed');
 }
 

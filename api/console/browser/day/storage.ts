@@ -133,6 +133,7 @@ async function setsAndRemovesALayout(tab: Tab) {
   await tab.confirms('Remove', 'muster params unset --machine store-own install-storage');
   await tab.sees('Set a layout…');
   assert.equal(await ownLayout('store-own'), undefined);
+  await tab.go('/console/machines');
   await api('DELETE', '/machines/store-own');
 }
 
@@ -156,6 +157,7 @@ async function seesThatTheLayoutOfAProfileDoesNotFit(tab: Tab) {
   await tab.sees(TOO_SMALL);
   await tab.confirms('Save');
   await tab.sees('The layout is set by profile store-rack.');
+  await tab.go('/console/machines');
   await api('DELETE', '/machines/store-heir');
   await api('DELETE', '/profiles/store-rack');
 }
