@@ -49,6 +49,7 @@ pub async fn run(cluster: &Cluster, reader: &Arc<BmcReader>, limit: &WorkerLimit
     let (mut polls, mut all) = (JoinSet::new(), HashMap::<Uuid, Polled>::new());
     let mut firmware = FirmwarePolls::default();
     let mut pace = PollPace::default();
+    let stored_health = |machine| cluster.read(|state| state.hardware_health(machine).report);
     loop {
         sleep(TICK).await;
         if !super::is_in_charge(cluster) || cluster.read(|state| state.settings().no_bmc_polling) {
@@ -57,9 +58,12 @@ pub async fn run(cluster: &Cluster, reader: &Arc<BmcReader>, limit: &WorkerLimit
         }
         let mut readings = Vec::new();
         let mut health_readings = Vec::new();
-        while let Some(Ok(((reading, health), shortcuts))) = polls.try_join_next() {
+        while let Some(Ok(((reading, health), shortcuts, health_before))) = polls.try_join_next() {
             let Reading { machine, .. } = reading;
-            health_readings.push(health);
+            // A user's request may have stored a newer report while this one waited for the tick.
+            if stored_health(machine) == health_before {
+                health_readings.push(health);
+            }
             // The first round of polls goes without firmware, so that the power of all machines is known soon.
             match all
                 .get(&machine)
@@ -83,13 +87,10 @@ pub async fn run(cluster: &Cluster, reader: &Arc<BmcReader>, limit: &WorkerLimit
         let time = cluster.now();
         for (machine, mut shortcuts) in cluster.read(|state| due(state, time, &mut all, room)) {
             let (cluster, reader) = (cluster.clone(), Arc::clone(reader));
+            let health_before = stored_health(machine.uuid);
             polls.spawn(limit.clone().run(async move {
-                (
-                    reader
-                        .read_with_health(&cluster, &machine, &mut shortcuts)
-                        .await,
-                    shortcuts,
-                )
+                let found = reader.read_with_health(&cluster, &machine, &mut shortcuts);
+                (found.await, shortcuts, health_before)
             }));
         }
     }
