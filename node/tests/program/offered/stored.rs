@@ -121,7 +121,11 @@ fn open(dir: &Path) -> (NodeProcess, String, Value) {
         let items = body.get("items").unwrap_or(body).clone();
         (answer["code"] == "200").then(|| ((*path).to_owned(), items))
     });
-    let answers = answers.collect();
+    let mut answers: Value = answers.collect();
+    // The invitation of `m2` holds up the rotation only until it expires, so no record may depend on it.
+    if let Some(Value::Array(affected)) = answers.pointer_mut("/cluster~1ca-rotation/affected") {
+        affected.retain(|it| it["name"] != "m2");
+    }
     (node, port, answers)
 }
 
