@@ -21,6 +21,7 @@ const POWER_FAILURE_SECS: u64 = 24 * 3600;
 /// What the state says about BMCs, discovery and jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Machines {
+    /// Whether the cluster is paused after a restore.
     pub is_paused: bool,
     /// For each kind of problem: the machines whose BMCs have it, and what the first one says.
     pub problems: BTreeMap<BmcCause, (Vec<String>, String)>,
