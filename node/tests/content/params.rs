@@ -340,6 +340,7 @@ fn a_refused_value_is_explained_without_its_secret() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_built_in_param_refuses_a_wrong_type() {
     let params = Vec::from_iter(CATALOG.iter().flat_map(|it| &it.declares));
     let (schemas, invalid) = Schemas::of(params.iter().copied());
