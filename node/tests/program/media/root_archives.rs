@@ -34,6 +34,7 @@ cases![
     one_service_sets_up_the_network,
     networkd_sets_the_name_servers_also_without_resolved,
     only_the_disks_of_the_builder_are_not_mounted,
+    a_private_key_is_refused_wherever_it_is_not_public,
     no_generated_key_stays_and_machines_make_their_own,
     files_keep_their_attributes_and_give_the_same_bytes,
     links_and_programs_of_an_image_do_not_reach_the_host,

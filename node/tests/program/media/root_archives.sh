@@ -183,6 +183,25 @@ only_the_disks_of_the_builder_are_not_mounted() {
     said '/etc/fstab: /dev/vda2 /boot'
 }
 
+a_private_key_is_refused_wherever_it_is_not_public() {
+    local pem='-----BEGIN PRIVATE KEY-----' path
+    local keys=(opt/vendor/agent.key srv/a/b/c/d/e/f/g.pem usr/local/etc/a.key home/test/id var/spool/a.key)
+    image
+    for path in usr/lib/python3/a.key opt/conda/lib/test/a.key usr/local/lib/tests/a.key; do put $path "$pem"; done
+    put opt/a.py 'PrivateKey = Union[RSA, DSA]'
+    add root
+    cd "$scratch/image"
+    for path in "${keys[@]}"; do put "$path" "$pem"; done
+    put root/a.asc '-----BEGIN PGP PRIVATE KEY BLOCK-----'
+    put root/a.ppk 'PuTTY-User-Key-File-3: ssh-ed25519'
+    put root/age.txt AGE-SECRET-KEY-1QQQ
+    put etc/wireguard/wg0.conf '[Interface]' "PrivateKey = $(head -c 32 /dev/zero | base64)"
+    files etc/krb5.keytab root/.gnupg/private-keys-v1.d/A.key
+    keys+=(root/{a.asc,a.ppk,age.txt,.gnupg/private-keys-v1.d/A.key} etc/{wireguard/wg0.conf,krb5.keytab})
+    pack
+    refused root "${keys[@]/#/--allow-key /}"
+}
+
 no_generated_key_stays_and_machines_make_their_own() {
     local secrets=(etc/ssh/ssh_host_rsa_key etc/dropbear/{,initramfs/}dropbear_rsa_host_key etc/munge/munge.key etc/nvme/host{nqn,id}
         etc/ssl/private/ssl-cert-snakeoil.key etc/pki/tls/private/postfix.key etc/bind/rndc.key etc/nsd/nsd_server.key
