@@ -89,15 +89,17 @@ UNIT
 
 # small_files TEST…: searches all but what is public anyway: what packages put into /usr, and the tests of other software.
 small_files() {
-    find / \( -path /proc -o -path '/usr/*' ! -path /usr/local ! -path '/usr/local/*' \
+    find / \( -path /proc -o -path /usr/local/go -o -path '/usr/*' ! -path /usr/local ! -path '/usr/local/*' \
         -o \( -path '/opt/*' -o -path '/usr/local/*' \) \( -name test -o -name tests -o -name testdata \) \) -prune \
         -o -type f -size +0 -size -64k "$@"
 }
 
 private_keys() {
-    local formats='^(-----BEGIN .*PRIVATE KEY( BLOCK)?-----|PuTTY-User-Key-File-|AGE-SECRET-KEY-1|PrivateKey *= *[A-Za-z0-9+/]{43}=)'
-    small_files \( -name '*.keytab' -o -path '*/private-keys-v1.d/*' \) -print
-    small_files -print0 | xargs -0 -r grep -lE -e "$formats"
+    local formats='(-----BEGIN .*PRIVATE KEY( BLOCK)?-----|PuTTY-User-Key-File-|AGE-SECRET-KEY-1|(PrivateKey|private-key) *= *[A-Za-z0-9+/]{43}=)'
+    small_files \( -name '*.keytab' -o -path '*/private-keys-v1.d/*' -o -path '/etc/wireguard/*priv*' \) -print
+    small_files -print0 | xargs -0 -r grep -lE -e "^$formats"
+    # Settings have keys also inside YAML and JSON. Elsewhere, such lines are mostly examples in programs and manuals.
+    small_files -path '/etc/*' -print0 | xargs -0 -r grep -lE -e "^[^#]*$formats"
 }
 
 repair_keys() {
@@ -124,7 +126,7 @@ repair_keys() {
     done
     # An initramfs has copies of keys and identities. An install makes a new one, and diskless machines need none.
     remove "the initramfs of the builder" /boot/initrd.img-* /boot/initramfs-*.img /var/lib/kdump/initrd.img*
-    private_keys 2>/proc/errors | sort |
+    private_keys 2>/proc/errors | sort -u |
         while read -r file; do
             grep -qxF -e "$file" /proc/allowed-keys ||
                 fault "has the private key $file, which every host on the boot network could read; remove it, or add --allow-key $file"

@@ -187,8 +187,9 @@ a_private_key_is_refused_wherever_it_is_not_public() {
     local pem='-----BEGIN PRIVATE KEY-----' path
     local keys=(opt/vendor/agent.key srv/a/b/c/d/e/f/g.pem usr/local/etc/a.key home/test/id var/spool/a.key)
     image
-    for path in usr/lib/python3/a.key opt/conda/lib/test/a.key usr/local/lib/tests/a.key; do put $path "$pem"; done
-    put opt/a.py 'PrivateKey = Union[RSA, DSA]'
+    for path in usr/lib/python3/a.key opt/conda/lib/test/a.key usr/local/{lib/tests,go/src}/a.key; do put $path "$pem"; done
+    put opt/a.py 'PrivateKey = Union[RSA, DSA]' "    $pem"
+    put etc/example.conf "# $pem"
     add root
     cd "$scratch/image"
     for path in "${keys[@]}"; do put "$path" "$pem"; done
@@ -196,8 +197,10 @@ a_private_key_is_refused_wherever_it_is_not_public() {
     put root/a.ppk 'PuTTY-User-Key-File-3: ssh-ed25519'
     put root/age.txt AGE-SECRET-KEY-1QQQ
     put etc/wireguard/wg0.conf '[Interface]' "PrivateKey = $(head -c 32 /dev/zero | base64)"
-    files etc/krb5.keytab root/.gnupg/private-keys-v1.d/A.key
-    keys+=(root/{a.asc,a.ppk,age.txt,.gnupg/private-keys-v1.d/A.key} etc/{wireguard/wg0.conf,krb5.keytab})
+    put etc/a.json "{\"private_key\": \"$pem"
+    put etc/a.yaml 'key: |' "  $pem"
+    files etc/wireguard/privatekey etc/krb5.keytab root/.gnupg/private-keys-v1.d/A.key
+    keys+=(root/{a.asc,a.ppk,age.txt,.gnupg/private-keys-v1.d/A.key} etc/{wireguard/{wg0.conf,privatekey},krb5.keytab,a.json,a.yaml})
     pack
     refused root "${keys[@]/#/--allow-key /}"
 }
