@@ -14,6 +14,7 @@ use axum::http::Method;
 use futures::future::join_all;
 use muster_site::prepare;
 use muster_site::query::{self, Condition, Item, ItemReader, Order, Scan};
+use muster_storage::model::NameOrder;
 use muster_types::bulk::{self as api, Bulk, BulkItem, BulkResult, Outcome, Selector};
 use muster_types::lifecycle::{self, PlannedMachine};
 use muster_types::limits::PIECE_MAX;
@@ -103,8 +104,10 @@ async fn change<C: BulkChange>(
                 ItemReader::new(permissions, &app.cluster, resource, condition.fields());
             reader.hear_agents(&app.cluster, None).await;
             let names = app.cluster.read(muster_storage::State::name_order);
+            let (names, after) = names.resume(selector.after.as_deref());
+            work.answer.names = names;
             let mut keys = Vec::from_iter(keys);
-            keys.retain(|key| names.is_after(key, selector.after.as_deref()));
+            keys.retain(|key| names.is_after(key, after));
             keys.sort_by(|one, other| names.compare(one, other));
             for key in keys {
                 let item = match lookup::item(permissions, &app, resource, &key) {
@@ -129,6 +132,7 @@ async fn change<C: BulkChange>(
                 Order::default(),
                 selector.after,
             );
+            work.answer.names = scan.names();
             while let Some(matches) = scan.next().await? {
                 for (_, item) in matches {
                     work.take(item.key(), Ok(Some(item))).await;
@@ -279,7 +283,9 @@ async fn carry_out(app: &App, caller: &Caller, plan: BulkPlan) -> Result<BulkIte
 struct BulkTally {
     items: Vec<BulkItem>,
     counts: BTreeMap<Outcome, usize>,
-    /// The last key before the first object that is left.
+    /// The order in which the objects are taken.
+    names: NameOrder,
+    /// The cursor before the first object that is left.
     finished: Option<String>,
 }
 
@@ -299,7 +305,7 @@ impl BulkTally {
             });
         }
         if self.count(&Outcome::Left) == 0 {
-            self.finished = Some(key);
+            self.finished = Some(self.names.cursor(&key));
         }
     }
 

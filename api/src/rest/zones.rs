@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_storage::Timestamp;
 use muster_storage::access::{AccessTarget, Permissions, Scope, Verb};
-use muster_storage::model::{ObjectKind, RecordType, Zone};
+use muster_storage::model::{NameOrder, ObjectKind, RecordType, Zone};
 use muster_storage::state::{ListedName, NameOwner, NameSource};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::values::{Page, to_json};
@@ -72,12 +72,14 @@ async fn names(
     require(&access.permissions, &key)?;
     let cluster = &app.cluster;
     let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
-    let mut after = asked.after.as_deref().map(read_cursor).transpose()?;
+    let names = cluster.read(muster_storage::State::name_order);
+    let (names, after) = names.resume(asked.after.as_deref());
+    let mut after = after.map(read_cursor).transpose()?;
     let mut page =
         Page::<ZoneName>::whole(Vec::new(), cluster.read(muster_storage::State::revision));
     for _ in 0..LOOKED_AT_MAX {
         let now = cluster.now();
-        let next = cluster.read(|state| name_after(state, &key, after.as_ref(), now))?;
+        let next = cluster.read(|state| name_after(state, &key, names, after.as_ref(), now))?;
         let Some((owner, listed)) = next else {
             return Ok(Json(page));
         };
@@ -90,7 +92,7 @@ async fn names(
         after = Some(owner);
         tokio::task::coop::consume_budget().await;
     }
-    page.next = after.as_ref().map(cursor);
+    page.next = after.map(|owner| cursor(&owner, names));
     Ok(Json(page))
 }
 
@@ -110,18 +112,17 @@ fn require(permissions: &Permissions, zone: &str) -> Result<(), Problem> {
 fn name_after(
     state: &muster_storage::State,
     key: &str,
+    names: NameOrder,
     after: Option<&NameOwner>,
     now: Timestamp,
 ) -> Result<Option<(NameOwner, Option<ListedName>)>, Problem> {
     let zone = state
         .get::<Zone>(key)
         .ok_or_else(|| Problem::not_found("zone", key))?;
-    Ok(state
-        .name_owner_after(zone, state.name_order(), after)
-        .map(|owner| {
-            let listed = state.listed_name(zone, &owner, now);
-            (owner, listed)
-        }))
+    Ok(state.name_owner_after(zone, names, after).map(|owner| {
+        let listed = state.listed_name(zone, &owner, now);
+        (owner, listed)
+    }))
 }
 
 /// One item for each type of records that the owner has.
@@ -153,8 +154,15 @@ fn type_word(record_type: RecordType) -> String {
     word.as_str().unwrap_or_default().to_owned()
 }
 
-fn cursor(owner: &NameOwner) -> String {
-    format!("{}:{}", api::NameSource::from(owner.source), owner.key)
+fn cursor(owner: &NameOwner, names: NameOrder) -> String {
+    let key = match owner.source {
+        NameSource::Node | NameSource::Machine | NameSource::Reservation => {
+            names.cursor(&owner.key)
+        }
+        // These keys are numbers and addresses.
+        NameSource::Record | NameSource::Client => owner.key.clone(),
+    };
+    format!("{}:{key}", api::NameSource::from(owner.source))
 }
 
 fn read_cursor(text: &str) -> Result<NameOwner, Problem> {

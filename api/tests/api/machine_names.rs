@@ -1,5 +1,6 @@
 //! The names of machines: which ones they have, what refers to them, and how they sort.
 
+use muster_raft::Cluster;
 use muster_storage::Command;
 use muster_storage::command::Bind;
 use muster_storage::model::{RecordValue, Zone};
@@ -35,7 +36,11 @@ async fn lease(api: &Api, number: usize, last: u8) {
 
 /// One field of all items of a list, read in pages of two.
 async fn column(api: &Api, path: &str, field: &str) -> Value {
-    let (mut values, mut after) = (Vec::new(), String::new());
+    column_after(api, path, field, String::new()).await
+}
+
+async fn column_after(api: &Api, path: &str, field: &str, mut after: String) -> Value {
+    let mut values = Vec::new();
     loop {
         let page = api.get(&format!("/api/v1/{path}limit=2{after}")).await;
         let page = page.expect(200).json();
@@ -261,4 +266,25 @@ async fn numbers_in_names_sort_by_their_value_on_all_pages() {
         .iter()
         .map(|item| item["key"].clone());
     assert_eq!(Value::from_iter(keys), names(&[2, 10]));
+}
+
+#[tokio::test]
+async fn a_list_goes_on_in_its_order_when_the_cluster_is_finalized_between_its_pages() {
+    let api = Api::with_machines_on(Cluster::solo_at(9).await, 12).await;
+    let mut begun = Vec::new();
+    for path in ["machines?", "hosts?", "search/machines?sort=name&"] {
+        let page = api.get(&format!("/api/v1/{path}limit=2")).await;
+        let page = page.expect(200).json();
+        assert_eq!(page["items"][1]["name"], "m10");
+        begun.push((path, page["next"].as_str().unwrap().to_owned()));
+    }
+    api.post("/api/v1/cluster/finalize", &json!({}))
+        .await
+        .expect(200);
+    let rest = Value::from_iter([11, 12, 2, 3, 4, 5, 6, 7, 8, 9].map(|it| format!("m{it}")));
+    for (path, next) in begun {
+        let after = format!("&after={next}");
+        assert_eq!(column_after(&api, path, "name", after).await, rest);
+        assert_eq!(column(&api, path, "name").await[1], "m2");
+    }
 }

@@ -100,9 +100,9 @@ impl Order {
 
 impl Rank {
     /// The value of `next` if a page ends here. It works on any node, even if the item is gone by then.
-    pub fn cursor(&self) -> String {
+    pub fn cursor(&self, names: NameOrder) -> String {
         match self.0.is_empty() {
-            true => self.1.clone(),
+            true => names.cursor(&self.1),
             false => BASE64_URL_SAFE_NO_PAD.encode(serde_json::to_vec(self).unwrap_or_default()),
         }
     }

@@ -62,7 +62,7 @@ pub struct Scan<'a> {
 }
 
 impl<'a> Scan<'a> {
-    /// Begins after a key, or at the start.
+    /// Begins after a [`NameOrder::cursor`], or at the start.
     pub fn new(
         permissions: &Permissions,
         cluster: &'a Cluster,
@@ -72,20 +72,28 @@ impl<'a> Scan<'a> {
         after: Option<String>,
     ) -> Self {
         let fields = || condition.fields().into_iter().chain(order.fields());
+        let names = match resource {
+            // They are listed in the order in which they are tried.
+            Resource::Objects(ObjectKind::DiscoveryRule) => NameOrder::Bytes,
+            Resource::Leases => NameOrder::Numbers,
+            _ => cluster.read(State::name_order),
+        };
+        let (names, after) = names.resume(after.as_deref());
         Self {
             cluster,
             resource,
             reader: ItemReader::new(permissions, cluster, resource, fields()),
             allowed: require(permissions, resource, fields()),
             query: Arc::new((condition, order)),
-            names: match resource {
-                // They are listed in the order in which they are tried.
-                Resource::Objects(ObjectKind::DiscoveryRule) => NameOrder::Bytes,
-                _ => cluster.read(State::name_order),
-            },
-            after,
+            names,
+            after: after.map(str::to_owned),
             rest: Vec::new(),
         }
+    }
+
+    /// The order of the keys, which makes the cursor of the next page.
+    pub fn names(&self) -> NameOrder {
+        self.names
     }
 
     /// The matches among the next few items, in the order of their keys. `None` at the end.

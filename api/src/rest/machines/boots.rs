@@ -36,11 +36,8 @@ async fn list(
             .saturating_sub(within.saturating_mul(1000)),
     );
     Json(app.cluster.read(|state| {
-        let records = state.listed_after(
-            ObjectKind::Machine,
-            state.name_order(),
-            asked.after.as_deref(),
-        );
+        let (names, after) = state.name_order().resume(asked.after.as_deref());
+        let records = state.listed_after(ObjectKind::Machine, names, after);
         let may = |machine: &&Machine| {
             let target = AccessTarget::machine(machine).field("timeline");
             access.permissions.may(Verb::Read, &target)
@@ -54,7 +51,7 @@ async fn list(
         page.next = boots
             .next()
             .and(page.items.last())
-            .map(|it: &Boot| it.machine.clone());
+            .map(|it: &Boot| names.cursor(&it.machine));
         page
     }))
 }

@@ -127,7 +127,7 @@ async fn list(
     while let Some(matches) = scan.next().await? {
         for (_, item) in matches {
             if page.items.len() == limit || octets > PAGE_OCTETS {
-                page.next = page.items.last().map(|it| it.name.clone());
+                page.next = page.items.last().map(|it| scan.names().cursor(&it.name));
                 return Ok(Json(page));
             }
             let host = cluster.read(|state| host(state, &item));

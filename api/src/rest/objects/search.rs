@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::http::header;
 use muster_site::query::{Condition, Field, Item, ItemReader, Order, Rank, Scan};
 use muster_storage::access::Permissions;
+use muster_storage::model::NameOrder;
 use muster_types::Problem;
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::objects::{self as api, ListQuery, SearchQuery};
@@ -71,7 +72,7 @@ async fn page(
     let revision = app.cluster.read(muster_storage::State::revision);
     let condition =
         Condition::selector(resource, asked.r#where.as_deref(), asked.label.as_deref())?;
-    let (found, count) = first(
+    let (found, count, names) = first(
         &access.permissions,
         &app,
         resource,
@@ -102,7 +103,7 @@ async fn page(
         if let Some(last) = last.replace(rank)
             && (index == limit || page.len() + text.len() > PAGE_OCTETS)
         {
-            next = Some(last.cursor());
+            next = Some(last.cursor(names));
             break;
         }
         // A lease or a reservation can have become hidden since it was found.
@@ -161,7 +162,7 @@ fn fields(resource: Resource, names: &str) -> Result<Vec<Field>, String> {
         .collect()
 }
 
-/// The first matches after the cursor. If a count was asked for, also how many there are after the cursor.
+/// The first matches after the cursor, how many there are after it if a count was asked for, and the order of their keys.
 async fn first(
     permissions: &Permissions,
     app: &App,
@@ -169,7 +170,7 @@ async fn first(
     condition: Condition,
     asked: &SearchQuery,
     wanted: usize,
-) -> Result<(Vec<(Rank, Item)>, usize), Problem> {
+) -> Result<(Vec<(Rank, Item)>, usize, NameOrder), Problem> {
     let names = app.cluster.read(muster_storage::State::name_order);
     let order = asked
         .sort
@@ -211,5 +212,5 @@ async fn first(
     if is_sorted {
         found.sort_unstable_by(|a, b| a.0.cmp(&b.0));
     }
-    Ok((found, count))
+    Ok((found, count, scan.names()))
 }

@@ -4,6 +4,10 @@ use std::cmp::Ordering;
 
 use serde::{Deserialize, Serialize};
 
+/// Ends the cursors of [`NameOrder::Bytes`]. It is below all characters of names, so a node that takes it for a part
+/// of the name goes on at the same place.
+const BYTES_CURSOR: char = '!';
+
 /// How names are sorted. Both orders are total, and keep the names together that begin with the same text, unless that
 /// ends in a digit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -27,6 +31,23 @@ impl NameOrder {
     /// Whether a name belongs on a page that begins after `cursor`, or else at the start.
     pub fn is_after(self, name: &str, cursor: Option<&str>) -> bool {
         cursor.is_none_or(|cursor| self.compare(name, cursor).is_gt())
+    }
+
+    /// The `next` of a page that ends with this name.
+    pub fn cursor(self, name: &str) -> String {
+        match self {
+            Self::Bytes => format!("{name}{BYTES_CURSOR}"),
+            Self::Numbers => name.to_owned(),
+        }
+    }
+
+    /// The order of a page, and the name after which it begins. A list goes on in the order with which it began, even if
+    /// the cluster has been finalized since.
+    pub fn resume(self, cursor: Option<&str>) -> (Self, Option<&str>) {
+        match cursor.and_then(|cursor| cursor.strip_suffix(BYTES_CURSOR)) {
+            Some(name) => (Self::Bytes, Some(name)),
+            None => (self, cursor),
+        }
     }
 
     /// A name as the key of a map in this order.
