@@ -110,7 +110,7 @@ export const ACCESS: Case[] = [
   {
     plan: 'pages/access/Users.svelte settingPassword',
     prepare: addViewer,
-    open: (tab, name) => fromPage('access', 'Set the password of NAME')(tab, name).then(() => typesPassword(tab)),
+    open: (tab, name) => fromPage('access', 'Set password of NAME')(tab, name).then(() => typesPassword(tab)),
     meddle: promote,
     did: 'Changed the password of NAME',
   },

@@ -108,7 +108,7 @@
                 </a>
               {/if}
               {#if !it.identity && !it.robot && session.offers('write', 'users', it)}
-                <button class="quiet" aria-label="Set the password of {it.name}" onclick={() => open(it.name)}>
+                <button class="quiet" aria-label="Set password of {it.name}" onclick={() => open(it.name)}>
                   Set password…
                 </button>
               {/if}
