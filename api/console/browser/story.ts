@@ -126,6 +126,7 @@ async function uploadsAnIso(tab: Tab) {
 
 async function ordersAnInstall(tab: Tab) {
   await lab('installer');
+  await api('PATCH', '/bootenvs/lab-install', { takes_install_disk: true });
   await tab.press('Machines');
   await tab.page.keyboard.press('/');
   await tab.page.locator('#search:focus').fill('026d.0800.0001');
@@ -140,7 +141,7 @@ async function ordersAnInstall(tab: Tab) {
   await tab.press('Save 1 param…');
   await tab.confirms('Save', 'muster params set --machine web1 install-disk');
   await tab.page.getByRole('radio', { name: /lab-install/ }).check();
-  await tab.sees('web1: The disk with the wwn 0x5002538e40a1b2c3');
+  await tab.sees('web1: The disk with the WWN 0x5002538e40a1b2c3');
   await tab.press('Install…');
   await tab.isAccessible();
   await tab.confirms('Install', 'muster machines install web1 --bootenv lab-install');

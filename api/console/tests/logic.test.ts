@@ -7,7 +7,7 @@ import { fieldOf } from '../src/edit/form';
 import { changedValues } from '../src/edit/parts';
 import { countsOf, rangeOf, usesOf } from '../src/pages/addresses/map';
 import { abandoned } from '../src/pages/content/abandoned';
-import { withKnownDisks } from '../src/pages/install/erased';
+import { erasedDisks } from '../src/pages/install/erased';
 import { columnsOf, commandOf, outcomeOf } from '../src/pages/sheet/sheet';
 import { laneOf } from '../src/pages/lane';
 import { labelsOf } from '../src/change/labels';
@@ -210,13 +210,13 @@ test('what a machine does not say of itself is left out', () => {
   expect(portsOf(hardware as Hardware)).toBe('tor 7');
 });
 
-test('the disks that a node names take the place of what the param says', () => {
+test('the erased disks are those of the dry run, for the machines that it would install', () => {
   const changes = [
     { kind: 'install', key: 'a', after: { erases: ['sda', 'sdb'] } },
     { kind: 'power', key: 'a', after: {} },
-    { kind: 'install', key: 'b', after: { erases: [] } },
+    ...['b', 'c', 'skipped'].map((key) => ({ kind: 'install', key, after: { chosen_disks: 'the only disk' } })),
   ];
-  expect(withKnownDisks([['the only disk', ['a', 'b', 'c']]], changes as never)).toEqual([
+  expect(erasedDisks({ done: ['a', 'b', 'c'], changes: changes as never })).toEqual([
     ['the disk sda and the disk sdb', ['a']],
     ['the only disk', ['b', 'c']],
   ]);

@@ -37,7 +37,8 @@ use std::sync::Arc;
 
 use muster_raft::Cluster;
 use muster_render::param_schemas::{Declared, Schemas};
-use muster_render::template::{Compiled, Sources, options_with_token};
+use muster_render::template::{Compiled, Sources, options_with_token, reads_storage_plan};
+use muster_storage::access::Permissions;
 use muster_storage::event::{StateChange, Subject};
 use muster_storage::model::TimelineStep;
 use muster_storage::model::{
@@ -242,9 +243,25 @@ pub fn install(state: &State, install: &Install) -> machines::Install {
         ended_at: ended.map(|ended| ended.at.into()),
         why: ended.map(|ended| reasons::text_or_lapse(&ended.why, install.lapse.as_deref())),
         erases,
+        chosen_disks: None,
         suspended: install.is_suspended().then_some(true),
         warnings: Vec::new(),
     }
+}
+
+/// An install as a dry run shows it. Lists and events do not work out the disks of machines without an inventory.
+pub fn planned_install(
+    permissions: &Permissions,
+    state: &State,
+    planned: &Install,
+) -> machines::Install {
+    let mut shown = install(state, planned);
+    if planned.is_active() && shown.erases.is_empty() {
+        let machine = state.machine_with_uuid(planned.machine);
+        let readable = machine.filter(|it| reads_storage_plan(permissions, state, it));
+        shown.chosen_disks = readable.map(|it| disk_words::chosen(state, it, &planned.bootenv));
+    }
+    shown
 }
 
 /// What keeps a machine as it is.

@@ -395,3 +395,44 @@ async fn the_upgrade_names_the_pools_and_pending_installs_that_need_action() {
         assert!(after.contains(words), "{words}: {after}");
     }
 }
+
+#[tokio::test]
+async fn a_dry_run_says_which_disks_the_params_choose_if_a_machine_has_no_inventory() {
+    const TRIAL: &str = "POST /dry-run/machines/m2/install";
+    let api = site().await;
+    let objects = json!([
+        {"kind": "bootenv", "name": "deb", "partial": true, "takes_install_disk": true},
+        {"kind": "bootenv", "name": "own", "installs": true, "kernel": "vmlinuz"},
+        {"kind": "profile", "name": "rack", "params": {"install-disk": {"size": "smallest"}}},
+    ]);
+    api.apply(&objects).await.expect(200);
+    let installs = json!({"verbs": ["read", "install", "use"], "kinds": ["machines", "bootenvs"]});
+    let reads = json!({"verbs": ["read"], "kinds": ["params", "profiles"]});
+    let reader = api
+        .service_account("reader", json!([installs, reads]))
+        .await;
+    let other = api.service_account("other", json!([installs])).await;
+    let chosen = async |user: &str, bootenv: &str| {
+        let tried = api.by(user, TRIAL, json!({"bootenv": bootenv})).await;
+        let tried = tried.expect(200).json();
+        let changes = tried["changes"].as_array().unwrap();
+        let install = changes.iter().find(|it| it["kind"] == "install").unwrap();
+        install["after"]["chosen_disks"].clone()
+    };
+    assert_eq!(chosen(&reader, "deb").await, "the only disk");
+
+    api.change("m2", json!({"profiles": ["rack"]})).await;
+    assert_eq!(chosen(&reader, "deb").await, "the smallest disk");
+    assert_eq!(chosen(&other, "deb").await, Value::Null);
+    let of_own = chosen(&reader, "own").await;
+    assert!(of_own.as_str().unwrap().starts_with("any of its disks"));
+
+    let layout = json!([
+        {"disks": {"model": "BOSS"}, "count": 2, "raid": 1, "volumes": [{"mount": "/"}]},
+        {"disks": {"serial": "DATA"}, "keep": true, "volumes": [{"mount": "/data"}]},
+    ]);
+    api.change("m2", json!({"params": {"install-storage": layout}}))
+        .await;
+    let of_layout = chosen(&reader, "deb").await;
+    assert_eq!(of_layout, "a disk of the model BOSS (2 of them)");
+}

@@ -339,6 +339,8 @@ answers! {
         pub why: Option<String> = "cancelled by admin",
         /// Until it ends, if the hardware of the machine is known: the disks that it erases.
         pub erases?: Vec<String> = ["nvme0n1, 960.1 GB, serial S4EVNX0N"],
+        /// In a dry run, if `erases` is not known: the disks that its params choose, in words, if you may read these params.
+        pub chosen_disks?: Option<String> = "the smallest disk",
         /// True if it was requested before a restore. It then gets no attempt until somebody requests it again.
         pub suspended?: Option<bool>,
         /// In the answer to the request: who uses the machine, what the checks of the bootenv warn about, and whether

@@ -1,12 +1,41 @@
 //! Words for disks, so that the command line and the console say the same.
 
-use muster_storage::model::layout::REMAINING_DISKS;
-use muster_storage::model::{Disk, DiskContents, Inventory};
+use muster_storage::model::layout::{DiskSelector, REMAINING_DISKS};
+use muster_storage::model::{Disk, DiskContents, INSTALL_DISK, Inventory, Machine};
 use muster_storage::{State, Timestamp};
 use serde_json::Value;
 
 const HOUR_SECS: u64 = 3600;
 const DAY_SECS: u64 = 24 * HOUR_SECS;
+
+/// The disks that the params of a machine choose for an install.
+pub fn chosen(state: &State, machine: &Machine, bootenv: &str) -> String {
+    let param = |name: &str| state.plain_param(Some(machine), name);
+    let follows = |known| state.follows_choice(machine, known, param);
+    if state.is_own_param(INSTALL_DISK) || !state.bootenv(bootenv).is_some_and(follows) {
+        return "any of its disks, because the installer may choose them itself".to_owned();
+    }
+    let has_hook = param(state.layout_hook_param()).is_some_and(|hook| hook != "");
+    let counted = |chosen: &DiskSelector| match chosen.count {
+        1 => selector(&chosen.selector),
+        count => format!("{} ({count} of them)", selector(&chosen.selector)),
+    };
+    let medium = state.medium_of(bootenv, Some(machine));
+    let plan = state.storage_plan(Some(machine), param, medium);
+    let words: Vec<_> = match (plan, param(INSTALL_DISK)) {
+        (Some(Ok(plan)), _) => {
+            let erased = plan.groups.iter().filter(|group| !group.keep);
+            erased.flat_map(|it| &it.selectors).map(counted).collect()
+        }
+        (Some(Err(_)), _) => return "no disk, because its storage layout is invalid".to_owned(),
+        (None, None) if has_hook => {
+            return "the only disk, or those that its layout hook chooses".to_owned();
+        }
+        (None, Some(Value::Array(disks))) => disks.iter().map(selector).collect(),
+        (None, disk) => vec![selector(disk.unwrap_or(&Value::Null))],
+    };
+    words.join(" and ")
+}
 
 /// The disk that a selector of `install-disk` or of a layout asks for.
 pub fn selector(selector: &Value) -> String {

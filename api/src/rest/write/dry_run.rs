@@ -373,7 +373,11 @@ fn stored<'a>(state: &'a State, subject: &Subject) -> Option<&'a Object> {
 fn shown(permissions: &Permissions, state: &State, subject: &Subject) -> Option<Value> {
     let shown = match subject {
         Subject::Lease(it) => to_json(&view::lease(state, state.lease(it.address)?)),
-        Subject::Install(it) => to_json(&view::install(state, state.install(it.machine)?)),
+        Subject::Install(it) => to_json(&view::planned_install(
+            permissions,
+            state,
+            state.install(it.machine)?,
+        )),
         Subject::Lifecycle(changed) => view::lifecycle(state, &state.lifecycle(changed.machine)),
         Subject::Lock(it) => to_json(&view::lock(state, state.lock(it.machine)?)),
         Subject::Power(it) => to_json(&view::power(state, state.power(it.machine)?)),

@@ -5,7 +5,7 @@
   import Effects from '../../change/Effects.svelte';
   import { install } from '../../change/machines';
   import Outside from '../../change/Outside.svelte';
-  import { nothing, propose } from '../../change/plan.svelte';
+  import { propose } from '../../change/plan.svelte';
   import AtOnce from '../../parts/AtOnce.svelte';
   import Empty from '../../parts/Empty.svelte';
   import Heading from '../../parts/Heading.svelte';
@@ -20,8 +20,7 @@
   import { route, to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
   import { count, some } from '../../site/words';
-  import { erasedDisks } from './disks';
-  import { onlyInstalled, withKnownDisks } from './erased';
+  import { erasedDisks } from './erased';
   import ParamForm from './ParamForm.svelte';
 
   const DISKS_SHOWN = 50;
@@ -57,7 +56,6 @@
     },
     { on, restMs },
   );
-  const disks = query(() => may && (() => erasedDisks(names)), { on: ['machine', 'profile', 'param'], restMs: 1000 });
   const media = query(() => may && session.may('write', 'media') && (() => read('/media')), { on: ['medium'] });
   const maySetParams = $derived(session.may('write', 'machines.params') && session.may('read', 'params'));
   const lacksMedia = $derived(
@@ -72,10 +70,9 @@
   function review() {
     if (!bootenv) return;
     const plan = install(names, { bootenv, reinstall, atOnce: isPowered ? atOnce : undefined, byMedia });
-    // The list on the page may be a few seconds old, and this must not be.
     const run: typeof plan.run = async (how) => {
       const outcome = await plan.run(how);
-      const groups = how.isDry ? withKnownDisks(await erasedDisks(outcome.done), outcome.changes) : [];
+      const groups = how.isDry ? erasedDisks(outcome) : [];
       const erased = groups.map(([words, machines]) => `on ${some(machines)} the installer erases ${words}`);
       return { ...outcome, basis: erased, warnings: [...outcome.warnings, ...(system?.system ? erased : [])] };
     };
@@ -177,26 +174,21 @@
             This bootenv is the site's own. The list is correct only if its installer follows <code>install-disk</code>
             and the storage layout.
           </p>{/if}
-        <Loaded answer={disks}>
-          {#snippet children(described)}
-            {const outcome = $derived(checked.value ?? nothing())}
-            {const groups = $derived(withKnownDisks(onlyInstalled(described, outcome), outcome.changes))}
-            {#if checked.value && !groups.length}<p class="muted">
-                Nothing, because no machine would be installed.
-              </p>{/if}
-            <ul class="list" aria-label="Erased disks">
-              {#each groups.slice(0, disksShown) as [words, machines] (words)}<li>
-                  <Names names={machines} />:
-                  <Said text={words} />
-                </li>{/each}
-              {#if groups.length > disksShown}<li>
-                  <button class="quiet" onclick={() => (disksShown = Infinity)}>
-                    Show {count(groups.length - disksShown, 'more choice')} of disks
-                  </button>
-                </li>{/if}
-            </ul>
-          {/snippet}
-        </Loaded>
+        {#if checked.value}
+          {const groups = $derived(erasedDisks(checked.value))}
+          {#if !groups.length}<p class="muted">Nothing, because no machine would be installed.</p>{/if}
+          <ul class="list" aria-label="Erased disks">
+            {#each groups.slice(0, disksShown) as [words, machines] (words)}<li>
+                <Names names={machines} />:
+                <Said text={words} />
+              </li>{/each}
+            {#if groups.length > disksShown}<li>
+                <button class="quiet" onclick={() => (disksShown = Infinity)}>
+                  Show {count(groups.length - disksShown, 'more choice')} of disks
+                </button>
+              </li>{/if}
+          </ul>
+        {/if}
       </section>
       <form class="stack" onsubmit={(event) => (event.preventDefault(), review())}>
         {#if mayPower}

@@ -21,8 +21,7 @@
   import { session } from '../../site/session.svelte';
   import { count, line } from '../../site/words';
   import DiskPicker from './DiskPicker.svelte';
-  import { namesOneThing } from './disks';
-  import { paramsOf } from './params';
+  import { namesOneThing, paramsOf } from './params';
 
   interface Props {
     names: string[];

@@ -26,6 +26,11 @@ export function paramsOf(
   return new Set([...READ_BY_NODES, ...readWith(hooks)]);
 }
 
+/** Whether the value of a built-in param names a disk or an address that only one machine can have. */
+export const namesOneThing = (param: string, value: unknown) =>
+  (['install-disk', 'install-storage'].includes(param) && /"(serial|wwn)":|by-id/.test(JSON.stringify(value))) ||
+  (param === 'network' && /"addresses":\["[^"]*\/|"macaddress":/.test(JSON.stringify(value)));
+
 type Disk = Hardware['disks'][number];
 
 export interface DiskChoice {

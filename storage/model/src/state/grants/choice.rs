@@ -34,18 +34,27 @@ impl State {
     ) -> Option<InstallDisks<'a>> {
         let hardware = self.known_hardware(machine)?;
         let disks = self.install_disks_in(hardware, machine, bootenv, param)?;
-        let follows_choice = match self.storage_plan(None, param, None) {
-            Some(_) => self.follows_layout(machine, bootenv),
-            None => bootenv
-                .takes_install_disk
-                .unwrap_or_else(|| self.is_like_built_in(bootenv)),
-        };
         let has_no_other = hardware.driverless.is_empty()
             && hardware
                 .disks
                 .iter()
                 .all(|disk| disk.removable || disks.os.contains(&disk));
-        (follows_choice || has_no_other).then_some(disks)
+        (has_no_other || self.follows_choice(machine, bootenv, param)).then_some(disks)
+    }
+
+    /// Whether an installer is known to take only the disks that these params choose.
+    pub fn follows_choice<'a>(
+        &self,
+        machine: &Machine,
+        bootenv: &Bootenv,
+        param: impl Fn(&str) -> Option<&'a Value>,
+    ) -> bool {
+        match self.storage_plan(None, param, None) {
+            Some(_) => self.follows_layout(machine, bootenv),
+            None => bootenv
+                .takes_install_disk
+                .unwrap_or_else(|| self.is_like_built_in(bootenv)),
+        }
     }
 
     fn install_disks_in<'a>(

@@ -84,7 +84,8 @@ impl State {
         (schema["format"] == LAYOUT_FORMAT).then_some(name)
     }
 
-    pub(in crate::state) fn layout_hook_param(&self) -> &str {
+    /// The param whose template divides the disks in place of the installer.
+    pub fn layout_hook_param(&self) -> &str {
         self.install_param(LAYOUT_HOOK)
     }
 
