@@ -415,7 +415,7 @@ async fn a_dry_run_says_which_disks_the_params_choose_if_a_machine_has_no_invent
     let chosen = async |user: &str, bootenv: &str| {
         let tried = api.by(user, TRIAL, json!({"bootenv": bootenv})).await;
         let tried = tried.expect(200).json();
-        let changes = tried["changes"].as_array().unwrap();
+        let changes = tried["items"].as_array().unwrap();
         let install = changes.iter().find(|it| it["kind"] == "install").unwrap();
         install["after"]["chosen_disks"].clone()
     };

@@ -4,6 +4,7 @@ use muster_raft::Cluster;
 use muster_storage::Command;
 use muster_storage::command::Bind;
 use muster_storage::model::{RecordValue, Zone};
+use muster_storage::schema::CURRENT;
 use serde_json::{Value, json};
 
 use crate::common::rack::mac;
@@ -278,9 +279,10 @@ async fn a_list_goes_on_in_its_order_when_the_cluster_is_finalized_between_its_p
         assert_eq!(page["items"][1]["name"], "m10");
         begun.push((path, page["next"].as_str().unwrap().to_owned()));
     }
-    api.post("/api/v1/cluster/finalize", &json!({}))
-        .await
-        .expect(200);
+    let mut member = api.cluster.read(|it| it.members().next().unwrap().clone());
+    member.max_schema = CURRENT;
+    api.propose(Command::UpdateMember(Box::new(member))).await;
+    api.propose(Command::RaiseSchema { to: CURRENT }).await;
     let rest = Value::from_iter([11, 12, 2, 3, 4, 5, 6, 7, 8, 9].map(|it| format!("m{it}")));
     for (path, next) in begun {
         let after = format!("&after={next}");
