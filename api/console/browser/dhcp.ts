@@ -5,7 +5,7 @@ import { createSocket } from 'node:dgram';
 import { on, once } from 'node:events';
 
 const DESK = '10.77.0.3';
-const NODES = ['10.77.0.11', '10.77.0.12', '10.77.0.13'];
+export const NODES = ['10.77.0.11', '10.77.0.12', '10.77.0.13'];
 const PORT = 67;
 const [DISCOVER, OFFER, REQUEST, ACK] = [1, 2, 3, 5];
 const [HOST_NAME, WANTED, TYPE, SERVER, VENDOR, RELAY, ARCH, END] = [12, 50, 53, 54, 60, 82, 93, 255];

@@ -34,14 +34,14 @@ const openTabs = () => tabs.filter((it) => !it.page.isClosed());
 let token = '';
 
 /** Calls the API as `admin`, beside the browser. */
-export async function api<T>(method: string, path: string, body?: unknown): Promise<T> {
+export async function api<T>(method: string, path: string, body?: unknown, origin = HOME): Promise<T> {
   const authorization = token ? `Bearer ${token}` : `Basic ${btoa(`admin:${PASSWORD}`)}`;
   if (!token && !path.endsWith('/tokens')) {
     token = (await api<{ token: string }>('POST', '/users/admin/tokens', { ttl_secs: 7200, name: 'lab' })).token;
-    return api(method, path, body);
+    return api(method, path, body, origin);
   }
   const headers = { authorization, 'content-type': 'application/json', connection: 'close' };
-  const answer = await fetch(`${HOME}/api/v1${path}`, { method, headers, body: JSON.stringify(body) });
+  const answer = await fetch(`${origin}/api/v1${path}`, { method, headers, body: JSON.stringify(body) });
   const text = await answer.text();
   assert.ok(answer.ok, `${method} ${path}: ${text}`);
   return JSON.parse(text || 'null') as T;

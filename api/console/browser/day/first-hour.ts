@@ -1,7 +1,7 @@
 // The first hour beside a router: the site file, a boot in proxy mode, the disk of an install, and a better name.
 
 import assert from 'node:assert/strict';
-import { discover, lease, takeFrom } from '../dhcp.ts';
+import { NODES, discover, lease, takeFrom } from '../dhcp.ts';
 import { HOME, api, askForScript, discovering, report, type Tab } from '../lab.ts';
 
 const DESK = '10.77.0.3';
@@ -52,6 +52,8 @@ async function followsABootInProxyMode(tab: Tab) {
   await api('POST', '/machines', { name: 'first-proxy', macs: [mac(1)] });
   await api('POST', '/machines/first-proxy/install', { bootenv: 'lab-install' });
   await discovering(async () => {
+    // A node that has not applied the new mode yet would offer an address. A read brings it up to date.
+    for (const node of NODES) await api('GET', '/subnets/lab', undefined, `https://${node}:8092`);
     await discover(mac(1));
     await tab.go('/console/machines/first-proxy?tab=boot');
     await tab.page.getByText('did not answer its DISCOVER').first().waitFor({ state: 'attached' });

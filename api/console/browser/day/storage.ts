@@ -46,6 +46,7 @@ async function showsSecretsOnlyOnRequest(tab: Tab) {
   await tab.press('Discard');
   await tab.sees('key <secure>');
   assert.equal(await auditedReads(), 2);
+  await tab.go('/console/machines');
   await removeInstaller('store-secret');
   await api('DELETE', '/params/store_key');
 }
