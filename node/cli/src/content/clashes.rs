@@ -313,9 +313,10 @@ pub async fn settle(
     command: &str,
 ) -> Result<Vec<Content>, CliError> {
     let taken = Taken::read(context, installed).await?;
+    let earlier = PackNames::of(installed);
     for content in wanted {
         taken.check_kept(content, &names)?;
-        taken.check_kept_types(content, &names, &PackNames::of(installed))?;
+        taken.check_kept_types(content, &names, &earlier)?;
     }
     let offers: Vec<_> = wanted
         .iter()
