@@ -11,13 +11,10 @@ mod long {
 
     use crate::MAC;
     use crate::emulated::images::tang::{TANG, start_tang, use_tang};
-    use crate::emulated::images::{ImageSite, SET_UP, has_all};
+    use crate::emulated::images::{ImageSite, KERNEL_ARGS, SET_UP, has_all};
 
     /// Outside the pool, so only the param `network` gives it to a machine.
     const ADDRESS: &str = "10.77.0.60";
-
-    /// The reason for `norandmaps` is in `unlock.rs`.
-    const KERNEL_ARGS: &str = "no_timer_check norandmaps";
 
     const BOOT: Duration = Duration::from_secs(900);
 
@@ -68,8 +65,7 @@ mod long {
     }
 
     fn add(site: &ImageSite, system: &str, archive: &str) -> Result<()> {
-        site.add(&format!("{system} --root {}", file(archive)?))?;
-        site.set("kernel-args", KERNEL_ARGS)
+        site.add(&format!("{system} --root {}", file(archive)?))
     }
 
     fn use_static_address(site: &ImageSite) -> Result<()> {

@@ -33,6 +33,10 @@ const STEP: Duration = Duration::from_secs(1800);
 /// In the last message of cloud-init.
 const SET_UP: &str = "Datasource DataSourceNoCloud";
 
+/// With random addresses QEMU translates each new process anew, and later stalls for minutes while it discards that code,
+/// so that systemd's generators time out.
+const KERNEL_ARGS: &str = "no_timer_check norandmaps";
+
 /// A site with a subnet, and shorter ways to run commands.
 struct ImageSite(InstallSite);
 
@@ -73,7 +77,7 @@ impl ImageSite {
             "params set ssh_authorized_keys -f {}",
             key.display()
         ))?;
-        self.set("kernel-args", "no_timer_check")?;
+        self.set("kernel-args", KERNEL_ARGS)?;
         self.set("console", "ttyS0,115200n8")
     }
 

@@ -25,9 +25,6 @@ mod long {
 
     fn prepare(site: &ImageSite) -> Result<()> {
         site.add(&format!("image --root {}", payload::os_image()?.display()))?;
-        // Clevis starts thousands of processes. With random addresses QEMU translates each one anew, and later stalls for
-        // minutes while it discards that code, so that systemd's generators time out.
-        site.set("kernel-args", "no_timer_check norandmaps")?;
         site.set("install-passphrase", PASSPHRASE)?;
         site.set("install-storage", LAYOUT)?;
         site.disk("system", 3072)?;
