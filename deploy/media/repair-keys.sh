@@ -94,12 +94,26 @@ small_files() {
         -o -type f -size +0 -size -64k "$@"
 }
 
+# Finds keys in DER, and key stores with a key. Only files that begin like these formats are read whole.
+binary_keys() {
+    local file length='([0-7].|81..|82....)' pkcs=2a864886f70d01 sun=2b060104012a02
+    # PKCS #1, PKCS #8 plain and encrypted, and SEC 1.
+    local der="^30$length(02010002(8[12]|41)|02010[01]30..06|30${length}06..${pkcs}(05|0c01)|02010104[1-4].)"
+    # PKCS #12 and Java's stores can also have only certificates.
+    local stores="^30(80|$length)02010330.*${pkcs}0c0a010[12]|^(feedfeed|cececece).*${sun}1[13]01"
+    small_files -print0 | xargs -0 -r awk '/^[0\316\376]/ { print FILENAME } { nextfile }' |
+        while read -r file; do
+            ! od -An -v -tx1 "$file" | tr -d ' \n' | grep -qE -e "$der" -e "$stores" || echo "$file"
+        done
+}
+
 private_keys() {
     local formats='(-----BEGIN .*PRIVATE KEY( BLOCK)?-----|PuTTY-User-Key-File-|AGE-SECRET-KEY-1|(PrivateKey|private-key) *= *[A-Za-z0-9+/]{43}=)'
-    small_files \( -name '*.keytab' -o -path '*/private-keys-v1.d/*' -o -path '/etc/wireguard/*priv*' \) -print
+    small_files \( -name '*.keytab' -o -name secring.gpg -o -path '*/private-keys-v1.d/*' -o -path '/etc/wireguard/*priv*' \) -print
     small_files -print0 | xargs -0 -r grep -lE -e "^$formats"
     # Settings have keys also inside YAML and JSON. Elsewhere, such lines are mostly examples in programs and manuals.
     small_files -path '/etc/*' -print0 | xargs -0 -r grep -lE -e "^[^#]*$formats"
+    binary_keys
 }
 
 repair_keys() {

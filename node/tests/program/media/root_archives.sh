@@ -190,6 +190,10 @@ a_private_key_is_refused_wherever_it_is_not_public() {
     for path in usr/lib/python3/a.key opt/conda/lib/test/a.key usr/local/{lib/tests,go/src}/a.key; do put $path "$pem"; done
     put opt/a.py 'PrivateKey = Union[RSA, DSA]' "    $pem"
     put etc/example.conf "# $pem"
+    openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=a -keyout ../key.pem -out opt/certificate.pem 2>/dev/null
+    openssl x509 -in opt/certificate.pem -outform DER -out opt/certificate
+    openssl pkey -in ../key.pem -pubout -outform DER -out opt/public
+    openssl pkcs12 -export -nokeys -in opt/certificate.pem -passout pass:a -out opt/trusted
     add root
     cd "$scratch/image"
     for path in "${keys[@]}"; do put "$path" "$pem"; done
@@ -201,6 +205,14 @@ a_private_key_is_refused_wherever_it_is_not_public() {
     put etc/a.yaml 'key: |' "  $pem"
     files etc/wireguard/privatekey etc/krb5.keytab root/.gnupg/private-keys-v1.d/A.key
     keys+=(root/{a.asc,a.ppk,age.txt,.gnupg/private-keys-v1.d/A.key} etc/{wireguard/{wg0.conf,privatekey},krb5.keytab,a.json,a.yaml})
+    openssl rsa -in ../key.pem -traditional -outform DER -out opt/pkcs1 2>/dev/null
+    openssl pkcs8 -topk8 -in ../key.pem -nocrypt -outform DER -out opt/pkcs8
+    openssl pkcs8 -topk8 -in ../key.pem -passout pass:a -outform DER -out opt/encrypted
+    openssl pkcs12 -export -inkey ../key.pem -in opt/certificate.pem -passout pass:a -out opt/pkcs12
+    openssl ecparam -genkey -noout -name prime256v1 -outform DER -out opt/sec1
+    openssl genpkey -algorithm ed25519 -outform DER -out opt/ed25519
+    printf '\xfe\xed\xfe\xed\0\0\0\2\x06\x0a\x2b\6\1\4\1\x2a\2\x11\1\1' >opt/java
+    keys+=(opt/{pkcs{1,8,12},encrypted,sec1,ed25519,java})
     pack
     refused root "${keys[@]/#/--allow-key /}"
 }
