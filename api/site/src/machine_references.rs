@@ -17,8 +17,6 @@ pub enum MachineReference {
     ReservedFor(Ipv4Addr, Mac),
     /// Its reserved address is leased to this MAC.
     LeasedTo(Ipv4Addr, Mac),
-    /// Wake-on-LAN goes to this MAC.
-    WakeOnLan(Mac),
     /// A site file of this set has its name.
     SiteFile(SetName, Option<String>),
     /// This object has its name.
@@ -30,7 +28,7 @@ pub fn broken_by(state: &State, old: &Machine, new: &Machine) -> Vec<MachineRefe
     let lost = old.macs.iter().filter(|mac| !new.macs.contains(mac));
     let mut broken: Vec<_> = lost.flat_map(|mac| by_mac(state, old, *mac)).collect();
     if old.name != new.name {
-        broken.extend(by_name(state, old, &new.name));
+        broken.extend(by_name(state, old));
     }
     broken
 }
@@ -38,31 +36,16 @@ pub fn broken_by(state: &State, old: &Machine, new: &Machine) -> Vec<MachineRefe
 /// Warnings about the references to NICs that a machine no longer has. Reservations have a warning of their own.
 pub fn dangling(state: &State, machine: &Machine) -> Vec<String> {
     let macs = state.removed_nics_in_network(machine);
-    let woken = woken_mac(state, machine).filter(|mac| !machine.macs.contains(mac));
-    let of_waking = woken.map(|mac| wake_warning(machine, mac, None));
-    macs.into_iter()
-        .map(network_warning)
-        .chain(of_waking)
-        .collect()
+    macs.into_iter().map(network_warning).collect()
 }
 
-/// For [`MachineReference::WakeOnLan`].
-pub fn wake_warning(machine: &Machine, removed: Mac, successor: Option<Mac>) -> String {
-    let successor = successor.map_or_else(|| "NEW_MAC".to_owned(), |mac| mac.to_string());
-    format!(
-        "Wake-on-LAN still has the MAC {removed}, so the machine cannot be powered on; run \
-         `muster machines patch {} -p 'bmc: {{address: \"{successor}\"}}'`",
-        machine.name
-    )
-}
-
-/// The MAC to which Wake-on-LAN goes, if that is how a machine is powered on.
-pub fn woken_mac(state: &State, machine: &Machine) -> Option<Mac> {
-    let bmc = machine
-        .bmc
-        .as_ref()
-        .filter(|_| state.can_only_wake(machine))?;
-    bmc.address.parse().ok()
+/// The CNAMEs that would no longer reach a machine after a rename, each with its zone.
+pub fn broken_cnames<'a>(state: &'a State, old: &str, new: &str) -> Vec<(&'a Zone, String)> {
+    let names = |name: &str| [vec![name.to_ascii_lowercase()], state.names_in_zones(name)].concat();
+    let (mut lost, kept) = (names(old), names(new));
+    lost.retain(|name| !kept.contains(name));
+    let of_zone = |zone: &'a Zone| zone.aliases_of(&lost).into_iter().map(move |it| (zone, it));
+    state.all::<Zone>().flat_map(of_zone).collect()
 }
 
 /// For [`MachineReference::Network`].
@@ -76,9 +59,6 @@ fn by_mac(state: &State, machine: &Machine, mac: Mac) -> Vec<MachineReference> {
     let mut found = Vec::new();
     if !state.interfaces_with_mac(machine, mac).is_empty() {
         found.push(MachineReference::Network(mac));
-    }
-    if woken_mac(state, machine) == Some(mac) {
-        found.push(MachineReference::WakeOnLan(mac));
     }
     for address in state.kept_for(machine) {
         if state
@@ -96,7 +76,7 @@ fn by_mac(state: &State, machine: &Machine, mac: Mac) -> Vec<MachineReference> {
     found
 }
 
-fn by_name(state: &State, machine: &Machine, new_name: &str) -> Vec<MachineReference> {
+fn by_name(state: &State, machine: &Machine) -> Vec<MachineReference> {
     let name = machine.name.as_str();
     let files = state
         .sets_of(ObjectKind::Machine, name)
@@ -105,10 +85,6 @@ fn by_name(state: &State, machine: &Machine, new_name: &str) -> Vec<MachineRefer
     let workflows = state
         .all::<Workflow>()
         .filter(|workflow| delegates_to(workflow, name));
-    let lost = lost_dns_names(state, name, new_name);
-    let zones = state
-        .all::<Zone>()
-        .filter(|zone| !zone.aliases_of(&lost).is_empty());
     let reserved = state.kept_for(machine).filter(|address| {
         let host_name = state
             .reservation_at(*address)
@@ -119,19 +95,10 @@ fn by_name(state: &State, machine: &Machine, new_name: &str) -> Vec<MachineRefer
     let objects = roles
         .map(|role| (ObjectKind::Role, role.name.clone()))
         .chain(workflows.map(|workflow| (ObjectKind::Workflow, workflow.name.clone())))
-        .chain(zones.map(|zone| (ObjectKind::Zone, zone.name.clone())))
         .chain(reserved.map(|address| (ObjectKind::Reservation, address.to_string())));
     files
         .chain(objects.map(|(kind, key)| MachineReference::NamedBy(kind, key)))
         .collect()
-}
-
-/// The names that a CNAME can have for a machine before a rename, and not after it.
-fn lost_dns_names(state: &State, old: &str, new: &str) -> Vec<String> {
-    let names = |name: &str| [vec![name.to_ascii_lowercase()], state.names_in_zones(name)].concat();
-    let (mut lost, kept) = (names(old), names(new));
-    lost.retain(|name| !kept.contains(name));
-    lost
 }
 
 fn selects(role: &Role, machine: &str) -> bool {

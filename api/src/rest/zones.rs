@@ -155,13 +155,7 @@ fn type_word(record_type: RecordType) -> String {
 }
 
 fn cursor(owner: &NameOwner, names: NameOrder) -> String {
-    let key = match owner.source {
-        NameSource::Node | NameSource::Machine | NameSource::Reservation => {
-            names.cursor(&owner.key)
-        }
-        // These keys are numbers and addresses.
-        NameSource::Record | NameSource::Client => owner.key.clone(),
-    };
+    let key = names.cursor(&owner.key);
     format!("{}:{key}", api::NameSource::from(owner.source))
 }
 

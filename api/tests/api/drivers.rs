@@ -170,6 +170,10 @@ async fn what_a_driver_cannot_do_is_refused_when_it_is_requested() {
 async fn an_id_that_may_be_another_machine_is_not_powered() {
     let api = site().await;
     api.change("m3", json!({"bmc": {"address": mac(1)}})).await;
+    let only_other = json!({"ids": [mac(1)]});
+    api.patch("/api/v1/drivers/lab", &only_other)
+        .await
+        .expect(200);
     assert!(refusal(&api, "m3", "on").await.contains("own MACs"));
     api.change("m1", json!({"bmc": {"address": "a-2"}})).await;
     assert!(

@@ -198,46 +198,42 @@ async fn an_os_can_rely_on_a_static_or_reserved_address_and_not_on_a_lease() {
 }
 
 #[tokio::test]
-async fn a_rename_names_the_zone_whose_cname_it_breaks() {
+async fn a_rename_is_refused_while_it_would_break_a_cname() {
     let api = site(json!([machine("web1.corp.example", 1)])).await;
-    for (old, new, warns) in [
-        ("web1.corp.example", "web1.other.example", false),
-        ("web1.other.example", "web2.other.example", true),
-    ] {
+    let rename = async |old: &str, new: &str| {
         let path = format!("/api/v1/machines/{old}/rename");
-        let answer = api
-            .post(&path, &json!({"name": new}))
-            .await
-            .expect(200)
-            .text;
-        assert_eq!(
-            answer.contains("zone `lab.example` names"),
-            warns,
-            "{answer}"
-        );
-    }
+        api.post(&path, &json!({"name": new})).await
+    };
+    let (old, new) = ("web1.other.example", "web2.other.example");
+    rename("web1.corp.example", old).await.expect(200);
+    let refusal = rename(old, new).await.expect(409).text;
+    assert!(refusal.contains("CNAME `www.lab.example`"), "{refusal}");
+    let records = json!({"records": [{"name": "www", "type": "CNAME", "value": "web2"}]});
+    api.patch("/api/v1/zones/lab.example", &records)
+        .await
+        .expect(200);
+    rename(old, new).await.expect(200);
 }
 
 #[tokio::test]
-async fn the_old_mac_of_wake_on_lan_is_named_until_it_is_corrected() {
-    let mut woken = machine("m1", 1);
-    woken["bmc"] = json!({"driver": "wake", "address": mac(1)});
-    let api = site(json!([{"kind": "driver", "name": "wake", "protocol": "wol"}, woken])).await;
-    let stale = format!("Wake-on-LAN still has the MAC {}", mac(1));
-    for (fields, is_stale) in [
-        (json!({"macs": [mac(2)]}), true),
-        (json!({"bmc": {"address": mac(2)}}), false),
+async fn an_apply_renames_a_machine_only_if_its_cname_still_works_then() {
+    let file = |names: [&str; 2]| {
+        Value::from_iter(names.into_iter().zip(1..).map(|(name, number)| {
+            let mut machine = machine(name, number);
+            machine["labels"] = json!({"muster/source-id": format!("id-{number}")});
+            machine
+        }))
+    };
+    let api = site(file(["web1", "web2"])).await;
+    for (wanted, got) in [
+        (["db", "web2"], ["web1", "web2"]),
+        (["web2", "web1"], ["web2", "web1"]),
     ] {
-        let answer = api
-            .patch("/api/v1/machines/m1", &fields)
-            .await
-            .expect(200)
-            .text;
-        assert_eq!(answer.contains(&stale), is_stale, "{answer}");
-        let for_doctor = api.cluster.read(|state| {
-            muster_site::machine_references::dangling(state, state.machine("m1").unwrap())
-        });
-        assert_eq!(for_doctor.concat().contains(&stale), is_stale);
+        api.apply(&file(wanted)).await.expect(200);
+        assert_eq!(
+            column(&api, "search/machines?sort=macs&", "name").await,
+            json!(got)
+        );
     }
 }
 
@@ -258,7 +254,7 @@ async fn numbers_in_names_sort_by_their_value_on_all_pages() {
     ] {
         assert_eq!(column(&api, path, "name").await, names(numbers), "{path}");
     }
-    let body = json!({"select": {"keys": ["m10", "m2", "m1"], "after": "m1"}, "patch": {"description": "new"}});
+    let body = json!({"select": {"keys": ["m10", "m2", "m1"], "after": "m1!"}, "patch": {"description": "new"}});
     let answer = api.post("/api/v1/dry-run/bulk/machines/patch", &body).await;
     let answer = answer.expect(200).json();
     let keys = answer["items"]
@@ -279,6 +275,8 @@ async fn a_list_goes_on_in_its_order_when_the_cluster_is_finalized_between_its_p
         assert_eq!(page["items"][1]["name"], "m10");
         begun.push((path, page["next"].as_str().unwrap().to_owned()));
     }
+    // As a node of 0.8.0 writes it.
+    begun.push(("machines?", "m10".to_owned()));
     let mut member = api.cluster.read(|it| it.members().next().unwrap().clone());
     member.max_schema = CURRENT;
     api.propose(Command::UpdateMember(Box::new(member))).await;

@@ -51,6 +51,8 @@ features! {
     BootAsInstalled = 10,
     /// Numbers in names sort by their value: in claims, in new jobs, and in lists, whose pages may come from any node.
     NumbersInNames = 10,
+    /// Wake-on-LAN goes to all MACs of a machine that lacks the MAC in its `bmc.address`.
+    WakeReplacedNics = 10,
 }
 
 impl State {

@@ -59,7 +59,10 @@ async fn open(cluster: &Cluster, machine: &Machine) -> Result<Driver, BmcProblem
     };
     let (driver, id) = cluster.read(copy).map_err(failed)?;
     let service = match driver.protocol {
-        DriverProtocol::Wol => return Waker::new(&driver, &id).map(Driver::Waker),
+        DriverProtocol::Wol => {
+            let macs = cluster.read(|state| state.woken_macs(machine, &driver, &id));
+            return Ok(Driver::Waker(Waker::new(&driver, macs)));
+        }
         DriverProtocol::Hook => {
             let http = Http::open(cluster, &driver).await?;
             Hook::new(http, &driver, id).map(DriverService::Hook)

@@ -73,9 +73,8 @@ impl<'a> Scan<'a> {
     ) -> Self {
         let fields = || condition.fields().into_iter().chain(order.fields());
         let names = match resource {
-            // They are listed in the order in which they are tried.
-            Resource::Objects(ObjectKind::DiscoveryRule) => NameOrder::Bytes,
-            Resource::Leases => NameOrder::Numbers,
+            // Rules are listed in the order in which they are tried, and leases by their addresses.
+            Resource::Objects(ObjectKind::DiscoveryRule) | Resource::Leases => NameOrder::Bytes,
             _ => cluster.read(State::name_order),
         };
         let (names, after) = names.resume(after.as_deref());

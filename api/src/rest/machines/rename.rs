@@ -40,6 +40,7 @@ async fn rename(
         name: &name,
         if_match: conditions.revision,
         by_set: None,
+        passes_name_on: false,
     };
     request.write(&app, &caller).await.map(Json)
 }
@@ -55,6 +56,8 @@ pub struct RenameRequest<'a> {
     pub if_match: Option<Revision>,
     /// The set whose files have the new name already.
     pub by_set: Option<&'a SetName>,
+    /// Whether another machine gets the old name next, and with it the CNAMEs to that name.
+    pub passes_name_on: bool,
 }
 
 impl RenameRequest<'_> {
@@ -89,6 +92,7 @@ async fn try_rename(
     let permissions = caller.permissions();
     let (machine, read, mut warnings) = caller.read_written(app, |state| {
         let machine = lookup::machine(permissions, state, key)?;
+        check_cnames(permissions, state, machine, request)?;
         let record = state.object(ObjectKind::Machine, &machine.name);
         let read = record.map(|record| record.revision).unwrap_or_default();
         Ok::<_, Problem>((
@@ -131,6 +135,29 @@ async fn try_rename(
     })
 }
 
+/// Refuses to break a CNAME. Whether it should follow the machine or wait for another one, only its owner knows.
+fn check_cnames(
+    permissions: &Permissions,
+    state: &muster_storage::State,
+    machine: &Machine,
+    request: RenameRequest<'_>,
+) -> Result<(), Problem> {
+    let (old, new) = (&machine.name, request.name);
+    let broken = machine_references::broken_cnames(state, old, new);
+    let Some((zone, alias)) = broken.first().filter(|_| !request.passes_name_on) else {
+        return Ok(());
+    };
+    let record = state.object(ObjectKind::Zone, &zone.name);
+    let target = record.map(|record| AccessTarget::object(state, &record.object));
+    let cname = match target.is_some_and(|target| permissions.may(Verb::Read, &target)) {
+        true => format!("the CNAME `{alias}` in zone `{}`", zone.name),
+        false => "a CNAME in a zone that you may not read".to_owned(),
+    };
+    let detail =
+        format!("{cname} points to `{old}`, and would stop working; point it to `{new}` first");
+    Err(Problem::new(Code::Conflict, detail))
+}
+
 /// A warning for each place that has the old name, as far as the user may read it.
 fn stale_references(
     permissions: &Permissions,
@@ -153,7 +180,6 @@ fn stale_references(
                 .then(|| format!("{kind} `{key}`"))
         }
         MachineReference::Network(_)
-        | MachineReference::WakeOnLan(_)
         | MachineReference::ReservedFor(..)
         | MachineReference::LeasedTo(..) => None,
     };

@@ -135,6 +135,12 @@ fn every_node_sends_the_packet_of_wakeonlan() -> Result<()> {
                     .contains("was sent to 10.77.0.255"),
             "{power}"
         );
+        // After the NIC is replaced, the packets are for the new one.
+        let replaced = json!([{"kind": "machine", "name": "m1", "macs": ["52:54:00:0a:0b:0c"]}]);
+        cluster.apply(&replaced.to_string())?;
+        machines(&cluster, "power on m1")?.ok()?;
+        let (packet, _) = receive()?;
+        ensure!(packet.ends_with(&[0x52, 0x54, 0, 10, 11, 12]), "{packet:?}");
         fails_with(
             &machines(&cluster, "power off m1")?,
             "only power a machine on",

@@ -4,9 +4,8 @@ use std::cmp::Ordering;
 
 use serde::{Deserialize, Serialize};
 
-/// Ends the cursors of [`NameOrder::Bytes`]. It is below all characters of names, so a node that takes it for a part
-/// of the name goes on at the same place.
-const BYTES_CURSOR: char = '!';
+/// Ends the cursors of [`NameOrder::Numbers`]. No name has it, and so no cursor from a node that knows only bytes.
+const NUMBERS_CURSOR: char = '!';
 
 /// How names are sorted. Both orders are total, and keep the names together that begin with the same text, unless that
 /// ends in a digit.
@@ -36,17 +35,20 @@ impl NameOrder {
     /// The `next` of a page that ends with this name.
     pub fn cursor(self, name: &str) -> String {
         match self {
-            Self::Bytes => format!("{name}{BYTES_CURSOR}"),
-            Self::Numbers => name.to_owned(),
+            Self::Bytes => name.to_owned(),
+            Self::Numbers => format!("{name}{NUMBERS_CURSOR}"),
         }
     }
 
     /// The order of a page, and the name after which it begins. A list goes on in the order with which it began, even if
     /// the cluster has been finalized since.
     pub fn resume(self, cursor: Option<&str>) -> (Self, Option<&str>) {
-        match cursor.and_then(|cursor| cursor.strip_suffix(BYTES_CURSOR)) {
-            Some(name) => (Self::Bytes, Some(name)),
-            None => (self, cursor),
+        let Some(cursor) = cursor else {
+            return (self, None);
+        };
+        match cursor.strip_suffix(NUMBERS_CURSOR) {
+            Some(name) => (Self::Numbers, Some(name)),
+            None => (Self::Bytes, Some(cursor)),
         }
     }
 

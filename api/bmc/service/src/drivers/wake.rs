@@ -10,40 +10,33 @@ use muster_bmc::order::{Fence, NoTurn, OrderEnding};
 use muster_raft::Cluster;
 use muster_site::node::{HostNetwork, Question, Wake};
 use muster_storage::NodeId;
-use muster_storage::model::{
-    BmcIdentity, BmcProblem, Mac, PowerDriver, PowerPhase, PowerStep, Turn,
-};
+use muster_storage::model::{BmcIdentity, Mac, PowerDriver, PowerPhase, PowerStep, Turn};
 use tokio::time::timeout;
-
-use crate::problem::failed;
 
 /// The port of the service `discard`, as is the custom.
 const PORT: u16 = 9;
 
 pub(super) struct Waker {
-    mac: Mac,
+    macs: Vec<Mac>,
     broadcast: Option<Ipv4Addr>,
 }
 
 impl Waker {
-    pub fn new(driver: &PowerDriver, id: &str) -> Result<Self, BmcProblem> {
-        Ok(Self {
-            mac: id
-                .parse()
-                .map_err(|_| failed("`bmc.address` is not a MAC"))?,
-            broadcast: driver.broadcast,
-        })
+    pub fn new(driver: &PowerDriver, macs: Vec<Mac>) -> Self {
+        let broadcast = driver.broadcast;
+        Self { macs, broadcast }
     }
 
     /// None if this node did not get the turn.
     pub async fn wake(&self, cluster: &Cluster, fence: &mut impl Fence) -> Option<OrderEnding> {
-        let wake = Wake {
-            mac: self.mac,
+        let until = cluster.now().plus_secs(Turn::SEND_SECS);
+        let wakes = Vec::from_iter(self.macs.iter().map(|mac| Wake {
+            mac: *mac,
             broadcast: self.broadcast,
-            until: cluster.now().plus_secs(Turn::SEND_SECS),
-        };
+            until,
+        }));
         let (phase, why) = match fence.take(PowerStep::On, &BmcIdentity::default()).await {
-            Ok(()) => ask_all(cluster, wake).await,
+            Ok(()) => ask_all(cluster, &wakes).await,
             Err(NoTurn::NotNow) => return None,
             Err(NoTurn::Never(why)) => (PowerPhase::Failed, why),
         };
@@ -56,9 +49,10 @@ impl Waker {
     }
 }
 
-async fn ask_all(cluster: &Cluster, wake: Wake) -> (PowerPhase, String) {
+async fn ask_all(cluster: &Cluster, wakes: &[Wake]) -> (PowerPhase, String) {
     let nodes = cluster.read(|state| Vec::from_iter(state.servers().map(|member| member.id)));
-    let answers = join_all(nodes.into_iter().map(|node| ask(cluster, node, wake))).await;
+    let ask_node = |node| wakes.iter().map(move |wake| ask(cluster, node, *wake));
+    let answers = join_all(nodes.into_iter().flat_map(ask_node)).await;
     let reached = BTreeSet::from_iter(answers.iter().flatten().flatten());
     if reached.is_empty() {
         let why = answers

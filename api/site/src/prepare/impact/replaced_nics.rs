@@ -43,10 +43,6 @@ pub(super) fn of_machine(site: &SiteImpact<'_>, key: &str) -> Vec<String> {
         MachineReference::Network(mac) => {
             is_same_network.then(|| machine_references::network_warning(mac))
         }
-        MachineReference::WakeOnLan(mac) => {
-            let is_same = machine_references::woken_mac(site.state, new) == Some(mac);
-            is_same.then(|| machine_references::wake_warning(new, mac, successor))
-        }
         _ if !visible::site(site.permissions) => None,
         MachineReference::ReservedFor(address, mac) => {
             stale_reservation(site, new, (address, mac), successor)

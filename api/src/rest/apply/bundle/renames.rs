@@ -129,6 +129,8 @@ struct Renaming<'a> {
     bundle: &'a Bundle<'a>,
     /// The name that each renamed machine has now, by the name under which the bundle has written it.
     names: BTreeMap<&'a str, &'a str>,
+    /// The names that the files give to renamed machines.
+    wanted: BTreeSet<&'a str>,
     warnings: Vec<String>,
     /// Why a machine is not renamed, by the same name.
     refusals: BTreeMap<&'a str, Warning>,
@@ -185,6 +187,7 @@ impl<'a> Renaming<'a> {
                 name,
                 if_match: None,
                 by_set: Some(set),
+                passes_name_on: self.wanted.contains(key),
             };
             let renamed = request.write(app, &caller.clone().without_key()).await?;
             self.warnings.extend(renamed.warnings);
@@ -239,6 +242,7 @@ pub async fn finish(bundle: &Bundle<'_>, mut renames: Vec<Rename>, answer: &mut 
     let mut renaming = Renaming {
         bundle,
         names: BTreeMap::new(),
+        wanted: renames.iter().map(|rename| &*rename.wanted).collect(),
         warnings: Vec::new(),
         refusals: BTreeMap::new(),
         skipped: BTreeSet::new(),

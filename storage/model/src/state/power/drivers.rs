@@ -1,5 +1,6 @@
 //! What a machine may ask of its power driver.
 
+use crate::compat::Feature;
 use crate::state::table::State;
 use crate::{DriverProtocol, Mac, Machine, PowerAction, PowerDriver};
 
@@ -10,22 +11,38 @@ impl State {
         machine: &'a Machine,
     ) -> Option<Result<(&'a PowerDriver, &'a str), String>> {
         let (name, id) = (machine.driver()?, &machine.bmc.as_ref()?.address);
-        let is_own_mac = || {
-            id.parse::<Mac>()
-                .is_ok_and(|mac| machine.macs.contains(&mac))
-        };
         Some(match self.get::<PowerDriver>(name) {
             None => Err(format!(
                 "driver `{name}` does not exist; see `muster drivers list`"
             )),
-            Some(driver) if !driver.ids.is_empty() && !driver.ids.contains(id) => Err(format!(
+            Some(driver) if !allows(driver, id) => Err(format!(
                 "`{id}` is not among the `ids` of driver `{name}`; correct `bmc.address`"
             )),
-            Some(driver) if driver.protocol == DriverProtocol::Wol && !is_own_mac() => Err(
-                "for Wake-on-LAN, `bmc.address` must be one of the machine's own MACs".to_owned(),
-            ),
+            Some(driver)
+                if driver.protocol == DriverProtocol::Wol
+                    && self.woken_macs(machine, driver, id).is_empty() =>
+            {
+                Err(
+                    "for Wake-on-LAN, `bmc.address` must be one of the machine's own MACs"
+                        .to_owned(),
+                )
+            }
             Some(driver) => Ok((driver, id)),
         })
+    }
+
+    /// The MACs to which Wake-on-LAN goes. They are always the machine's own, so that no other machine wakes.
+    pub fn woken_macs(&self, machine: &Machine, driver: &PowerDriver, id: &str) -> Vec<Mac> {
+        match id.parse() {
+            Ok(mac) if machine.macs.contains(&mac) => vec![mac],
+            // The NIC was replaced, and nothing tells which one listens now.
+            Ok(_) if self.supports(Feature::WakeReplacedNics) => {
+                let macs = machine.macs.iter().copied();
+                macs.filter(|mac| allows(driver, &mac.to_string()))
+                    .collect()
+            }
+            _ => Vec::new(),
+        }
     }
 
     /// Why the driver of a machine cannot do an action. None if it can, or if the machine names no driver.
@@ -48,4 +65,8 @@ impl State {
             .and_then(|name| self.get::<PowerDriver>(name));
         driver.is_some_and(|driver| driver.protocol == DriverProtocol::Wol)
     }
+}
+
+fn allows(driver: &PowerDriver, id: &str) -> bool {
+    driver.ids.is_empty() || driver.ids.iter().any(|allowed| allowed == id)
 }
