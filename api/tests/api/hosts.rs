@@ -26,10 +26,10 @@ async fn hosts_come_in_pages_with_what_their_reader_may_read() {
     assert_eq!(page["items"][0]["params"], json!({"own": 1, "port": 80}));
     assert_eq!(
         (&page["items"][0]["address"], &page["next"]),
-        (&json!("10.77.0.50"), &json!("a"))
+        (&json!("10.77.0.50"), &json!("a!"))
     );
     let page = api
-        .get("/api/v1/hosts?limit=1&after=a")
+        .get("/api/v1/hosts?limit=1&after=a!")
         .await
         .expect(200)
         .json();

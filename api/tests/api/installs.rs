@@ -411,9 +411,9 @@ async fn boots_are_listed_while_they_are_recent_and_only_to_who_may_read_them() 
     let first = boots("?limit=1").await;
     assert_eq!(
         (&first["items"][0]["steps"][0]["name"], &first["next"]),
-        (&json!("a.efi"), &json!("m1"))
+        (&json!("a.efi"), &json!("m1!"))
     );
-    let second = boots("?limit=1&after=m1").await;
+    let second = boots("?limit=1&after=m1!").await;
     assert_eq!(
         (names(&second), &second["next"]),
         ("m3".to_owned(), &Value::Null)

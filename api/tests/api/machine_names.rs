@@ -235,6 +235,17 @@ async fn an_apply_renames_a_machine_only_if_its_cname_still_works_then() {
             json!(got)
         );
     }
+    // The second rename is refused, so nobody would take the name that the first one frees.
+    let records = ["web1", "web2"]
+        .map(|to| json!({"name": format!("to-{to}"), "type": "CNAME", "value": to}));
+    api.patch("/api/v1/zones/lab.example", &json!({"records": records}))
+        .await
+        .expect(200);
+    api.apply(&file(["web3", "web2"])).await.expect(200);
+    assert_eq!(
+        column(&api, "search/machines?sort=macs&", "name").await,
+        json!(["web2", "web1"])
+    );
 }
 
 #[tokio::test]

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_input::Draft;
+use muster_site::machine_references::broken_cnames;
 use muster_site::prepare::{self, Warning};
 use muster_storage::State;
 use muster_storage::access::Permissions;
@@ -218,6 +219,17 @@ impl<'a> Renaming<'a> {
     }
 }
 
+/// The new names of the renames that no CNAME stops. One that is stopped takes no name, which may stop the next.
+fn taken_names<'a>(state: &State, renames: &'a [Rename]) -> BTreeSet<&'a str> {
+    let mut taken = BTreeSet::from_iter(renames.iter().map(|rename| &*rename.wanted));
+    let has_cname = |it: &&Rename| !broken_cnames(state, &it.current, &it.wanted).is_empty();
+    let mut at_risk = Vec::from_iter(renames.iter().filter(has_cname));
+    while let Some(stopped) = at_risk.iter().position(|it| !taken.contains(&*it.current)) {
+        taken.remove(&*at_risk.swap_remove(stopped).wanted);
+    }
+    taken
+}
+
 /// Refuses a name that is taken, and a machine that another set would no longer find, or would take for another one.
 fn check_renamable(state: &State, set: &SetName, old: &str, new: &str) -> Result<(), Problem> {
     let mut sets = state.sets_of(ObjectKind::Machine, old);
@@ -242,7 +254,9 @@ pub async fn finish(bundle: &Bundle<'_>, mut renames: Vec<Rename>, answer: &mut 
     let mut renaming = Renaming {
         bundle,
         names: BTreeMap::new(),
-        wanted: renames.iter().map(|rename| &*rename.wanted).collect(),
+        wanted: bundle
+            .caller
+            .read_written(bundle.app, |state| taken_names(state, &renames)),
         warnings: Vec::new(),
         refusals: BTreeMap::new(),
         skipped: BTreeSet::new(),
