@@ -114,6 +114,15 @@ impl App {
         }
     }
 
+    /// As [`App::read_for`], for the checks of an apply. These need no leases, and take a tenth of a millisecond for each object.
+    pub(crate) fn read_objects<T>(&self, objects: usize, read: impl FnOnce(&State) -> T) -> T {
+        const UNDER_LOCK_MAX: usize = 200;
+        match objects > UNDER_LOCK_MAX {
+            true => read(self.cluster.read(State::dry_run).state()),
+            false => self.cluster.read(read),
+        }
+    }
+
     /// Why an order was not carried out. Without a quorum that is for want of one, whatever the
     /// order stumbled over.
     pub(crate) fn refusal(&self, error: muster_raft::ClusterError) -> Problem {

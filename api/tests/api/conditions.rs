@@ -201,10 +201,11 @@ async fn an_object_that_says_its_revision_is_not_written_over_a_newer_one() {
     let mut read = api.get(M1).await.json();
     read["params"] = json!({"mine": 1});
     api.put(M1, &read).await.expect(200);
-    // The same again: there is nothing to lose.
-    api.put(M1, &read).await.expect(200);
-    api.apply(&json!([read])).await.expect(200);
-    // Nor when it is gone, as in another cluster.
+    // Two clients that each add 1 to a counter send the same.
+    api.put(M1, &read).await.problem(412);
+    api.patch(M1, &read).await.problem(412);
+    api.apply(&json!([read])).await.problem(412);
+    // Nothing is lost when it is gone, as in another cluster.
     api.delete(M1).await.expect(204);
     api.apply(&json!([read])).await.expect(200);
     assert_eq!(api.get(M1).await.json()["params"], json!({"mine": 1}));
@@ -213,7 +214,7 @@ async fn an_object_that_says_its_revision_is_not_written_over_a_newer_one() {
 }
 
 #[tokio::test]
-async fn an_edited_copy_can_be_written_again_with_its_secrets() {
+async fn an_edited_copy_is_written_once_even_if_the_result_would_be_the_same() {
     for way in ["apply", "PUT", "PATCH"] {
         let api = site().await;
         let objects = json!([
@@ -246,7 +247,7 @@ async fn an_edited_copy_can_be_written_again_with_its_secrets() {
             write(path, &copy).await.expect(200);
             let now = api.get(path).await.json();
             assert_ne!(now["revision"], copy["revision"], "{way} {path}");
-            write(path, &copy).await.expect(200);
+            write(path, &copy).await.problem(412);
             assert_eq!(api.get(path).await.json(), now, "{way} {path}");
             // Another one is a change of what is newer.
             *copy.pointer_mut(field).unwrap() = "something else".into();
@@ -258,7 +259,6 @@ async fn an_edited_copy_can_be_written_again_with_its_secrets() {
         }
         // What the cluster adds need not be there.
         let mut copy = api.get(M1).await.json();
-        copy["revision"] = json!(1);
         copy.as_object_mut().unwrap().remove("uuid");
         write(M1, &copy).await.expect(200);
     }

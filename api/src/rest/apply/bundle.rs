@@ -142,7 +142,7 @@ async fn read_and_apply(
     let mut sent = valid(app, caller.permissions(), &set, options, items).await?;
     let mut drafts = sent.iter().filter_map(|item| item.draft.as_ref().ok());
     let renames = match drafts.any(identity::has_source_id) {
-        true => app.read_for(sent.len(), |state| {
+        true => app.read_objects(sent.len(), |state| {
             renames::postpone(caller.permissions(), state, &set, options.prune, &mut sent)
         }),
         false => Vec::new(),
@@ -386,8 +386,8 @@ impl Bundle<'_> {
         if !repeats {
             prepared.first = expectation::guards(app, permissions, &self.sent)?;
         }
-        let (all, mut objects) = self.merge(repeats, &digests)?;
-        app.read_for(objects.len(), |state| {
+        let (all, mut objects) = self.merge(repeats)?;
+        app.read_objects(objects.len(), |state| {
             for (sent, object) in self.sent.iter().zip(&mut objects) {
                 prepared
                     .told
@@ -397,7 +397,7 @@ impl Bundle<'_> {
         permit::objects(app, permissions, &objects, PutMode::Apply)?;
         let before = settle_comparing(app, permissions, &mut objects, compared, self.force)?;
         if self.options.skip_protected {
-            prepared.skipped = app.read_for(objects.len(), |state| {
+            prepared.skipped = app.read_objects(objects.len(), |state| {
                 Skipped::find(&self.caller, state, &objects)
             });
         }
@@ -423,7 +423,7 @@ impl Bundle<'_> {
             });
         problems::refuse(conflicts.collect())?;
         // A machine that takes over a MAC comes after the one that gives it up.
-        app.read_for(all.len(), |state| {
+        app.read_objects(all.len(), |state| {
             all.sort_by_cached_key(|(_, object)| (turn(object), takes_over_mac(state, object)));
         });
         let guards = self.add_writes(all, &digests, &mut prepared);
@@ -437,14 +437,10 @@ impl Bundle<'_> {
     }
 
     /// The sent objects, merged with the stored ones.
-    fn merge(
-        &self,
-        repeats: bool,
-        digests: &Digests,
-    ) -> Result<(Vec<Applying>, Vec<Object>), Problem> {
+    fn merge(&self, repeats: bool) -> Result<(Vec<Applying>, Vec<Object>), Problem> {
         let (app, permissions) = (self.app, self.caller.permissions());
         let drafts = self.sent.iter().filter_map(Sent::whole_draft).collect();
-        let merged = app.read_for(self.sent.len(), |state| {
+        let merged = app.read_objects(self.sent.len(), |state| {
             merged(permissions, state, &self.set, drafts)
         });
         let (mut all, mut objects) = (Vec::new(), Vec::new());
@@ -455,7 +451,7 @@ impl Bundle<'_> {
                 .cluster
                 .read(|state| state.merged(&object, permissions.user()));
             check_file(app, &object).map_err(|problem| problem.inside(&place))?;
-            unchanged_since(app, permissions, digests, read_at, &object)?;
+            unchanged_since(app, read_at, &object)?;
             all.push(applying);
             objects.push(object);
         }

@@ -228,7 +228,7 @@ fn parsed<'a>(
     findings: &mut Vec<Finding>,
 ) -> Vec<(&'a Sent, Object)> {
     let drafts = sent.iter().filter_map(Sent::whole_draft).collect();
-    let merged = app.read_for(sent.len(), |state| merged(permissions, state, set, drafts));
+    let merged = app.read_objects(sent.len(), |state| merged(permissions, state, set, drafts));
     let mut merged = merged.into_iter();
     let mut objects = Vec::new();
     for it in sent {
@@ -272,6 +272,9 @@ fn against(
     for (it, object) in places.into_iter().zip(objects) {
         let (kind, key) = (object.kind(), object.key());
         let known = app.cluster.read(|state| state.object(kind, &key).cloned());
+        let read_at = it.draft.as_ref().ok().and_then(|draft| draft.read_at);
+        let outdated = unchanged_since(app, read_at, &object).err();
+        findings.extend(outdated.and_then(|problem| it.named_by(&problem)));
         // An unchanged object is not written.
         if known.is_some_and(|known| is_same(app, permissions, digests, &known.object, &object)) {
             continue;
@@ -281,9 +284,6 @@ fn against(
                 .err()
                 .map(|problem| it.finding(problem)),
         );
-        let read_at = it.draft.as_ref().ok().and_then(|draft| draft.read_at);
-        let outdated = unchanged_since(app, permissions, digests, read_at, &object).err();
-        findings.extend(outdated.and_then(|problem| it.named_by(&problem)));
         for rejection in rehearsal.write(object.clone()) {
             let field = field_of(&object, &rejection);
             let problem = rejected::problem(permissions, rehearsal.state(), rejection);

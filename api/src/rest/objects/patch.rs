@@ -140,7 +140,7 @@ impl Patch {
             Ok::<_, Problem>((fields, record.revision))
         })?;
         let mode = PutMode::Replace;
-        let (draft, needs_rehearsal) = match self {
+        let (mut draft, needs_rehearsal) = match self {
             Self::Merge(changes) => {
                 let mut changes = admitted(app, permissions, key, changes.clone(), mode).await?;
                 let needs_rehearsal = guesses::spoil(app, caller, key, &mut changes);
@@ -159,6 +159,8 @@ impl Patch {
                 (draft, needs_rehearsal)
             }
         };
+        // The first try of this request may have changed the revision.
+        draft.read_at = draft.read_at.filter(|_| !caller.repeats(app));
         Ok(Patched {
             draft: draft.with_key(key)?,
             revision,

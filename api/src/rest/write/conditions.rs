@@ -339,12 +339,10 @@ fn tags(headers: &HeaderMap, name: header::HeaderName) -> Result<Option<Vec<Stri
 }
 
 /// Refuses to overwrite an object that has changed since the client read it. The client may send the `revision`
-/// that it read. Returns the revision that the write depends on, if any. A deleted object, or one with the same
-/// contents, can always be written.
+/// that it read. Returns the revision that the write depends on, if any. A deleted object can always be written.
+/// The same contents are no exception: two clients that each add 1 to a counter send the same.
 pub fn unchanged_since(
     app: &App,
-    permissions: &Permissions,
-    digests: &Digests,
     read_at: Option<Revision>,
     object: &Object,
 ) -> Result<Option<Revision>, Problem> {
@@ -353,7 +351,7 @@ pub fn unchanged_since(
     let Some((read_at, record)) = read_at.and_then(|read_at| Some((read_at, record()?))) else {
         return Ok(None);
     };
-    if record.revision == read_at || is_same(app, permissions, digests, &record.object, object) {
+    if record.revision == read_at {
         return Ok(Some(record.revision));
     }
     Err(changed_since(object, read_at, record.revision))

@@ -6,7 +6,7 @@ use muster_bmc_service::drivers;
 use muster_input::{Draft, RestoredSecrets};
 use muster_journal::webhooks;
 use muster_site::cluster_error::OrProblem as _;
-use muster_site::prepare::{self, Digests};
+use muster_site::prepare;
 use muster_site::{certificates, param_schemas};
 use muster_storage::access::{ADMIN, AccessTarget, Denied, Permissions, Verb};
 use muster_storage::command::PutMode;
@@ -96,16 +96,7 @@ pub fn settle(
     {
         return Err(changed_since(&object, read_at, current));
     }
-    let unchanged = match read_at {
-        Some(_) => unchanged_since(
-            app,
-            permissions,
-            &Digests::new(&app.cluster),
-            read_at,
-            &object,
-        )?,
-        None => None,
-    };
+    let unchanged = unchanged_since(app, read_at, &object)?;
     let objects = std::slice::from_mut(&mut object);
     let before = check_and_seal(app, permissions, objects, restored, &BTreeSet::new(), force)?;
     Ok(Settled {
@@ -219,7 +210,7 @@ fn check_and_seal(
 pub fn faults(app: &App, permissions: &Permissions, objects: &[Object]) -> Vec<(usize, Problem)> {
     let cluster = &app.cluster;
     let mut found =
-        app.read_for(objects.len(), |state| prepare::check_all(state, objects))(objects);
+        app.read_objects(objects.len(), |state| prepare::check_all(state, objects))(objects);
     for (index, object) in objects.iter().enumerate() {
         let checked = [
             certificates::check(cluster, object),

@@ -65,7 +65,7 @@ impl Bundle<'_> {
     pub(super) async fn prepare_comparing(&self, repeats: bool) -> Result<Prepared, Problem> {
         let Self { app, caller, .. } = self;
         let mut prepared = self.prepare(repeats, &BTreeSet::new())?;
-        let uncompared = app.read_for(prepared.objects.len(), |state| {
+        let uncompared = app.read_objects(prepared.objects.len(), |state| {
             prepare::with_uncompared_secrets(caller.permissions(), state, &prepared.objects)
         });
         if !uncompared.is_empty() && caller.dry_run.is_none() && !repeats {
