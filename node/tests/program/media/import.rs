@@ -241,6 +241,9 @@ fn the_archive_of_a_release_is_recognised_and_checked() {
     lab.check(&wrong, 1, "nothing was uploaded");
     lab.shell("tar -C built -cf - . | head -c 1030 >cut.tar");
     lab.check("media import cut.tar", 1, "download it again");
+    let double = "--transform 's/.*/&&&&&&&&/' ".repeat(6);
+    lab.shell(&format!("tar -C built -cf long.tar {double} about.txt"));
+    lab.check("media import long.tar", 1, "more than 1 MiB");
     assert_eq!(lab.artifacts(), 0);
 
     let medium = lab.json(&format!(
