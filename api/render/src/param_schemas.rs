@@ -3,6 +3,7 @@
 
 mod certificates;
 mod cost;
+mod fitting;
 mod references;
 mod words;
 
@@ -24,6 +25,7 @@ use parking_lot::Mutex;
 use serde_json::Value;
 
 use cost::Measured;
+use fitting::FittingValues;
 pub use words::type_in_words;
 
 /// How many causes the refusal of one value names.
@@ -45,6 +47,24 @@ impl Declared {
                 .cloned()
                 .collect(),
         )
+    }
+
+    /// Those of `state` with these names.
+    pub fn named<'a>(state: &State, names: impl IntoIterator<Item = &'a String>) -> Self {
+        let records = names
+            .into_iter()
+            .filter_map(|name| state.object(ObjectKind::Param, name));
+        Self(records.cloned().collect())
+    }
+
+    /// Their schemas as they will be when these params are written, and the invalid ones among these.
+    pub fn schemas_with(&self, written: &[&Param]) -> (Schemas, Vec<(String, String)>) {
+        let last = BTreeMap::from_iter(written.iter().map(|param| (&param.name, *param)));
+        let (new, invalid) = Schemas::of(last.values().copied());
+        let mut schemas = self.schemas();
+        schemas.0.retain(|name, _| !last.contains_key(name));
+        schemas.0.extend(new.0);
+        (schemas, invalid)
     }
 
     /// Their schemas, compiled.
@@ -81,6 +101,7 @@ struct ParamCheck {
     secure: bool,
     /// What its schema says about good values, to add to a refusal.
     advice: String,
+    fitting: FittingValues,
 }
 
 impl ParamCheck {
@@ -124,6 +145,7 @@ impl Schemas {
                             measured,
                             secure,
                             advice: advice(param),
+                            fitting: FittingValues::default(),
                         }),
                     );
                 }
@@ -157,9 +179,20 @@ impl Schemas {
 
     /// Checks a value of a param. `field` is where it stands.
     pub fn check(&self, field: &str, param: &str, value: &Value) -> Result<(), (String, String)> {
-        let Some(check) = self.0.get(param) else {
-            return Ok(());
-        };
+        match self.0.get(param) {
+            Some(check) => check
+                .fitting
+                .unless_known(value, || Self::check_anew(check, field, param, value)),
+            None => Ok(()),
+        }
+    }
+
+    fn check_anew(
+        check: &ParamCheck,
+        field: &str,
+        param: &str,
+        value: &Value,
+    ) -> Result<(), (String, String)> {
         let measured = &check.measured;
         let value = check.normalized(value);
         if measured.schema["format"] == "crypt" && value.as_str().is_some_and(is_cut_hash) {

@@ -79,7 +79,9 @@ async fn get(
     let permissions = listener.permissions(&app)?;
     let accepted = text(&headers, header::ACCEPT)?.unwrap_or_default();
     if accepted.contains("application/json") && !accepted.contains("text/event-stream") {
-        return history(&permissions, &app, &filter).map(|page| Encoded::with((), page));
+        let page =
+            async { history(&permissions, &app, &filter).map(|page| Encoded::with((), page)) };
+        return muster_raft::run_aside(page).await;
     }
     let (after, permit) = start(&app, resumed(&headers)?.or(filter.after))?;
     let follow = app.cluster.follow(after);
@@ -160,29 +162,36 @@ fn history(
             .within_secs
             .is_none_or(|secs| it.at.plus_secs(secs) >= now)
     };
-    app.cluster.read(|state| {
+    // The state is locked only to take the changes, and then for one at a time.
+    let (changes, revision) = app.cluster.read(|state| {
         // Without `after`, start with the oldest change that is still kept.
         let changes = state
             .events_after(after)
             .or_else(|gone| match filter.after {
                 Some(_) => Err(gone),
                 None => state.events_after(state.history_start()),
-            })?;
-        let (mut page, mut octets) = (Page::<api::Event>::whole(Vec::new(), state.revision()), 0);
-        let changes = changes.filter(|change| wants(filter, change) && is_recent(change));
-        for event in changes.filter_map(|change| visible::change(permissions, state, change)) {
-            // A page never ends in the middle of a revision, because the next one starts after it.
-            let last = page.items.last().map(|it| it.revision);
-            if (page.items.len() >= limit || octets >= PAGE_OCTETS) && last != Some(event.revision)
-            {
-                page.next = last.map(|it| it.to_string());
-                break;
-            }
-            octets += json_len(&event);
-            page.items.push(event);
+            });
+        changes.map(|changes| (Vec::from_iter(changes.cloned()), state.revision()))
+    })?;
+    let (mut page, mut octets) = (Page::<api::Event>::whole(Vec::new(), revision), 0);
+    let show = |change: &StateChange| {
+        app.cluster
+            .read(|state| visible::change(permissions, state, change))
+    };
+    let changes = changes
+        .iter()
+        .filter(|change| wants(filter, change) && is_recent(change));
+    for event in changes.filter_map(|change| show(change)) {
+        // A page never ends in the middle of a revision, because the next one starts after it.
+        let last = page.items.last().map(|it| it.revision);
+        if (page.items.len() >= limit || octets >= PAGE_OCTETS) && last != Some(event.revision) {
+            page.next = last.map(|it| it.to_string());
+            break;
         }
-        Ok(page)
-    })
+        octets += json_len(&event);
+        page.items.push(event);
+    }
+    Ok(page)
 }
 
 struct Following {

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use crate::output::plain;
+use crate::requests::pages;
 use crate::{Context, overview};
 
 /// Replaces `machine:UUID` with `machine NAME` in the `actor` of the rows of a table. A deleted machine keeps its UUID.
@@ -13,15 +15,18 @@ pub async fn name_machines(context: &Context, rows: &mut [Value]) {
     if !context.printer.is_table() {
         return;
     }
-    // The rows are worth printing even if the machines cannot be read.
-    let machines = overview::by(context, "uuid", &uuids)
-        .await
-        .unwrap_or_default();
-    let names = BTreeMap::from_iter(
-        machines
-            .into_iter()
-            .map(|machine| (machine.uuid, machine.name)),
-    );
+    let mut names = BTreeMap::new();
+    for search in overview::searches_by("uuid", &uuids) {
+        // The rows are worth printing even if the machines cannot be read.
+        let Ok(machines) = pages(context, search.query("fields", "uuid,name"), None).await else {
+            break;
+        };
+        names.extend(
+            machines
+                .iter()
+                .map(|it| (plain(&it["uuid"]), plain(&it["name"]))),
+        );
+    }
     for row in rows {
         if let Some(name) = uuid_of(row).and_then(|uuid| names.get(&uuid)) {
             row["actor"] = format!("machine {name}").into();

@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 
 use crate::output::{Layout, plain};
 use crate::requests::{pages, read};
+use crate::resource::list::Listing;
 use crate::{CliError, Context};
 
 const FIELDS: &str = "name,uuid,macs,labels,bootenv,available,address,addresses6,last_seen,install,locked,in_use,power,health,\
@@ -224,13 +225,20 @@ pub async fn fields_by(
     further: &[&str],
 ) -> Result<Vec<Value>, CliError> {
     let mut machines = Vec::new();
-    for some in keys.chunks(KEYS_PER_SEARCH) {
-        let values: Vec<String> = some.iter().map(|key| quoted(key)).collect();
-        let search = ApiCall::to(&SEARCH, &["machines"])
-            .query("where", format!("{field} in ({})", values.join(",")));
+    for search in searches_by(field, keys) {
         machines.extend(fields(context, search, further).await?);
     }
     Ok(machines)
+}
+
+/// The searches for the machines whose `name` or `uuid` is one of these.
+pub fn searches_by(field: &str, keys: &[String]) -> Vec<Listing> {
+    let search = |some: &[String]| {
+        let values: Vec<String> = some.iter().map(|key| quoted(key)).collect();
+        ApiCall::to(&SEARCH, &["machines"])
+            .query("where", format!("{field} in ({})", values.join(",")))
+    };
+    keys.chunks(KEYS_PER_SEARCH).map(search).collect()
 }
 
 /// The machines whose `name` or `uuid` is one of these.
@@ -261,6 +269,10 @@ pub async fn print_list<A, B, Q>(
     context: &Context,
     search: ApiCall<A, B, Q>,
 ) -> Result<(), CliError> {
+    if context.printer.is_names() {
+        let names = pages(context, search.query("fields", "name"), None).await?;
+        return context.printer.list(names, &["name"]);
+    }
     let machines: Vec<Overview> = read(&fields(context, search, &[]).await?.into())?;
     let mut columns = vec![
         "name",

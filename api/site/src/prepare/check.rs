@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use muster_input::options;
-use muster_render::param_schemas::{Schemas, is_hidden};
+use muster_render::param_schemas::{Declared, is_hidden};
 use muster_render::template::{Sources, TEMPLATE_MAX, TEMPLATES_MAX};
 use muster_storage::State;
 use muster_storage::model::{Listed as _, Object, Param};
@@ -42,11 +42,7 @@ pub fn check_all(
             .flat_map(step_params)
             .map(|(_, name, _)| name),
     );
-    // Many objects name the same params, and a copy of a schema for each would take hundreds of megabytes.
-    let declared: BTreeMap<String, Param> = BTreeSet::from_iter(names)
-        .into_iter()
-        .filter_map(|name| Some((name.clone(), state.param(name)?.clone())))
-        .collect();
+    let declared = Declared::named(state, BTreeSet::from_iter(names));
     let stored = ratcheting::Stored::of(state, objects);
     let mut found = ratcheting::check(state, objects);
     found.extend(newer_params::check(state, objects));
@@ -57,7 +53,7 @@ pub fn check_all(
     move |objects| {
         let objects = &*unpacked(objects);
         found.extend(check_templates(&sources, objects));
-        found.extend(check_params(declared, &stored, objects));
+        found.extend(check_params(&declared, &stored, objects));
         for (index, _) in &mut found {
             *index = origins.get(*index).copied().unwrap_or_default();
         }
@@ -211,18 +207,16 @@ fn check_sizes<'a>(
 }
 
 fn check_params(
-    mut declared: BTreeMap<String, Param>,
+    declared: &Declared,
     stored: &ratcheting::Stored,
     objects: &[Object],
 ) -> Vec<FoundProblem> {
-    let written = objects.iter().filter_map(Param::of);
-    declared.extend(written.map(|param| (param.name.clone(), param.clone())));
-    let (schemas, invalid) = Schemas::of(declared.values());
+    let written = Vec::from_iter(objects.iter().filter_map(Param::of));
+    let (schemas, invalid) = declared.schemas_with(&written);
     let place = |name: &String| {
         let is_it = |object: &Object| Param::of(object).is_some_and(|own| own.name == *name);
         objects.iter().rposition(is_it)
     };
-    // A stored schema that is invalid is ignored.
     let invalid = invalid.into_iter().filter_map(|(name, error)| {
         let problem = format!("the schema of param `{name}` is not a valid JSON Schema: {error}");
         Some((place(&name)?, Problem::invalid("schema", problem)))

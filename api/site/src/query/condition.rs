@@ -81,6 +81,24 @@ impl Condition {
         }
     }
 
+    /// Values of which every matching item has one, each in one of these fields.
+    pub(super) fn required_values(&self, fields: &[&str]) -> Option<Vec<&str>> {
+        match self {
+            Self::All(parts) => parts.iter().find_map(|part| part.required_values(fields)),
+            Self::Any(parts) => {
+                let values: Option<Vec<_>> = parts
+                    .iter()
+                    .map(|part| part.required_values(fields))
+                    .collect();
+                Some(values?.concat())
+            }
+            Self::Test(field, Test::Is { text, .. }) if fields.contains(&&*field.path) => {
+                Some(vec![text])
+            }
+            Self::Not(_) | Self::Test(..) => None,
+        }
+    }
+
     /// The condition as it is meant if its first value that looks like a pattern of another tool is one, and how to
     /// write that part. Asked only when nothing matches: `web.*` may also be meant as it is.
     pub fn second_reading(&self) -> Option<(Self, String)> {

@@ -463,6 +463,7 @@ fn common(
         (_, "updated_at", "") => Some(view::time(record.updated_at)),
         // Only for the machine of an event, which has the bootenv that it booted then.
         (Object::Machine(machine), "bootenv", "") => Some(machine.bootenv.clone().into()),
+        (Object::Machine(machine), "uuid", "") => Some(machine.uuid.to_string().into()),
         (Object::Machine(machine), "macs", "") => {
             Some(machine.macs.iter().map(ToString::to_string).collect())
         }

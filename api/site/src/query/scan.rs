@@ -191,16 +191,41 @@ fn candidates<'a>(
     names: NameOrder,
     after: Option<&'a str>,
 ) -> Box<dyn Iterator<Item = &'a Arc<StoredRecord<Object>>> + 'a> {
-    let label = condition.required_label();
-    let label = label.filter(|_| kind == ObjectKind::Machine);
-    let labelled =
-        label.and_then(|(name, value)| state.machines_maybe_labelled(name, value, names, SLICE));
-    let Some(labelled) = labelled else {
+    let indexed = (kind == ObjectKind::Machine).then(|| indexed_machines(state, condition, names));
+    let Some(indexed) = indexed.flatten() else {
         return state.listed_after(kind, names, after);
     };
     let is_later =
         move |record: &&Arc<StoredRecord<Object>>| names.is_after(&record.object.key(), after);
-    Box::new(labelled.into_iter().filter(is_later))
+    Box::new(indexed.into_iter().filter(is_later))
+}
+
+/// The machines that may meet a condition, in order, if an index knows them.
+fn indexed_machines<'a>(
+    state: &'a State,
+    condition: &Condition,
+    names: NameOrder,
+) -> Option<Vec<&'a Arc<StoredRecord<Object>>>> {
+    let Some(keys) = condition.required_values(&["name", "uuid"]) else {
+        let (name, value) = condition.required_label()?;
+        return state.machines_maybe_labelled(name, value, names, SLICE);
+    };
+    let by_uuid = keys
+        .iter()
+        .filter_map(|key| state.machine_with_uuid(key.parse().ok()?));
+    let mut found = Vec::from_iter(
+        by_uuid
+            .map(|machine| machine.name.as_str())
+            .chain(keys.iter().copied()),
+    );
+    found.sort_unstable_by(|one, other| names.compare(one, other));
+    found.dedup();
+    Some(
+        found
+            .into_iter()
+            .filter_map(|name| state.object(ObjectKind::Machine, name))
+            .collect(),
+    )
 }
 
 /// The matches among the rows for which there was time, and the other rows.
