@@ -14,7 +14,7 @@ download=
 if [ "$form" = emulated ]; then
     {
         deploy/build/setup.sh demo && chaos-tests/scripts/boot-payload.sh && chaos-tests/scripts/small-disk-image.sh &&
-            deploy/media/installer.sh --virtual "${XDG_CACHE_HOME:-$HOME/.cache}/muster/installer-virtual"
+            make --no-print-directory --quiet agent && deploy/media/installer.sh --virtual "${XDG_CACHE_HOME:-$HOME/.cache}/muster/installer-virtual"
     } &
     download=$!
 fi

@@ -38,7 +38,6 @@ BUTTON
 cat >"$root/init" <<'INIT'
 #!/bin/busybox sh
 . /etc/start.sh
-. /etc/fetch.sh
 . /etc/network-arguments.sh
 image=$(argument muster.image)
 bases=$(argument muster.urls | tr , ' ')
@@ -49,13 +48,29 @@ again() {
     reboot -f
 }
 
+# The agent is small, so busybox can fetch it. Nodes send its SHA-256 as the ETag.
+fetch_agent() {
+    case $image in /*) ;; *) image=/artifacts/$image ;; esac
+    for _ in $(seq 40); do
+        for url in $bases; do
+            if timeout 20 wget -c -q -S -O /bin/muster-agent "$(echo "$url" | cut -d / -f 1-3)$image" 2>/tmp/headers; then
+                grep -q "$(sha256sum </bin/muster-agent | cut -c 1-64)" /tmp/headers && return
+                rm /bin/muster-agent
+            fi
+            echo "MUSTER-RETRY $url failed"
+        done
+        sleep 1
+    done
+    return 1
+}
+
 # acpid watches only the buttons that exist when it starts.
 load_drivers
 modprobe -q evdev
 (acpid -d >/dev/null 2>&1 &)
 
 connect_boot_nic || again "the network does not work"
-# The machine may wait for longer than its lease lasts. The subshell keeps `fetch` from waiting for this.
+# The machine may wait for longer than its lease lasts.
 [ -n "$ipv6" ] || (udhcpc -i "$card" -s /etc/udhcpc -f >/dev/null 2>&1 &)
 own=$card
 
@@ -68,7 +83,7 @@ for command in /sys/kernel/debug/i40e/*/command; do [ ! -e "$command" ] || echo 
 
 modprobe -qa ipmi_devintf efivarfs 2>/dev/null
 mount -t efivarfs efivars /sys/firmware/efi/efivars 2>/dev/null
-fetch cat >/bin/muster-agent && [ "$sum" = "$expected" ] || again "cannot fetch the agent"
+fetch_agent || again "cannot fetch the agent"
 chmod 755 /bin/muster-agent
 
 # A disk that came after the first report might have data.

@@ -25,6 +25,7 @@ need mksquashfs:squashfs-tools setfacl:acl modinfo:kmod curl:curl cpio:cpio xz:x
 work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
 trap 'rm -rf "$work"' EXIT
 root=$work/root
+find_agent
 
 add_firmware() {
     local name ending found
@@ -56,7 +57,7 @@ add_busybox_and_curl() {
 write_init() {
     install /dev/stdin "$root/init" <<'INIT'
 #!/bin/busybox sh
-# shellcheck disable=SC2154 # `fetch` sets $sum and $expected.
+# shellcheck disable=SC2034,SC2154 # Shares variables with the files that it sources.
 . /etc/start.sh
 . /etc/fetch.sh
 . /etc/network-arguments.sh
@@ -78,8 +79,7 @@ before_loading
 
 mkdir /image /lower /changes /target
 mount -t tmpfs -o size=100% image /image
-fetch cat >/image/root.squashfs || again "cannot fetch $image"
-[ "$sum" = "$expected" ] || again "the image is damaged: its SHA-256 is $sum, expected $expected"
+fetch --file /image/root.squashfs || again "cannot fetch $image"
 # The files that the OS writes may take half of the memory that is left.
 mount -t tmpfs -o "size=$(($(sed -n 's/^MemAvailable: *\([0-9]*\).*/\1/p' /proc/meminfo) / 2))k" changes /changes
 mkdir /changes/upper /changes/work

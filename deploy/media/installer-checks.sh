@@ -1,6 +1,6 @@
 # Part of the initrd of installer.sh: checks that $image suits $firmware, $disk and the other disks, before anything is written.
 #
-# An image may be larger than the memory, and gzip cannot seek. So the image is streamed only as far as needed, and its
+# An image may be larger than the memory, and is compressed. So the image is streamed only as far as needed, and its
 # partition table and superblocks are kept in a sparse file, which partx and blkid can read.
 # shellcheck shell=dash disable=SC2034,SC2154 # Shares variables with the init of installer.sh.
 
@@ -32,19 +32,18 @@ keep_mebibytes() {
 
 # sample OFFSET…: adds the superblocks at these offsets of the image to the sample, unless it has them already.
 sample() {
-    local offset missing
+    local offset missing last
     missing=$(for offset; do seq $((offset / MIB)) $(((offset + SUPERBLOCK_BYTES) / MIB)); done | sort -nu |
         awk -v known=" $sampled " '!index(known, " " $0 " ") { printf "%s ", $0 }')
     [ -n "$missing" ] || return 0
+    last=${missing% } && last=${last##* }
     # The transfer is cut off on purpose. It has worked if it brought all that is missing, or the whole image.
     rm -f enough
     # shellcheck disable=SC2086 # A list of numbers.
-    { { pieces 4>/dev/null && touch enough; } | decompress | { keep_mebibytes $missing && touch enough; }; } 2>&1 |
+    { { unpacked_image "$last" && touch enough; } | { keep_mebibytes $missing && touch enough; }; } 2>&1 |
         grep -e ^MUSTER-RETRY -e ^MUSTER-REFUSED
     [ -e enough ] || again "cannot fetch the whole image or cannot unpack it"
     sampled="$sampled $missing"
-    # The version that is checked must be the one that is written.
-    case $image in *\?sha256=*) ;; *) image="$image?sha256=$(cat /tmp/digest)" ;; esac
 }
 
 # image_partitions SECTOR_SIZE: prints the offset and the length in bytes, and the UUID, of each partition.

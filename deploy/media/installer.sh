@@ -7,10 +7,10 @@
 # writes DIR/vmlinuz and DIR/initrd.img. DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/installer by default. The
 # installer has Debian's drivers for network cards and disk controllers. With --virtual it is smaller and has only
 # those for virtual machines. Each PACKAGE adds firmware that some cards need, for example firmware-bnx2x.
-# With MUSTER_ARCH=arm64 it is for such machines, and its kernel is DIR/Image.
+# With MUSTER_ARCH=arm64 it is for such machines, and its kernel is DIR/Image. $AGENT can name another muster-agent for it.
 #
 # The installer reads these kernel arguments:
-#   muster.image=PATH    the artifact to write, raw or gzip (`.gz`). PATH?sha256=… chooses one version of it; by
+#   muster.image=PATH    the artifact to write, raw, `.zst` or `.gz`. PATH?sha256=… chooses one version of it; by
 #                        default this is the version in the first answer. /media/NAME/FILE is a file of a medium.
 #   muster.urls=URL,URL  the base URLs of this machine on all live nodes. If one node fails, the next one continues at
 #                        the same byte.
@@ -37,21 +37,23 @@ set -euo pipefail
 
 package=linux-image-$debian_arch
 [ "${1:-}" != --virtual ] || { package=linux-image-cloud-$debian_arch; shift; }
-begin "${1:-$cache/installer}" $package "${@:2}" \
+find_agent
+begin "${1:-$cache/installer}" $package "${@:2}" "$agent_sum" \
     "$(cat "$(dirname "$0")"/{target,netboot,network-arguments,installer-checks,installer-uefi}.sh)"
 begin_target_initramfs $package
 . "$(dirname "$0")/netboot.sh"
 
 add_network "${@:2}"
+add_fetch
 add_disk_drivers ext4 crc32c_generic vfat nls_{cp437,ascii}
 add_modules bonding 8021q efivarfs mmc_block usb-storage uas $(drivers 'mmc/host|usb/host' | grep -E '^(sd|x|e)hci')
 # These would add disks and change the names of others, so they are loaded only on request.
 mkdir "$root/lib/optional"
 find "$root/lib/modules" -regextype egrep -regex '.*/(mmc_block|usb-storage|uas)\.ko' -exec mv -t "$root/lib/optional" {} +
 cp "$(dirname "$0")"/{network-arguments,installer-checks,installer-uefi}.sh "$root/etc/"
-# busybox cannot change a GPT, finds only the first file system with a label, makes only FAT32, and unpacks slowly.
-unpack "$work/tools" fdisk util-linux dosfstools pigz efibootmgr libblkid1 libuuid1 $(libraries_of fdisk efibootmgr)
-add_programs $(find "$work/tools" -regextype egrep -regex '.*bin/(sfdisk|blkid|partx|mkfs.fat|pigz|efibootmgr)')
+# busybox cannot change a GPT, finds only the first file system with a label, and makes only FAT32.
+unpack "$work/tools" fdisk util-linux dosfstools efibootmgr libblkid1 libuuid1 $(libraries_of fdisk efibootmgr)
+add_programs $(find "$work/tools" -regextype egrep -regex '.*bin/(sfdisk|blkid|partx|mkfs.fat|efibootmgr)')
 
 cat >"$root/init" <<'INIT'
 #!/bin/busybox sh
@@ -165,26 +167,6 @@ choose_disk() {
     sectors=$(cat "/sys/block/${disk#/dev/}/size")
 }
 
-# erase: erases the first and the last mebibyte of the disk: partition tables and RAID keep copies at the end.
-erase() {
-    for place in 0 $((sectors - 2048)); do
-        dd if=/dev/zero of="$disk" seek=$place count=2048 conv=fsync 2>/dev/null || return 1
-    done
-}
-
-decompress() {
-    case ${image%%\?*} in *.gz) /sbin/pigz -d -p 1 ;; *) cat ;; esac
-}
-
-# write: unpacks stdin to the disk, but keeps the first mebibyte in /tmp/first. `iflag=fullblock` joins short reads
-# from the pipe, so that each block lands at its place.
-write() {
-    decompress | {
-        dd of=/tmp/first bs=1M count=1 iflag=fullblock 2>/dev/null && [ -s /tmp/first ] && erase &&
-            dd of="$disk" bs=1M seek=1 iflag=fullblock conv=fsync status=none 2>/tmp/unwritten
-    }
-}
-
 # add_files: puts the files of muster.files on the root partition.
 add_files() {
     partition=$part$(argument muster.root 1)
@@ -254,18 +236,22 @@ find_disks
 [ -z "$script" ] || . "/tmp/files/$script"
 choose_disk
 cd /tmp
+# The version that is checked must be the one that is written.
+pinned=$(muster-agent download "$image" --pin) || again "cannot fetch $image"
+image_name=${image%%\?*} image=$pinned sum=${pinned#*\?sha256=}
 check_image
 before_writing
 
-echo "MUSTER-INSTALL ${image%%\?*} to $disk"
-if ! fetch write; then
-    ! grep -qs 'No space left' /tmp/unwritten || fail "the image is larger than the disk $there; choose a larger one"
-    again "cannot fetch the whole image or cannot write to $disk" $(cat /tmp/unwritten 2>/dev/null)
-fi
-[ "$sum" = "$expected" ] || fail "the image is damaged: its SHA-256 is $sum, expected $expected"
+echo "MUSTER-INSTALL $image_name to $disk"
 partial=yes
-dd if=/tmp/first of="$disk" bs=1M conv=fsync 2>/dev/null || fail "cannot write to $disk"
-echo "MUSTER-WRITTEN ${image%%\?*}, SHA-256 $sum"
+fetch --disk "$disk"
+case $? in
+    0) ;;
+    3) fail "$(cat /tmp/unfetched)" ;;
+    4) fail "the image is larger than the disk $there; choose a larger one" ;;
+    *) again "cannot write the whole image to $disk: $(cat /tmp/unfetched)" ;;
+esac
+echo "MUSTER-WRITTEN $image_name, SHA-256 $sum"
 
 mkdir /mnt
 [ -z "$files" ] || add_files

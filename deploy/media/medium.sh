@@ -3,10 +3,10 @@
 #
 #   medium.sh [--rebuild] [--disk FILE | --root FILE] disk|root|diskless|live|discovery DIR [PACKAGE…]
 #
-# `disk` is the installer with disk.img.gz: a Debian with cloud-init, or the image FILE. `live` is the rescue system.
+# `disk` is the installer with $DISK_IMAGE, by default disk.img.zst: a Debian with cloud-init, or the image FILE. `live` is the rescue system.
 # `root` is the rescue system with root.archive, which it installs: a Debian with cloud-init, or the archive FILE.
 # `diskless` runs such an archive from memory. With --root, FILE can also be a container image, or docker://REFERENCE.
-# `discovery` is the discovery system, with the agent that $AGENT names. $MUSTER_ARCH is x86_64, the default, or arm64.
+# `discovery` is the discovery system. All of them have the agent that $AGENT names. $MUSTER_ARCH is x86_64, the default, or arm64.
 # DIR/about.txt says what the medium is. What was built is kept for the next time; --rebuild does not use it.
 set -euo pipefail
 here=$(dirname "${BASH_SOURCE[0]}")
@@ -42,13 +42,21 @@ from_qcow2() {
     qemu-img convert -f qcow2 -O raw "$disk" "$source"
 }
 
-# take_disk: writes the user's image to disk.img.gz. The first bytes tell its format: Ubuntu's `.img` is qcow2.
+# pack_disk: compresses stdin into the medium. A cluster before schema 10 knows only disk.img.gz.
+pack_disk() {
+    case ${DISK_IMAGE:=disk.img.zst} in
+        *.gz) gzip -1n ;;
+        *) zstd --quiet -T0 ;;
+    esac >"$out/$DISK_IMAGE"
+}
+
+# take_disk: adds the user's image. The first bytes tell its format: Ubuntu's `.img` is qcow2.
 take_disk() {
     local source=$disk unpack=cat
     case $(hex "$disk" 0 4) in
         1f8b*) unpack=zcat ;;
         fd377a58) unpack=xzcat && need xzcat:xz-utils ;;
-        28b52ffd) unpack=zstdcat && need zstdcat:zstd ;;
+        28b52ffd) unpack=zstdcat ;;
         514649fb) from_qcow2 ;;
     esac
     $unpack <"$source" 2>/dev/null | head -c 65536 >"$work/head" || true
@@ -58,10 +66,7 @@ take_disk() {
     [ "$(hex "$work/head" 510 2)" = 55aa ] ||
         refuse "$disk has no partition table; unpack it if it is an archive, or run: qemu-img convert -O raw ${disk@Q} disk.raw"
     echo "checking and compressing $disk"
-    case $unpack in
-        zcat) gzip --test <"$source" && cat "$source" ;;
-        *) $unpack <"$source" | gzip -1n ;;
-    esac >"$out/disk.img.gz" || refuse "cannot copy $disk; if it is damaged, download it again"
+    $unpack <"$source" | pack_disk || refuse "cannot copy $disk; if it is damaged, download it again"
 }
 
 fact() { sed -n "s/^$1: //p" "$work/image/facts"; }
@@ -101,18 +106,6 @@ build() {
     made=$(date -r "$dir/.stamp" +%F)
 }
 
-# agent_name: prints what $AGENT is called in about.txt. Fails unless it is a static program for the machines.
-agent_name() {
-    if [ "$debian_arch" = amd64 ]; then
-        ldd "$AGENT" 2>&1 | grep -Eq 'statically linked|not a dynamic' && "$AGENT" --version 2>/dev/null
-    else
-        # This host cannot run it.
-        LC_ALL=C readelf --file-header --program-headers "$AGENT" >"$work/headers" 2>/dev/null &&
-            grep -q 'Machine: *AArch64' "$work/headers" && ! grep -q INTERP "$work/headers" &&
-            grep -aqF 'usage: muster-agent' "$AGENT" && echo muster-agent
-    fi
-}
-
 # Debian's shim and GRUB, with which its kernel boots under Secure Boot.
 add_signed_loaders() {
     local dir=$built/signed
@@ -135,7 +128,8 @@ grep -qsx ID=debian /etc/os-release && [ "$(dpkg --print-architecture)" = amd64 
     refuse "diskless machines get their drivers and firmware from the image; build it with them, and leave out --package"
 [[ $recipe != disk && $recipe != root && $recipe != diskless ]] || [ -n "$disk$archive" ] || [ "$debian_arch" = amd64 ] ||
     refuse "Muster builds its Debian image only for x86_64; get a cloud image for arm64, and add --disk FILE or --root FILE"
-[ "$debian_arch" = amd64 ] || need readelf:binutils
+find_agent
+[ "$recipe" != disk ] || need zstd:zstd
 work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
 trap 'rm -rf "$work"' EXIT
 [ -z "$rebuild" ] || rm -f "$cache/busybox"
@@ -143,8 +137,8 @@ trap 'rm -rf "$work"' EXIT
 [ -z "$archive" ] || take_archive "$archive"
 
 # A build with other packages must not replace the files before they are copied.
-built=$cache/built make_agent='make agent'
-[ "$debian_arch" = amd64 ] || built+=-$debian_arch make_agent+=-$debian_arch
+built=$cache/built
+[ "$debian_arch" = amd64 ] || built+=-$debian_arch
 mkdir -p "$built"
 exec 7>"$built/.lock"
 flock --nonblock 7 || { echo "waiting for another build on this host"; flock 7; }
@@ -155,8 +149,8 @@ if [ "$recipe" = live ]; then
     echo "version: Debian 12 of $made" >"$out/about.txt"
 elif [ "$recipe" = discovery ]; then
     [ ${#firmware[@]} = $# ] || refuse "the discovery system takes only firmware with --package"
-    agent=$(agent_name) || refuse "$AGENT is not Muster's agent as a static program for ${MUSTER_ARCH:-x86_64};" \
-        "in a clone of Muster, \`$make_agent\` builds it"
+    # This host cannot run the agent for arm64.
+    agent=$([ "$debian_arch" = amd64 ] && "$AGENT" --version || echo muster-agent)
     build discovery '' "$@"
     install -m 644 "$AGENT" "$out/muster-agent"
     echo "version: $agent, Debian 12 of $made" >"$out/about.txt"
@@ -169,7 +163,8 @@ elif [ "$recipe" = root ] || [ "$recipe" = diskless ]; then
     printf 'version: Debian 12 of %s\nsuite: bookworm\n' "$made" >"$out/about.txt"
 else
     build debian --cloud-init "$@"
-    mv "$out/debian.img.gz" "$out/disk.img.gz"
+    zcat "$out/debian.img.gz" | pack_disk
+    rm "$out/debian.img.gz"
     printf 'version: Debian 12 of %s\nsuite: bookworm\n' "$made" >"$out/about.txt"
 fi
 # Older media lack this line, and ignore the arguments in network-arguments.sh.
@@ -179,6 +174,8 @@ echo "ipv6: yes" >>"$out/about.txt"
 [ "$recipe" != disk ] || build installer '' "${firmware[@]}"
 if [ "$recipe" = root ]; then
     cat "$work/image/facts" >>"$out/about.txt"
+    # The rescue system of older media has no agent.
+    echo "agent: yes" >>"$out/about.txt"
     build rescue '' "${firmware[@]}"
 elif [ "$recipe" = diskless ]; then
     grep -E '^(family|kernel|network_by|selinux|tools|image_digest|image_id): ' "$work/image/facts" >>"$out/about.txt"

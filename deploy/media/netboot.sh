@@ -1,4 +1,4 @@
-# What the initrds of installer.sh, rescue.sh and discovery.sh share: they fetch a file from whichever node lives. This
+# What the initrds of installer.sh, rescue.sh and discovery.sh share: drivers, programs and the agent. This
 # file is sourced after begin_initramfs of assemble.sh.
 . "$(dirname "${BASH_SOURCE[0]}")/target.sh"
 
@@ -53,115 +53,33 @@ nic_drivers() {
     [ "$debian_arch" = amd64 ] || { echo virtio_mmio; drivers 'net/mdio|net/pcs|phy'; }
 }
 
-# add_network PACKAGE…: adds the drivers of network cards to `root`, the firmware in these packages, and /etc/fetch.sh.
+# add_network PACKAGE…: adds the drivers of network cards to `root`, the firmware in these packages.
 add_network() {
     add_modules $(nic_drivers)
     if [ $# -gt 0 ]; then
         unpack "$work/firmware" "$@"
         find "$work/firmware" -path '*lib/firmware' -exec cp -r {} "$root/lib/" \; -prune
     fi
-    add_fetch
 }
 
-# Adds /etc/fetch.sh to `root`, with the program that it needs.
+# Adds the agent to `root`, and /etc/fetch.sh, which downloads $image with it.
 add_fetch() {
-    # The sha256sum of busybox is much slower.
-    if [ "$debian_arch" = amd64 ]; then
-        add_programs /usr/bin/sha256sum
-    else
-        need readelf:binutils
-        # shellcheck disable=SC2046 # A list of names.
-        unpack "$work/tools" coreutils libc6 zlib1g libzstd1 $(libraries_of coreutils)
-        add_programs "$work/tools/usr/bin/sha256sum"
-    fi
-    write_fetch
-}
-
-# Writes /etc/fetch.sh. It fetches $image from $bases: an artifact, or the path of a URL if it begins with `/`.
-write_fetch() {
+    install -m 755 "$AGENT" "$root/bin/muster-agent"
     cat >"$root/etc/fetch.sh" <<'FETCH'
 set -o pipefail
+export MUSTER_URLS="$(argument muster.urls)"
 
-# The image is fetched in pieces of this many bytes, and each may take this many seconds. What has arrived by then is
-# kept, so a node that stops answering costs no more than this time.
-PIECE=4194304
-PIECE_SECS=20
-cr=$(printf '\r')
-
-# piece HOST:PORT: fetches a piece of the image, from $offset on, into /tmp/piece. /tmp/total then has the
-# length of the image, and /tmp/digest its SHA-256.
-piece() {
-    host=${1%:*}
-    host=${host#[}
-    host=${host%]}
-    : >/tmp/piece
-    # The pipe is open for reading and writing, so that nc never sees its end. Otherwise nc would close its side of the
-    # connection after the request, and the server would think that the client is gone.
-    rm -f /tmp/request
-    mkfifo /tmp/request
-    exec 3<>/tmp/request
-    printf 'GET %s HTTP/1.1\r\nHost: %s\r\nRange: bytes=%s-%s\r\nConnection: close\r\n\r\n' \
-        "$folder$image" "$1" "$offset" $((offset + PIECE - 1)) >&3
-    timeout $PIECE_SECS nc -w 5 "$host" "${1##*:}" <&3 | {
-        read -r _ status _
-        while read -r name value && [ "$name" != "$cr" ]; do
-            value=${value%"$cr"}
-            case $name in
-                [Cc]ontent-[Rr]ange:) total=${value##*/} ;;
-                [Ee][Tt]ag:) digest=$(echo "$value" | tr -d '"') ;;
-            esac
-        done
-        if [ "$status" = 206 ]; then
-            echo "$total" >/tmp/total
-            echo "$digest" >/tmp/digest
-            cat >/tmp/piece
-        elif [ -n "$status" ]; then
-            echo "MUSTER-REFUSED $host answered with HTTP status $status" >&2
-        fi
-    }
+# unpacked_image MEBIBYTE: prints the image for a reader that stops there. Only a long way is worth sharing.
+unpacked_image() {
+    MUSTER_TOKEN=$([ "$1" -lt 64 ] || argument muster.token) muster-agent download "$image" --unpack
 }
 
-# pieces: writes the whole image to stdout and to descriptor 4. When a node fails, the next one continues.
-pieces() {
-    offset=0 total= failures=0
-    case $image in /*) folder= ;; *) folder=/artifacts/ ;; esac
-    set -- $bases
-    while [ "$offset" != "$total" ]; do
-        [ $failures -lt 120 ] || { echo "MUSTER-RETRY no node could send $image" >&2; return 1; }
-        place=${1#http://}
-        place=${place%%/*}
-        piece "$place"
-        came=$(stat -c %s /tmp/piece)
-        cat /tmp/piece && cat /tmp/piece >&4 || return 1
-        if [ "$came" -gt 0 ]; then
-            offset=$((offset + came)) failures=0
-            total=$(cat /tmp/total)
-            # All further pieces must be from the same version of the image.
-            case $image in *\?sha256=*) ;; *) image="$image?sha256=$(cat /tmp/digest)" ;; esac
-            echo "MUSTER-IMAGE $offset of $total bytes, from $place" >&2
-        fi
-        if [ "$came" -lt $PIECE ] && [ "$offset" != "$total" ]; then
-            failures=$((failures + 1))
-            [ "$came" -gt 0 ] || [ $((failures % $#)) -ne 0 ] || sleep 1
-            echo "MUSTER-RETRY $place failed at $offset" >&2
-            failed=$1
-            shift
-            set -- "$@" "$failed"
-        fi
-    done
-}
-
-# fetch COMMAND…: pipes the image into a command. Then $sum is its SHA-256, and $expected what that should be.
+# fetch FLAG…: downloads the image, and shares it with other machines meanwhile. /tmp/unfetched then has why it failed.
 fetch() {
-    mkfifo /tmp/copy
-    /sbin/sha256sum </tmp/copy >/tmp/sum &
-    pieces 4>/tmp/copy | "$@" || return 1
-    wait
-    read -r sum _ </tmp/sum
-    case $image in
-        *\?sha256=*) expected=${image#*\?sha256=} ;;
-        *) expected=$(cat /tmp/digest) ;;
-    esac
+    MUSTER_TOKEN=$(argument muster.token) muster-agent download "$image" "$@" 2>&1 | tee /tmp/fetched
+    fetched=$?
+    tail -n 1 /tmp/fetched >/tmp/unfetched
+    return $fetched
 }
 FETCH
 }

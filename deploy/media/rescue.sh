@@ -29,7 +29,8 @@ packages=(
     procps lsof less nano vim-tiny tmux zstd xz-utils
     "${@:2}"
 )
-begin "${1:-$cache/rescue}" "$debian_arch" "${packages[@]}" "${MIRROR:-}" \
+find_agent
+begin "${1:-$cache/rescue}" "$agent_sum" "$debian_arch" "${packages[@]}" "${MIRROR:-}" \
     "$(cat "$here"/{target,bootstrap,netboot,network-arguments}.sh)"
 . "$here/bootstrap.sh"
 system=$work/system
@@ -38,6 +39,7 @@ bootstrap "$system" "${packages[@]}"
 begin_target_initramfs "linux-image-$debian_arch"
 . "$here/netboot.sh"
 add_network
+add_fetch
 add_modules loop squashfs overlay bonding 8021q
 cp "$here/network-arguments.sh" "$root/etc/"
 [ ! -d "$system/lib/firmware" ] || cp -r "$system/lib/firmware" "$root/lib/"
@@ -63,13 +65,14 @@ anywhere "$(argument muster.script)?token=$(argument muster.token)" || again "ca
 mkdir /memory /lower /system
 mount -t tmpfs -o size=80% memory /memory
 mkdir /memory/upper /memory/work
-fetch cat >/memory/root.squashfs || again "cannot fetch $image, or the machine has too little memory for it"
-[ "$sum" = "$expected" ] || again "the image is damaged: its SHA-256 is $sum, expected $expected"
+fetch --file /memory/root.squashfs || again "cannot fetch $image, or the machine has too little memory for it"
 modprobe -a loop squashfs overlay
 mount -t squashfs -o loop,ro /memory/root.squashfs /lower &&
     mount -t overlay -o lowerdir=/lower,upperdir=/memory/upper,workdir=/memory/work rescue /system ||
     again "cannot mount $image"
 
+# The installer of root archives downloads with it.
+install -D /bin/muster-agent /system/usr/lib/muster/muster-agent
 (umask 077 && cat /tmp/answer >/system/etc/rescue/machine.sh)
 arguments nameserver | sed 's/^/nameserver /' >/system/etc/resolv.conf
 [ -z "$card" ] || echo "::respawn:/bin/busybox udhcpc -f -i $card -s /etc/rescue/lease" >>/system/etc/inittab

@@ -9,6 +9,25 @@ case ${MUSTER_ARCH:-x86_64} in
     *) echo "$(basename "$0"): MUSTER_ARCH must be x86_64 or arm64" >&2; exit 2 ;;
 esac
 
+# find_agent: sets $AGENT, if that is empty, to the agent of this clone or of the package, and $agent_sum to its digest.
+# Ends the script unless it is a static program of this version for the machines.
+find_agent() {
+    local suffix='' machine=X86-64 headers
+    [ "$debian_arch" = amd64 ] || suffix=-arm64 machine=AArch64
+    [ -n "${AGENT:-}" ] || for AGENT in {"$(dirname "${BASH_SOURCE[0]}")/../../target/bin",/usr/lib/muster}/muster-agent$suffix; do
+        [ ! -e "$AGENT" ] || break
+    done
+    need readelf:binutils
+    headers=$(LC_ALL=C readelf --file-header --program-headers "$AGENT" 2>/dev/null) || true
+    if [[ $headers != *"$machine"* || $headers = *INTERP* ]] || ! grep -aqF 'muster-agent download' "$AGENT"; then
+        echo "$AGENT is not this version's agent as a static program for ${MUSTER_ARCH:-x86_64};" \
+            "get it from the release, or in a clone of Muster run: make agent$suffix" >&2
+        exit 2
+    fi
+    agent_sum=$(sha256sum <"$AGENT")
+    export AGENT
+}
+
 # private_apt DIR [SOURCE…]: from now on apt sees only packages for the machines, and none as installed. They come from
 # these lines of a sources.list, or else from the sources of the host. Its lists and packages are in DIR.
 private_apt() {

@@ -208,6 +208,7 @@ fn detail(step: &TimelineStep) -> Cow<'_, str> {
         TimelineStep::Kernel { path }
         | TimelineStep::Initrd { path }
         | TimelineStep::File { path } => path.into(),
+        TimelineStep::Download(download) => download.path.as_str().into(),
         TimelineStep::Install { why, .. } => why.into(),
         TimelineStep::ProxyOffered | TimelineStep::Reported | TimelineStep::Stalled => "".into(),
     }

@@ -311,6 +311,15 @@ pub fn fact(state: &State, fact: &Fact) -> BootStep {
         TimelineStep::Kernel { path }
         | TimelineStep::Initrd { path }
         | TimelineStep::File { path } => shown.path = Some(path),
+        TimelineStep::Download(download) => {
+            shown.download = Some(muster_types::machines::Download {
+                peer: download.peer.map(|peer| peer.to_string()),
+                received: download.received,
+                size: download.size,
+                bytes_per_sec: download.bytes_per_sec,
+            });
+            shown.path = Some(download.path);
+        }
         TimelineStep::Install { phase, why, lapse } => {
             shown.phase = Some(phase.into());
             shown.why = reasons::text_or_lapse(&why, lapse.as_deref());

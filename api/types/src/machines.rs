@@ -408,10 +408,24 @@ answers! {
         pub attempt?: Option<u32> = 1,
         /// The file that was sent.
         pub path?: Option<String> = "debian/vmlinuz",
+        /// How far the machine has come with the file, if that is an image.
+        pub download?: Option<Download>,
         /// How the install ended.
         pub phase?: Option<Phase>,
         /// Why the install ended, why a script told the machine to wait, or why it has nothing to load after its offer.
         pub why?: String = "cancelled by admin",
+    }
+
+    /// The download of an image, as its machine reports it.
+    pub struct Download {
+        /// The address of the machine that has sent most of it. Null if the nodes have.
+        pub peer: Option<String> = ADDRESS,
+        /// How many bytes have arrived.
+        pub received: u64 = 400_000_000,
+        /// How many bytes it has.
+        pub size: u64 = 900_000_000,
+        /// The average rate.
+        pub bytes_per_sec: u64 = 1_100_000_000,
     }
 
     /// The latest steps of a machine.

@@ -18,6 +18,11 @@ impl Daemon {
         Ok(Self(child))
     }
 
+    /// Whether it has ended by itself.
+    pub fn has_ended(&mut self) -> bool {
+        !matches!(self.0.try_wait(), Ok(None))
+    }
+
     /// Plugs in a router whose dnsmasq hands out addresses, and knows nothing of network boot.
     pub fn router(lab: &Lab, flags: &[&str]) -> Result<Self> {
         let host = lab.host("router", Some(ROUTER))?;

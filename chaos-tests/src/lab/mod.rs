@@ -10,6 +10,7 @@ pub mod container;
 pub mod content;
 pub mod daemon;
 pub mod dns_server;
+pub mod download_rack;
 pub mod install_site;
 pub mod ipv6;
 pub mod kubernetes_machine;
@@ -228,12 +229,7 @@ impl Lab {
 
     /// Limits the rate towards a port, so that a transfer takes longer.
     pub fn slow(&self, name: &str, megabits: u32) -> Result<()> {
-        let rate = format!("{megabits}mbit");
-        let shape = [
-            "qdisc", "replace", "dev", name, "root", "tbf", "rate", &rate, "burst", "64kb",
-            "latency", "100ms",
-        ];
-        run(self.on_switch("tc").args(shape)).map(drop)
+        limit_rate(self.on_switch("tc"), name, megabits)
     }
 
     pub(crate) fn remove_tap(&self, name: &str) -> Result<()> {
@@ -350,6 +346,12 @@ impl LabHost {
         Ok(())
     }
 
+    /// Limits the rate of its link in both directions.
+    pub fn limit_link(&self, megabits: u32) -> Result<()> {
+        self.lab.slow(&self.name, megabits)?;
+        limit_rate(self.command("tc"), "eth0", megabits)
+    }
+
     /// A command that runs on this host; its process id is that of the program itself.
     pub fn command(&self, program: impl AsRef<OsStr>) -> Command {
         enter(&self.namespace, program)
@@ -418,6 +420,12 @@ fn inside<T: Send>(namespace: &str, f: impl FnOnce() -> Result<T> + Send) -> Res
             .join()
             .map_err(|_| anyhow!("the thread in {namespace} panicked"))?
     })
+}
+
+fn limit_rate(mut tc: Command, device: &str, megabits: u32) -> Result<()> {
+    let shape =
+        format!("qdisc replace dev {device} root tbf rate {megabits}mbit burst 64kb latency 100ms");
+    run(tc.args(shape.split(' '))).map(drop)
 }
 
 fn enter(namespace: &str, program: impl AsRef<OsStr>) -> Command {

@@ -464,7 +464,7 @@ impl LabClusterStatus {
     }
 }
 
-/// Removes the variables that would configure a node.
+/// Removes the variables that would configure a node, and names the agent for the media that are built.
 pub fn clean(command: &mut Command) -> &mut Command {
     for (name, _) in std::env::vars_os() {
         if name
@@ -474,7 +474,7 @@ pub fn clean(command: &mut Command) -> &mut Command {
             command.env_remove(name);
         }
     }
-    command
+    command.env("MUSTER_AGENT", project::file("target/bin/muster-agent"))
 }
 
 /// Processor time that a process has used.

@@ -9,7 +9,7 @@ kernel_args: >-
   muster.image=/media/{{ medium.name }}/root.squashfs
   muster.urls={{ machine.urls | join(sep=",") }} muster.token={{ machine.token }} muster.script=install-root.sh
   {% else -%}
-  muster.image=/media/{{ medium.name }}/disk.img.gz
+  muster.image=/media/{{ medium.name }}/disk.img.{{ "zst" if medium.sha256["disk.img.zst"] else "gz" }}
   muster.urls={{ machine.urls | join(sep=",") }} muster.token={{ machine.token }} muster.script=choose-disk.sh
   muster.seed=meta-data,seed/user-data,seed/vendor-data,{{ "seed/" if params.network or params["network-hook"] else "var/lib/cloud/seed/nocloud/" }}network-config
   {% if medium.facts.suite %}muster.files=boot/grub/grub.cfg {% endif -%}

@@ -1,6 +1,7 @@
 //! The program that Muster runs on machines. In the discovery system it says what the machine is made of, and waits
-//! until the machine is to boot something else. As a service it does the steps of jobs.
+//! until the machine is to boot something else. As a service it does the steps of jobs. In an initrd it downloads the image.
 
+mod download;
 mod hardware;
 mod home;
 mod host;
@@ -17,6 +18,7 @@ use std::time::Duration;
 
 use muster_agent_protocol::messages::{AgentReply, AgentReport, Authorities, REPORT_PATH};
 
+use download::{Destination, DownloadError};
 use install::When;
 use nodes::Nodes;
 
@@ -27,9 +29,12 @@ const USAGE: &str = "usage: muster-agent hardware           prints what this mac
        muster-agent serve              does the steps of jobs
        muster-agent check              prints its version, if a node accepts its login
        muster-agent fetch PATH         prints a file of this machine, which it gets by HTTPS
+       muster-agent download IMAGE [--unpack | --file FILE | --disk DISK | --pin]
+                                       gets a public image and checks it; --pin prints its path with its digest
 
 `discover`, `install`, `start` and `fetch` read MUSTER_NODES (URLs with commas between them), MUSTER_CA_SHA256 and
-MUSTER_TOKEN; the last three also MUSTER_MACHINE. `muster machines enroll` prints a command that sets them.";
+MUSTER_TOKEN; the last three also MUSTER_MACHINE. `muster machines enroll` prints a command that sets them.
+`download` reads MUSTER_URLS. With MUSTER_TOKEN it shares the image with other machines.";
 
 type AgentError = Box<dyn std::error::Error>;
 
@@ -50,6 +55,7 @@ fn main() -> ExitCode {
             // By this a script tells whether its agent can fetch.
             ["fetch", "--help"] => writeln!(io::stdout(), "{USAGE}").map_err(AgentError::from),
             ["fetch", path] => fetch(path),
+            ["download", image, flags @ ..] => download(image, flags),
             ["serve"] => service::run(),
             ["step"] => script::runner::run(),
             ["check"] => service::check().map(|()| version()),
@@ -62,7 +68,7 @@ fn main() -> ExitCode {
     done.map_or_else(
         |why| {
             eprintln!("{why}");
-            ExitCode::from(2)
+            ExitCode::from(why.downcast_ref().map_or(2, DownloadError::exit_status))
         },
         |()| ExitCode::SUCCESS,
     )
@@ -101,6 +107,18 @@ fn fetch(path: &str) -> Result<(), AgentError> {
     let mut output = io::stdout();
     output.write_all(&text)?;
     Ok(output.flush()?)
+}
+
+fn download(image: &str, flags: &[&str]) -> Result<(), AgentError> {
+    let destination = match flags {
+        [] => Destination::Output,
+        ["--unpack"] => Destination::UnpackedOutput,
+        ["--file", file] => Destination::File(Path::new(file)),
+        ["--disk", disk] => Destination::Disk(Path::new(disk)),
+        ["--pin"] => return Ok(writeln!(io::stdout(), "{}", download::pin(image)?)?),
+        _ => return Err(USAGE.into()),
+    };
+    Ok(download::run(image, destination)?)
 }
 
 fn discover(nic: &str) -> Result<(), AgentError> {

@@ -240,7 +240,7 @@ fn trusting(authority: Option<RootCertStore>) -> Result<Arc<ClientConfig>, Agent
     ))
 }
 
-fn connect(address: SocketAddr, patience: Duration) -> Result<TcpStream, AgentError> {
+pub fn connect(address: SocketAddr, patience: Duration) -> std::io::Result<TcpStream> {
     let socket = TcpStream::connect_timeout(&address, CONNECT)?;
     let keepalive = TcpKeepalive::new()
         .with_time(KEEPALIVE)

@@ -16,19 +16,21 @@ use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::GracefulShutdown;
+use muster_agent_protocol::download::{DAMAGED_STATUS, PIECES_PREFIX, PROGRESS_PATH};
 use muster_api::server::{ClientLimit, Listeners, count_malformed};
 use socket2::SockRef;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
 
 use super::report::report;
 use super::send_file::{FileConnection, Outbox};
 use super::target::{BootPathTarget, MEDIA, without_token};
 use super::tree::{Content, Problem, Requester, Tree};
 use super::{DRAIN, listing, metrics};
-use super::{diskless_report, host_keys};
+use super::{diskless_report, host_keys, sharing};
 use crate::spans::{Protocol, Visit};
 
 /// Most open connections. More are closed at once, so that the client tries the next node.
@@ -42,6 +44,9 @@ const IDLE: Duration = Duration::from_secs(75);
 
 /// The longest body of a POST for a rendered file. Installers describe their hardware in it.
 const POSTED_MAX: usize = 64 << 10;
+
+/// The paths below that of a machine at which a POST does not mean a rendered file.
+const POSTED_PATHS: [&str; 3] = [host_keys::PATH, diskless_report::PATH, PROGRESS_PATH];
 
 /// The user agent of UEFI firmware.
 const UEFI_HTTP_BOOT: &[u8] = b"UefiHttpBoot/";
@@ -197,7 +202,8 @@ async fn answer(caller: Arc<Caller>, request: Request<Incoming>) -> Result<Respo
             began,
         },
     };
-    let target = BootPathTarget::parse(head.uri.path(), head.uri.query())
+    let of_pieces = head.uri.path().strip_prefix(PIECES_PREFIX);
+    let target = BootPathTarget::parse(of_pieces.unwrap_or(head.uri.path()), head.uri.query())
         .map(|target| target.with_token(bearer(&head.headers)));
     let kind = target.as_ref().map_or("unknown", BootPathTarget::kind);
     let response = match target {
@@ -211,34 +217,52 @@ async fn answer(caller: Arc<Caller>, request: Request<Incoming>) -> Result<Respo
             path,
             token,
             ..
-        }) if [host_keys::PATH, diskless_report::PATH].contains(&&*path)
-            && head.method == Method::POST =>
-        {
-            let (token, body) = (token.as_deref().unwrap_or_default(), Body::new(body));
-            let stored = match &*path {
-                host_keys::PATH => Box::pin(host_keys::store(tree, machine, token, body)).await,
-                _ => {
-                    Box::pin(diskless_report::store(
-                        tree,
-                        machine,
-                        token,
-                        head.uri.query(),
-                        body,
-                    ))
-                    .await
-                }
-            };
-            stored.map(|()| "committed\n").into_response()
+        }) if POSTED_PATHS.contains(&&*path) && head.method == Method::POST => {
+            let sender = (machine, token.as_deref().unwrap_or_default());
+            Box::pin(take_post(
+                tree,
+                sender,
+                &path,
+                client,
+                (&head, Body::new(body)),
+            ))
+            .await
         }
         Some(target) => match method_refusal(&target, &head.method, body).await {
             Some(refusal) => refusal,
-            None => get(tree, &target, client, &head, caller.outbox.clone()).await,
+            None => {
+                let found = match of_pieces {
+                    Some(_) => Box::pin(tree.pieces(&target, client)).await,
+                    None => tree.find(&target, client).await,
+                };
+                get(tree, found, &head, caller.outbox.clone()).await
+            }
         },
     };
     let status = response.status();
     metrics::answered(kind, status.as_u16(), began.elapsed());
     log(client.address, kind, &head.uri, status);
     Ok(response)
+}
+
+/// Takes what a machine posts to one of the [`POSTED_PATHS`].
+async fn take_post(
+    tree: &Tree,
+    (machine, token): (Uuid, &str),
+    path: &str,
+    client: Requester,
+    (head, body): (&Parts, Body),
+) -> Response {
+    let stored = match path {
+        PROGRESS_PATH => {
+            return sharing::take_report(tree, (machine, token), client, body)
+                .await
+                .into_response();
+        }
+        host_keys::PATH => host_keys::store(tree, machine, token, body).await,
+        _ => diskless_report::store(tree, machine, token, head.uri.query(), body).await,
+    };
+    stored.map(|()| "committed\n").into_response()
 }
 
 /// The token in the header of a request (RFC 6750 §2.1).
@@ -296,12 +320,11 @@ pub(super) async fn body_refusal(body: Body) -> Option<Response> {
 
 async fn get(
     tree: &Tree,
-    target: &BootPathTarget,
-    client: Requester,
+    found: Result<Content, Problem>,
     request: &Parts,
     outbox: Outbox,
 ) -> Response {
-    let content = match tree.find(target, client).await {
+    let content = match found {
         Ok(content) => content,
         Err(problem) => return refused(&problem),
     };
@@ -331,9 +354,12 @@ pub(super) fn refused(problem: &Problem) -> Response {
         | Problem::ClaimInDoubt(_)
         | Problem::InstallStopped(_)
         | Problem::Stranger(_) => StatusCode::FORBIDDEN,
-        Problem::NoHostKey | Problem::Unconfirmed | Problem::Interrupted | Problem::Peers => {
-            StatusCode::SERVICE_UNAVAILABLE
-        }
+        Problem::NoHostKey
+        | Problem::Unconfirmed
+        | Problem::Interrupted
+        | Problem::Peers
+        | Problem::PiecesPending => StatusCode::SERVICE_UNAVAILABLE,
+        Problem::Damaged => StatusCode::from_u16(DAMAGED_STATUS).unwrap_or_default(),
         Problem::Render(_) | Problem::Iso(_) | Problem::Disk(_) => {
             StatusCode::INTERNAL_SERVER_ERROR
         }

@@ -149,7 +149,8 @@ impl Recorder {
         }
     }
 
-    fn is_reader_due(&self, address: IpAddr, now: Instant) -> bool {
+    /// Whether it is time to note again that a client makes progress. It is not again for a while.
+    pub(super) fn is_reader_due(&self, address: IpAddr, now: Instant) -> bool {
         // Before the lock: the state may be busy, and those who wait for this lock block their workers.
         let pause = match self.cluster.read(|state| state.settings().boot_stall_secs) {
             0 => MEDIUM_EVERY,

@@ -27,9 +27,11 @@ use muster_storage::model::{LeaseState, Mac, Sha256, SubnetMode};
 use uuid::Uuid;
 
 use super::isos::Isos;
+use super::piece_lists::PieceLists;
 use super::provenance::Provenance;
 use super::recorder::{OnceSent, Recorder};
 use super::script::Language;
+use super::sharing::Chains;
 use super::target::BootPathTarget;
 use crate::spans::Visit;
 use loader::media_type;
@@ -174,6 +176,14 @@ pub enum Problem {
     /// The bytes are on other nodes, and none of them sent any.
     #[error("no node that has this file can be reached")]
     Peers,
+    /// The digests of a file's pieces are still being computed, or the file is still being copied.
+    #[error(
+        "this node does not have the digests of the pieces yet; try again, or ask another node"
+    )]
+    PiecesPending,
+    /// The file on this node does not have its digest.
+    #[error("this node's copy of the file is damaged; ask another node")]
+    Damaged,
     /// Rendering was cut off.
     #[error("this cannot be rendered right now; try again")]
     Interrupted,
@@ -192,6 +202,8 @@ pub struct Tree {
     tags: file_tags::FileTags,
     iso_template: virtual_media::TemplateCache,
     trials: PassedTrials,
+    piece_lists: PieceLists,
+    chains: Chains,
 }
 
 impl Tree {
@@ -205,6 +217,8 @@ impl Tree {
             tags: file_tags::FileTags::default(),
             iso_template: Arc::default(),
             trials: PassedTrials::default(),
+            piece_lists: PieceLists::default(),
+            chains: Chains::default(),
         }
     }
 
@@ -223,6 +237,26 @@ impl Tree {
     /// The node that serves it.
     pub fn cluster(&self) -> &Cluster {
         &self.cluster
+    }
+
+    pub(super) fn chains(&self) -> &Chains {
+        &self.chains
+    }
+
+    /// The digests of the pieces of an artifact, or of a file of a medium.
+    pub(super) async fn pieces(
+        &self,
+        target: &BootPathTarget,
+        client: Requester,
+    ) -> Result<Content, Problem> {
+        match target {
+            BootPathTarget::Artifact { .. } | BootPathTarget::Medium { .. } => {
+                self.piece_lists.of(self.find(target, client).await?).await
+            }
+            _ => Err(Problem::NotFound(
+                "only artifacts and media have pieces".to_owned(),
+            )),
+        }
     }
 
     /// The content at `target` for `client`. Reports cannot be read.

@@ -69,6 +69,7 @@ fn part(step: &TimelineStep) -> BootPart {
             BootPart::End
         }
         TimelineStep::File { .. }
+        | TimelineStep::Download(_)
         | TimelineStep::Install { .. }
         | TimelineStep::ExternallyBound { .. }
         | TimelineStep::OsBound6 { .. }

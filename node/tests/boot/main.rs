@@ -14,6 +14,7 @@ mod loaders;
 mod metadata;
 mod proxy_mode;
 mod replay;
+mod sharing;
 mod tftp;
 mod tftp_senders;
 mod tree;

@@ -53,6 +53,10 @@ features! {
     NumbersInNames = 10,
     /// Wake-on-LAN goes to all MACs of a machine that lacks the MAC in its `bmc.address`.
     WakeReplacedNics = 10,
+    /// Machines pass images on to each other, which a setting can turn off, and timelines show their downloads.
+    ImageSharing = 10,
+    /// A medium with the file `disk.img.zst` is a disk image.
+    ZstdDiskImages = 10,
 }
 
 impl State {

@@ -63,7 +63,7 @@ pub use records::{
     UnderWay, UnerasedMachine, is_bios_password, printable, real_serial, real_uuid,
 };
 pub use records::{FormerMachine, GrantLapse, InstallerStage, KeptPassphrase, LapsedStep};
-pub use records::{UnerasedCause, UnerasedDisks};
+pub use records::{ImageDownload, UnerasedCause, UnerasedDisks};
 pub use rules::is_host_name;
 pub use state::State;
 pub use values::{

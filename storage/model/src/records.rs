@@ -81,7 +81,7 @@ pub use power::{
 pub use raid::{DriveMedia, RAID_PARAM, RaidChange, RaidDrives, RaidVolume};
 pub use sealed::{Sealed, SealedKey};
 pub use timeline::{
-    BootStep, ExternalLease, FACTS_MAX, Fact, Seen, Timeline, TimelineStep, UnderWay,
+    BootStep, ExternalLease, FACTS_MAX, Fact, ImageDownload, Seen, Timeline, TimelineStep, UnderWay,
 };
 pub use token::{ProviderKeys, SignOnSession, Token};
 pub use unerased_disks::{UnerasedCause, UnerasedDisks};

@@ -2,6 +2,7 @@
 
 import type { Schema } from '../api/types';
 import type { Lifecycle } from './lifecycle';
+import { size } from './words';
 
 export type Step = Schema['BootStep'];
 
@@ -107,11 +108,21 @@ export const isBound6 = (step: Step) => step.fact === 'bound' && Boolean(step.ad
 /** A script also tells a machine to wait if the templates of its bootenv fail. */
 export const isWait = (step?: Step) => step?.fact === 'script' && (step.boots === 'hold' || Boolean(step.why));
 
-export const stepWord = (step: Step) => (isProxyOffer(step) ? 'Proxy DHCP' : STEP_WORDS[step.fact]);
+export function stepWord(step: Step): string {
+  if (step.download) return 'Image';
+  return isProxyOffer(step) ? 'Proxy DHCP' : STEP_WORDS[step.fact];
+}
+
+function downloadDetail(download: Schema['Download']): string {
+  const part = download.received < download.size ? `${size(download.received)} of ` : '';
+  const source = download.peer ? `the machine at ${download.peer}` : 'a node';
+  return `${part}${size(download.size)} at ${size(download.bytes_per_sec)}/s from ${source}`;
+}
 
 /** What the timeline says beside the word of a step. */
 export function stepDetail(step: Step): string {
   const { address, address6, name, path, why, boots, attempt } = step;
+  if (step.download) return `${path}, ${downloadDetail(step.download)}`;
   if (isProxyOffer(step)) return 'boot options only; another DHCP server gives the address';
   if (isForeignLease(step)) return `${address}, from another DHCP server`;
   if (isWait(step)) return why ? `told to wait: ${why}` : 'told to wait';

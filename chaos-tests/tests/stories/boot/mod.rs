@@ -7,5 +7,6 @@ mod fleet;
 mod installs;
 mod iso_from_peers;
 pub mod reachability;
+mod sharing;
 mod small_mtu;
 mod split;

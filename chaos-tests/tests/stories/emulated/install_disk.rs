@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use crate::{BOOT, MAC, TIMEOUT, with_logs};
 
-/// Slow enough to interrupt the image of 13 MB, which is fetched in pieces of 4 MiB.
+/// Slow enough to interrupt the image of 13 MB.
 const SLOW: u32 = 20;
 
 /// Enough for the small image.
@@ -81,7 +81,7 @@ fn the_node_that_sends_the_image_dies() -> Result<()> {
         let mut machine = start(&cluster, Firmware::Bios, &disk)?;
         machine.wait_for("MUSTER-KERNEL", BOOT)?;
         machine.slow_link(SLOW)?;
-        machine.wait_for("MUSTER-IMAGE 4194304 of", BOOT)?;
+        machine.wait_for("MUSTER-IMAGE", BOOT)?;
         // The rest of that line may still be on its way.
         let server = wait_until("a whole line", BOOT, || sender(&machine).map(Some))?;
         let node = cluster.node_at(server).context("no node has its address")?;

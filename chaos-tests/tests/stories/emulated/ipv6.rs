@@ -13,7 +13,7 @@ use crate::{BOOT, MAC, with_logs};
 /// The address of [`MAC`] on the lab's link.
 const OWN: &str = "2001:db8:77:0:5054:ff:fe00:50";
 
-/// Slow enough to interrupt the image of 13 MB, which is fetched in pieces of 4 MiB.
+/// Slow enough to interrupt the image of 13 MB.
 const SLOW_MEGABITS: u32 = 20;
 
 /// Three nodes, and an operator whose SSH key the site has.
@@ -114,10 +114,10 @@ fn a_machine_is_installed_while_the_node_that_sends_its_image_dies() -> Result<(
             machine.wait_for("Start PXE over IPv6", BOOT)?;
             machine.wait_for(&format!("MUSTER-ADDRESS {OWN} on"), BOOT)?;
             machine.slow_link(SLOW_MEGABITS)?;
-            machine.wait_for("MUSTER-IMAGE 4194304 of", BOOT)?;
+            machine.wait_for("MUSTER-IMAGE", BOOT)?;
             let place_of = |node: &lab::node::LabNode| format!("[{}]:8091", node.advertised());
             let sender = lab::wait_until("the sender of the image", BOOT, || {
-                let line = machine.lines_with(&["MUSTER-IMAGE 4194304 of"]).concat();
+                let line = machine.lines_with(&["MUSTER-IMAGE"]).concat();
                 let mut nodes = site.cluster.running();
                 Ok(nodes.find(|node| line.contains(&place_of(node))))
             })?;

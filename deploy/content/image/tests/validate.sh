@@ -289,7 +289,7 @@ check_efi_partition() {
 unpack() (
     rm -rf unpacked-root unpacking
     mkdir unpacked-root unpacking
-    sed -n '/^unpack_archive()/,/^}/p' "$rendering/install-root.sh" |
+    sed -n '/^\(fetch\|unpack\)_archive()/,/^}/p' "$rendering/install-root.sh" |
         sed "s|/target|../unpacked-root|; s|= '0' ]|= $1 ]|" >unpacking/steps
     cd unpacking
     bash -ec 'pieces() { cat ../root.archive; }; fail() { echo "$1"; exit 1; }; . ./steps; unpack_archive'

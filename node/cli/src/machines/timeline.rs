@@ -1,7 +1,8 @@
 //! `muster machines timeline` and `boots`: the steps of boots, in words.
 
+use indicatif::DecimalBytes;
 use muster_client::ApiCall;
-use muster_types::machines::{Boot, BootStep, Fact, GET_TIMELINE, LIST_BOOTS};
+use muster_types::machines::{Boot, BootStep, Download, Fact, GET_TIMELINE, LIST_BOOTS};
 use muster_types::values::to_json;
 use serde_json::{Value, json};
 
@@ -78,6 +79,7 @@ pub fn title(step: &BootStep) -> String {
         Fact::Script => "boot script sent",
         Fact::Kernel => "kernel loaded",
         Fact::Initrd => "initrd loaded",
+        Fact::File if step.download.is_some() => "image download",
         Fact::File => "file sent",
         Fact::Reported => "report received",
         Fact::Install => return friendly("phase", &step.phase),
@@ -97,6 +99,7 @@ pub fn detail(step: &BootStep) -> String {
         &step.path,
     ];
     let mut parts: Vec<String> = parts.into_iter().flatten().cloned().collect();
+    parts.extend(step.download.as_ref().map(download_detail));
     parts.extend(is_external.then(|| "from another DHCP server".to_owned()));
     parts.extend(step.attempt.map(|attempt| format!("attempt {attempt}")));
     parts.extend(Some(step.why.clone()).filter(|why| !why.is_empty()));
@@ -105,4 +108,19 @@ pub fn detail(step: &BootStep) -> String {
             .then(|| "no further request has come; look at its console".to_owned()),
     );
     parts.join(", ")
+}
+
+fn download_detail(download: &Download) -> String {
+    let [received, size, rate] =
+        [download.received, download.size, download.bytes_per_sec].map(DecimalBytes);
+    let part = (download.received < download.size).then(|| format!("{received} of "));
+    let peer = download
+        .peer
+        .as_ref()
+        .map(|peer| format!("the machine at {peer}"));
+    let (part, source) = (
+        part.unwrap_or_default(),
+        peer.as_deref().unwrap_or("a node"),
+    );
+    format!("{part}{size} at {rate}/s from {source}")
 }

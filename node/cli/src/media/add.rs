@@ -197,7 +197,7 @@ impl Adding<'_> {
         build::make(
             recipe,
             build,
-            *arch,
+            (*arch, self.disk_image().await),
             mirror.as_deref(),
             proxy.as_deref(),
             out.path(),
@@ -208,6 +208,16 @@ impl Adding<'_> {
             medium.facts.insert(Medium::TITLE.to_owned(), title);
         }
         self.destination.store(medium, source, None).await
+    }
+
+    /// The name of a disk image, which says how it is compressed.
+    async fn disk_image(&self) -> &'static str {
+        let mut forms = self.rules.forms.iter();
+        let is_in_pack = forms.any(|form| form.has.contains_key(Medium::ZSTD_DISK_IMAGE));
+        match is_in_pack && site::takes_zstd_images(self.context).await == Some(true) {
+            true => Medium::ZSTD_DISK_IMAGE,
+            false => Medium::GZIP_DISK_IMAGE,
+        }
     }
 
     fn describe(&self, source: &mut MediumSource) -> Result<Medium, CliError> {

@@ -58,7 +58,12 @@ fn suffix(arch: Arch) -> &'static str {
 fn installed(arch: Arch) -> Option<PathBuf> {
     let name = format!("muster-agent{}", suffix(arch));
     let beside = std::env::current_exe().map(|own| own.with_file_name(&name));
-    let mut places = beside.into_iter().chain([Path::new(PACKAGED).join(&name)]);
+    let named = std::env::var_os("MUSTER_AGENT").map(PathBuf::from);
+    let named = named.filter(|path| arch_of(path) == Some(arch));
+    let mut places = named
+        .into_iter()
+        .chain(beside)
+        .chain([Path::new(PACKAGED).join(&name)]);
     places.find(|path| path.is_file())
 }
 

@@ -70,7 +70,7 @@ pub struct MediaBuildOptions {
     /// A private key that may stay in the image of --root, although every host on the boot network can read it. Can be repeated.
     #[arg(long = "allow-key", value_name = "PATH", requires = "root")]
     allowed_keys: Vec<String>,
-    /// The agent for the discovery system [default: that of the package, or `muster-agent` or `muster-agent-arm64` beside this program].
+    /// The agent for an installer image that is built [default: $MUSTER_AGENT, `muster-agent` or `muster-agent-arm64` beside this program, or that of the package].
     #[arg(long, value_name = "FILE")]
     agent: Option<PathBuf>,
     /// A further Debian package for an installer image that is built, such as firmware. Can be repeated.
@@ -112,11 +112,11 @@ impl MediaBuildOptions {
     }
 }
 
-/// Fills the empty directory `out` with the files of a medium. The scripts show their progress on stderr.
+/// Fills the empty directory `out` with the files of a medium, among them `disk_image` if it has one. The scripts show their progress on stderr.
 pub fn make(
     recipe: &Recipe,
     options: &MediaBuildOptions,
-    arch: Arch,
+    (arch, disk_image): (Arch, &str),
     mirror: Option<&str>,
     proxy: Option<&str>,
     out: &Path,
@@ -150,18 +150,10 @@ pub fn make(
         Recipe::Live => "live",
         Recipe::Discovery => "discovery",
     });
-    match (recipe, &options.agent) {
-        (Recipe::Discovery, given) => {
-            let agent = AgentFile::find(given.as_deref(), Some(arch), "add --agent")?;
-            command.env("AGENT", agent.path);
-        }
-        (_, Some(_)) => {
-            return Err(CliError::Usage(
-                "only the discovery system has an agent; leave out --agent".to_owned(),
-            ));
-        }
-        (_, None) => {}
-    }
+    let agent = AgentFile::find(options.agent.as_deref(), Some(arch), "add --agent")?;
+    command
+        .env("AGENT", agent.path)
+        .env("DISK_IMAGE", disk_image);
     command.arg(out).args(&options.packages);
     command.env("MUSTER_ARCH", arch.to_string());
     command.env("ALLOWED_KEYS", options.allowed_keys.join("\n"));

@@ -196,3 +196,10 @@ pub async fn medium(context: &Context, name: &str) -> Result<Medium, CliError> {
 pub async fn bootenvs(context: &Context) -> Result<Vec<Bootenv>, CliError> {
     all(context, ApiCall::to(&LIST_OBJECTS, &["bootenvs"])).await
 }
+
+/// Whether the nodes know a disk image with zstd for one. None if the user may not ask.
+pub async fn takes_zstd_images(context: &Context) -> Option<bool> {
+    let call = muster_client::ApiCall::to(&muster_types::cluster::GET_CLUSTER, &[]);
+    let schema = context.client.ask(call).await.ok()?.schema;
+    Some(schema >= muster_model::Feature::ZstdDiskImages.schema())
+}

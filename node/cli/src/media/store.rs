@@ -103,6 +103,13 @@ impl<'a> Destination<'a> {
         expected: Option<Sha256>,
     ) -> Result<(), CliError> {
         source.warnings.iter().for_each(super::warn);
+        if source.files.contains_key(Medium::ZSTD_DISK_IMAGE)
+            && site::takes_zstd_images(self.context).await == Some(false)
+        {
+            return Err(CliError::Failed(
+                "this disk image needs a cluster that has finished its upgrade; run `muster cluster finalize`".to_owned(),
+            ));
+        }
         super::recognise::make_bootable(&mut source, &mut medium)?;
         if let Some(iso) = &source.iso {
             medium.iso = Some(self.artifact(&iso.file, &valid_name(&iso.name), expected)?);

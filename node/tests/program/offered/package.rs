@@ -75,7 +75,11 @@ fn the_scripts_leave_what_they_make_where_they_did() {
     let scratch = tempfile::tempdir().unwrap();
     let nothing = "cache=/cache image_tools=()\nneed() { :; }\nbegin() { echo \"$1\"; exit; }\n";
     fs::write(scratch.path().join("assemble.sh"), nothing).unwrap();
-    fs::write(scratch.path().join("target.sh"), "debian_arch=amd64\n").unwrap();
+    fs::write(
+        scratch.path().join("target.sh"),
+        "debian_arch=amd64 agent_sum=\nfind_agent() { :; }\n",
+    )
+    .unwrap();
     for (call, dir) in [
         ("installer.sh", "/cache/installer"),
         ("installer.sh --virtual", "/cache/installer"),

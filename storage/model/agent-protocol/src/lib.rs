@@ -3,6 +3,7 @@
 //! The agent links no other crate of Muster, because machines fetch it at each discovery. The model stores some of these
 //! types, so their serialized form is part of its schemas.
 
+pub mod download;
 pub mod escapes;
 pub mod file;
 mod hardware;

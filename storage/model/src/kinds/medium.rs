@@ -94,6 +94,12 @@ impl BootFiles {
 }
 
 impl Medium {
+    /// The file of a medium that is a disk image.
+    pub const ZSTD_DISK_IMAGE: &'static str = "disk.img.zst";
+
+    /// The same in the media of clusters before schema 10.
+    pub const GZIP_DISK_IMAGE: &'static str = "disk.img.gz";
+
     /// The fact that says what people call its OS, such as `Debian 12`.
     pub const TITLE: &str = "title";
 

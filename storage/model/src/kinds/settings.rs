@@ -159,6 +159,10 @@ pub struct Settings {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub no_bmc_polling: bool,
+    /// Machines get images only from the nodes, and do not pass them on to each other.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
+    pub no_image_sharing: bool,
 }
 
 /// How much space artifacts may use, and how nodes check and remove them.
@@ -331,6 +335,7 @@ impl Default for Settings {
             bmc_base_url: None,
             bmc_quirks: Vec::new(),
             no_bmc_polling: false,
+            no_image_sharing: false,
         }
     }
 }

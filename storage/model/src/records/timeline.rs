@@ -1,6 +1,6 @@
 //! Timelines: the steps of a booting machine, as the nodes that took part saw them.
 
-use std::net::{Ipv4Addr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -184,6 +184,25 @@ pub enum TimelineStep {
         /// The address.
         address: Ipv6Addr,
     },
+    /// The machine reported how far it has come with an image.
+    Download(Box<ImageDownload>),
+}
+
+/// The download of an image, as its machine reports it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ImageDownload {
+    /// The path of the image.
+    pub path: String,
+    /// The machine that has sent most of it. None if the nodes have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peer: Option<IpAddr>,
+    /// How many bytes have arrived.
+    pub received: u64,
+    /// How many it has.
+    pub size: u64,
+    /// The average rate.
+    pub bytes_per_sec: u64,
 }
 
 impl TimelineStep {
@@ -212,7 +231,7 @@ impl TimelineStep {
             Self::Script { .. } => "script",
             Self::Kernel { .. } => "kernel",
             Self::Initrd { .. } => "initrd",
-            Self::File { .. } => "file",
+            Self::File { .. } | Self::Download(_) => "file",
             Self::Reported => "reported",
             Self::Install { .. } => "install",
             Self::Stalled => "stalled",

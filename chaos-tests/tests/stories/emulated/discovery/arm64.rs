@@ -66,7 +66,7 @@ steps: [{boot: rescue}, {task: uname}, {task: erase}]
         fn discovers(&self) -> Result<Machine> {
             let agent = payload::arm64_agent()?.display().to_string();
             self.muster(&format!("media add discovery --arch arm64 --agent {agent}"))?;
-            self.muster("media add rescue --arch arm64")?;
+            self.muster(&format!("media add rescue --arch arm64 --agent {agent}"))?;
             self.muster(&format!("agent upload {agent}"))?;
             // It is for the site's PCs, and must not silence this machine.
             self.muster("params set console ttyS0,115200n8")?;

@@ -27,9 +27,8 @@ printf %s "$root_code" | dd of=disk.img seek=$((root_offset / 512)) conv=notrunc
 
 # These stand in for the installer and the machine.
 image='disk.img?sha256=0' disk=/dev/sda there=/dev/sda sectors=$((disk_mebibytes * 2048)) labels=CIDATA
-pieces() { cat disk.img; }
+unpacked_image() { cat disk.img; }
 seed_start() { echo $(($1 - 35 * 2048)); }
-decompress() { cat; }
 fail() { echo "$*" && exit 0; }
 again() { echo "$*" >&2 && exit 1; }
 other_identifiers() { printf 'DEVNAME=/dev/sdb1\n%s\n' "$other" | identifiers; }

@@ -80,22 +80,6 @@ mod long {
         MACHINES.iter().map(on_one).collect()
     }
 
-    /// Kills the node from which a machine loads its image, and sees the machine go on with another. Returns that node.
-    fn kill_sender(site: &ImageSite, machine: &mut Machine) -> Result<usize> {
-        machine.wait_for("MUSTER-IMAGE 8388608 of", STEP)?;
-        let first = machine.lines_with(&["MUSTER-IMAGE 4194304 of"]).concat();
-        let mut nodes = site.cluster.nodes().iter();
-        let index = nodes.position(|node| first.contains(&format!("{}:", node.address())));
-        let index = index.context("no node has sent the first piece")?;
-        let node = site.cluster.node(index);
-        node.kill()?;
-        machine.wait_for(
-            &format!("MUSTER-RETRY {}:8091 failed at", node.address()),
-            STEP,
-        )?;
-        Ok(index)
-    }
-
     /// Reboots one machine after the other into a medium.
     fn roll_to(site: &ImageSite, tag: &str) -> Result<()> {
         site.set("install-medium", &format!("compute-{tag}"))?;
@@ -148,7 +132,7 @@ mod long {
             )?;
             let arguments = [STAYS_ON, ["-m", "1024"]].concat();
             let web2 = Machine::start(site.cluster.lab(), Firmware::Uefi, OTHER_MAC, &arguments)?;
-            let killed = kill_sender(site, &mut web1)?;
+            let killed = site.kill_sender(&mut web1)?;
             wait_for_status(site, "web1", &web1, "diskless")?;
             wait_for_status(site, "web2", &web2, "diskless")?;
             let identities = on_each(site, IDENTITY)?;
@@ -183,6 +167,44 @@ mod long {
             site.shell("sha256sum --check sums")?;
             proof::record("diskless", Firmware::Bios, Degree::Started)?;
             proof::record("diskless", Firmware::Uefi, Degree::Started).map(drop)
+        })
+    }
+
+    #[test]
+    #[ignore = "needs the lab"]
+    fn one_machine_boots_from_another() -> Result<()> {
+        ImageSite::with_nodes(1, |site| {
+            site.add(&format!(
+                "diskless --root {}",
+                payload::debian_root()?.display()
+            ))?;
+            site.cluster.apply(&format!(
+                "kind: machine\nname: web2\nmacs: ['{OTHER_MAC}']\n"
+            ))?;
+            site.muster("machines boot web1 web2 --bootenv diskless --yes")?;
+            // So slow that the first is still loading when the second begins.
+            let mut machines = Vec::new();
+            for (_, mac) in MACHINES {
+                let mut machine =
+                    Machine::start(site.cluster.lab(), Firmware::Bios, mac, &["-m", "1024"])?;
+                machine.wait_for("MUSTER-KERNEL", STEP)?;
+                machine.slow_link(4)?;
+                machine.wait_for("MUSTER-IMAGE", STEP)?;
+                machines.push(machine);
+            }
+            let first = site.root_at(MAC)?.replace("root@", "");
+            machines[1].wait_for(&format!("bytes, from {first}:"), STEP)?;
+            // The first one stays the slower one, and so is there to the end.
+            machines[1].slow_link(1000)?;
+            machines[0].slow_link(50)?;
+            for ((name, _), machine) in MACHINES.into_iter().zip(&machines) {
+                wait_for_status(site, name, machine, "diskless")?;
+            }
+            let timeline = site
+                .0
+                .muster(&["machines", "timeline", "web2", "-o", "table"])?;
+            println!("{timeline}");
+            has_all(&timeline, &[&format!("from the machine at {first}")])
         })
     }
 

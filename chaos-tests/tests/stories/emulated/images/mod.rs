@@ -22,7 +22,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::install_site::InstallSite;
 use muster_chaos::lab::machine::{Firmware, Machine};
-use muster_chaos::lab::{content, run};
+use muster_chaos::lab::{content, run, wait_until};
 use serde_json::Value;
 
 use crate::{MAC, with_logs};
@@ -79,6 +79,26 @@ impl ImageSite {
         ))?;
         self.set("kernel-args", KERNEL_ARGS)?;
         self.set("console", "ttyS0,115200n8")
+    }
+
+    /// Kills the node from which a machine loads its image, and sees the machine go on with another. Returns that node.
+    fn kill_sender(&self, machine: &mut Machine) -> Result<usize> {
+        machine.wait_for("MUSTER-KERNEL", STEP)?;
+        machine.slow_link(20)?;
+        machine.wait_for("MUSTER-IMAGE", STEP)?;
+        let index = wait_until("the sender of the image", STEP, || {
+            let said = machine.lines_with(&["MUSTER-IMAGE"]).concat();
+            let mut nodes = self.cluster.nodes().iter();
+            Ok(nodes.position(|node| said.contains(&format!("{}:", node.address()))))
+        })?;
+        let node = self.cluster.node(index);
+        node.kill()?;
+        machine.slow_link(1000)?;
+        machine.wait_for(
+            &format!("MUSTER-RETRY {}:8091 failed at", node.address()),
+            STEP,
+        )?;
+        Ok(index)
     }
 
     /// Lets `web1` boot and run on a bond with one member.

@@ -1,6 +1,6 @@
 //! The rescue system comes up, reports and is reached, also when the node that sends it dies. It changes no disk.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use muster_chaos::checks::proof::{self, Degree};
 use muster_chaos::lab::machine::{Firmware, Machine};
 
@@ -75,15 +75,8 @@ mod long {
             site.shell("sha256sum raid lvm >sums")?;
 
             let mut machine = site.start(Firmware::Bios, &["raid", "lvm"])?;
-            machine.wait_for("MUSTER-IMAGE 8388608 of", STEP)?;
-            let first = machine.lines_with(&["MUSTER-IMAGE 4194304 of"]).concat();
-            let mut nodes = site.cluster.running();
-            let node = nodes.find(|node| first.contains(&format!("{}:", node.address())));
-            let node = node.context("no node has sent the first piece")?;
-            node.kill()?;
+            site.kill_sender(&mut machine)?;
             is_reached(site, &mut machine)?;
-            let moved_on = machine.seen(&format!("MUSTER-RETRY {}:8091 failed at", node.address()));
-            ensure!(moved_on.is_some(), "{}", machine.serial());
             let devices = site.ssh(&site.root()?, "lsblk -nr -e 7 -o TYPE,FSTYPE | sort")?;
             ensure!(
                 devices == "disk LVM2_member\ndisk linux_raid_member\n",

@@ -1,24 +1,13 @@
 {%- set decompressor = {"gzip": "--gzip", "xz": "--xz", "zstd": "--zstd", "none": ""} -%}
-# pieces BYTES: prints the start of the root archive. If a node fails or stalls, the next one goes on at the same byte.
-pieces() (
-    total=$1 offset=0 failures=0
-    set --{% for url in medium.urls %} {{ url | shell }}{% endfor %}
-    while [ $offset -lt "$total" ]; do
-        [ $failures -lt 60 ] || exit 1
-        : >piece
-        end=$((offset + 16777216 < total ? offset + 16777216 : total))
-        if ! curl -fgsS --connect-timeout 5 --speed-time 20 --range $offset-$((end - 1)) --output piece \
-            "$1/root.archive?sha256="{{ medium.facts.root_sha256 | shell }}; then
-            set -- "$@" "$1"
-            shift
-            sleep 1
-        fi
-        came=$(wc -c <piece)
-        offset=$((offset + came)) failures=$((came > 0 ? 0 : failures + 1))
-        cat piece || exit 0
-    done
-)
+{% if medium.facts.agent -%}
+# fetch_archive [FLAG]: prints the root archive. The status is 3 if that is damaged.
+fetch_archive() {
+    MUSTER_URLS={{ machine.urls | join(sep=",") | shell }} MUSTER_TOKEN={{ machine.token | shell }} /usr/lib/muster/muster-agent download \
+        {{ ("/media/" ~ medium.name ~ "/root.archive?sha256=" ~ medium.facts.root_sha256) | shell }} "$@"
+}
 
+can_fetch_archive() { fetch_archive --pin >/dev/null; }
+{% else %}{% include "image/root/fetch-by-curl.sh" %}{% endif %}
 # Prints the mount point and the size of each volume into which the archive is unpacked.
 planned_volumes() {
     {%- for group in storage_plan.groups %}{% if not group.keep %}{% include "image/root/volumes.sh" %}{% endif %}{% endfor %}
@@ -42,15 +31,16 @@ check_room() {
 
 {# Newer media have their ACLs as extended attributes, and --acls would remove those of folders. -#}
 unpack_archive() {
-    mkfifo copy
-    sha256sum <copy >sum &
-    { pieces {{ medium.facts.root_bytes | int }} || : >unsent; } | tee copy | {
+    : >fetched
+    { fetch_archive || echo $? >fetched; } | {
         tar --extract {{ decompressor[medium.facts.root] }} --directory /target --numeric-owner --preserve-permissions \
-            {% if not medium.facts.network_by %}--acls {% endif %}--xattrs --xattrs-include='*' --warning=no-timestamp && cat >/dev/null && : >unpacked
-    } || true
-    wait
-    [ ! -e unsent ] || again "no node sent all of the root archive"
-    [ -e unpacked ]
-    [ "$(cut -d ' ' -f 1 sum)" = {{ medium.facts.root_sha256 | shell }} ] ||
-        fail "The root archive is damaged: it does not have the SHA-256 of its medium. Run muster media add image --root again."
+            {% if not medium.facts.network_by %}--acls {% endif %}--xattrs --xattrs-include='*' --warning=no-timestamp && : >unpacked
+        # Otherwise an error of tar would look like one of the download.
+        cat >/dev/null
+    }
+    case $(cat fetched) in
+        '') [ -e unpacked ] ;;
+        3) fail "The root archive is damaged: it does not have the SHA-256 of its medium. Run muster media add image --root again." ;;
+        *) again "no node sent all of the root archive" ;;
+    esac
 }

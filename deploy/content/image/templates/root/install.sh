@@ -101,7 +101,7 @@ prepare() {
     muster_check_storage
     system_disks=$members{{ system.number }}
     check_room
-    pieces 1 >/dev/null || again "no node sends the root archive"
+    can_fetch_archive || again "no node sends the root archive"
     {%- if unlocks %}
     muster_check_unlock
     for url in{% for url in medium.urls %} {{ url | shell }}{% endfor %}; do

@@ -15,5 +15,5 @@ system: image
 arch: x86_64
 files: {kernel: made-up, initrd: made-up}
 boot: {kernel: kernel, initrds: [initrd]}
-facts: {root: zstd, root_sha256: "0", root_bytes: "7", family: debian, kernel: 7.0.0-1-generic,
+facts: {agent: "yes", root: zstd, root_sha256: "0", root_bytes: "7", family: debian, kernel: 7.0.0-1-generic,
   tools: bios uefi mdadm lvm2 cryptsetup xfsprogs clevis dracut networkd, sizes: /usr=900}

@@ -6,10 +6,7 @@ use serde_json::Value;
 use crate::layout::{INSTALL_STORAGE, StorageLayout};
 use crate::state::lifecycle::encryption::{INSTALL_UNLOCK, binds};
 use crate::state::table::State;
-use crate::{Bootenv, Feature, Machine, ObjectKind, UnerasedDisks};
-
-/// The file of a medium that is a disk image, which brings its own partitions.
-const DISK_IMAGE: &str = "disk.img.gz";
+use crate::{Bootenv, Feature, Machine, Medium, ObjectKind, UnerasedDisks};
 
 /// What the requester of an install is told.
 #[derive(Clone, Debug, Default)]
@@ -64,7 +61,10 @@ impl State {
     /// Whether a bootenv follows a storage layout on this machine. None if it does not say.
     pub fn takes_layout(&self, machine: &Machine, bootenv: &Bootenv) -> Option<bool> {
         let medium = self.medium_of(&bootenv.name, Some(machine));
-        let is_disk_image = medium.is_some_and(|medium| medium.files.contains_key(DISK_IMAGE));
+        let has = |file| medium.is_some_and(|medium| medium.files.contains_key(file));
+        // A disk image brings its own partitions.
+        let is_disk_image = has(Medium::GZIP_DISK_IMAGE)
+            || has(Medium::ZSTD_DISK_IMAGE) && self.supports(Feature::ZstdDiskImages);
         bootenv.takes_layout.map(|takes| takes && !is_disk_image)
     }
 

@@ -213,7 +213,8 @@ impl State {
         let last = timeline.facts.last_mut();
         match last.filter(|last| last.node == node && is_same(&last.step, &step)) {
             Some(last) => {
-                last.times = last.times.saturating_add(1);
+                let is_repeated = !matches!(step, TimelineStep::Download(_));
+                last.times = last.times.saturating_add(is_repeated.into());
                 last.until = Some(at);
                 // An attempt is opened before its script is rendered, so that step cannot repeat the reason.
                 if reason(&step).is_some() || reason(&last.step).is_none() {
@@ -386,7 +387,7 @@ fn reason(step: &TimelineStep) -> Option<&str> {
     }
 }
 
-/// Whether a step repeats the last one. A script that is read again can have a newer revision.
+/// Whether a step repeats the last one. A script that is read again can have a newer revision, and a download goes on.
 fn is_same(last: &TimelineStep, step: &TimelineStep) -> bool {
     match (last, step) {
         (
@@ -399,6 +400,9 @@ fn is_same(last: &TimelineStep, step: &TimelineStep) -> bool {
         ) => {
             let reasons = reason(last).zip(reason(step));
             boots == now && attempt == present && reasons.is_none_or(|(old, new)| old == new)
+        }
+        (TimelineStep::Download(last), TimelineStep::Download(now)) => {
+            last.path == now.path && last.received < last.size
         }
         _ => last == step,
     }
@@ -438,6 +442,7 @@ fn under_way(before: Option<UnderWay>, step: &TimelineStep, now: Timestamp) -> O
         | TimelineStep::Loader { .. }
         | TimelineStep::ProxyOffered
         | TimelineStep::Initrd { .. }
+        | TimelineStep::Download(_)
         | TimelineStep::File { .. } => before.map(|boot| boot.goes_on(now)),
     }
 }
