@@ -28,7 +28,7 @@ suites := python3 -B $(scripts)/suites
 
 .PHONY: build build-chaos build-bench deb rpm agent agent-arm64 console docs demo demo-stop try-os \
 	check test test-slow test-delivery test-docs suite suites release release-programs release-files release-package \
-	test-content test-firmware console-pictures proof rules sim fuzz chaos bench bench-headline bench-dhcp bench-boot bench-jobs \
+	test-content test-firmware console-pictures proof rules sim fuzz chaos bench bench-headline bench-dhcp bench-boot bench-images bench-commands bench-jobs \
 	lint lint-console lint-shell lint-licences lint-advisories lint-workflows fmt clean root host demo-host rocksdb setup \
 	previous payload content-lab container-lab kubernetes-lab netbox-lab terraform-lab labs compile-tests package-lab
 
@@ -321,6 +321,14 @@ endif
 # What machines fetch: HTTP beside nginx, TFTP beside tftpd-hpa and dnsmasq, and boot scripts.
 bench-boot: build-bench
 	$(benchmark) boot $(BENCH)
+
+# One image for one machine and for a rack, beside bmaptool, nginx, aria2 and udpcast.
+bench-images: build-bench payload
+	$(benchmark) images $(BENCH)
+
+# Each call that reads or changes many objects, at 1,000 and 10,000 machines.
+bench-commands: build-bench
+	$(benchmark) commands $(BENCH)
 
 # Thousands of simulated agents, and real ones beside Ansible.
 bench-jobs: build-bench payload

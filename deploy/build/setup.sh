@@ -143,6 +143,8 @@ bench=(
     etcd-server     # three of them, on ports of their own
     kea-dhcp4-server # alone and as a pair, in namespaces
     nginx-light     # of the files that machines fetch, by HTTP
+    aria2 mktorrent udpcast # of an image for a rack
+    bmap-tools pigz # of an image for one disk
     tftpd-hpa       # the same by TFTP
     dnsmasq-base    # the same, and DNS
     dnsperf         # asks it and Muster for names

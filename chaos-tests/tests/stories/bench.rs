@@ -45,6 +45,24 @@ fn cluster() -> Result<()> {
 
 #[test]
 #[ignore = "needs the lab"]
+fn images() -> Result<()> {
+    let figures = [
+        ("One machine writes", "Muster", 2),
+        ("8 MiB for each machine", "Muster | 12", 3),
+        ("Spread starts", "Muster", 2),
+    ];
+    fills(Command::new(built(BENCH)?).arg("images"), &figures).map(drop)
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn commands() -> Result<()> {
+    let figures = [("Calls at a large site", "`apply -f changed.yaml`", 3)];
+    fills(Command::new(built(BENCH)?).arg("commands"), &figures).map(drop)
+}
+
+#[test]
+#[ignore = "needs the lab"]
 fn dhcp() -> Result<()> {
     let figures = [
         ("New clients, DISCOVER to ACK", "8 |", 3),

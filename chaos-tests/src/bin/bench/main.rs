@@ -2,9 +2,11 @@
 
 mod boot;
 mod cluster;
+mod commands;
 mod dhcp;
 mod dns;
 mod flags;
+mod images;
 mod jobs;
 mod table;
 
@@ -27,12 +29,16 @@ const HEADLINE: [&str; 3] = [
 enum Benchmark {
     /// Writes, reads and failover, beside etcd
     Cluster(cluster::ClusterBenchFlags),
+    /// Each call that reads or changes many objects, at 1,000 and 10,000 machines
+    Commands(commands::CommandBenchFlags),
     /// DHCP beside Kea, with many leases, and during searches
     Dhcp(dhcp::DhcpBenchFlags),
     /// DNS beside dnsmasq
     Dns(dns::DnsBenchFlags),
     /// HTTP beside nginx, TFTP beside tftpd-hpa and dnsmasq, and rendered files
     Boot(boot::BootBenchFlags),
+    /// One image for one machine and for a rack, beside bmaptool, nginx, aria2 and udpcast
+    Images(images::ImageBenchFlags),
     /// Many agents that wait and work, and a job beside Ansible
     Jobs(jobs::JobBenchFlags),
     /// The main figures in one run: DHCP beside Kea's pair with its counts, one writer beside etcd, and DNS
@@ -53,8 +59,10 @@ fn main() -> anyhow::Result<()> {
 fn run(benchmark: Benchmark) -> anyhow::Result<()> {
     match benchmark {
         Benchmark::Cluster(flags) => cluster::run(flags),
+        Benchmark::Commands(flags) => commands::run(flags),
         Benchmark::Dhcp(flags) => dhcp::run(flags),
         Benchmark::Boot(flags) => boot::run(flags),
+        Benchmark::Images(flags) => images::run(flags),
         Benchmark::Jobs(flags) => jobs::run(flags),
         Benchmark::Dns(flags) => dns::run(flags),
         Benchmark::Headline { rounds, seconds } => HEADLINE.iter().try_for_each(|part| {

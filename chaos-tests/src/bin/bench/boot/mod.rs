@@ -20,6 +20,7 @@ use muster_chaos::clients::tftp::{Settings, Transfer};
 
 use self::load::{BootLoadClient, Load};
 use self::servers::{BootServerKind, Servers};
+pub use self::servers::{nginx, noise};
 use crate::table::progress;
 
 #[derive(Args, Clone)]

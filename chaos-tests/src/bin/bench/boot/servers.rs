@@ -262,7 +262,7 @@ fn mac(number: usize) -> String {
 }
 
 /// Octets that nothing can compress, always the same (SplitMix64).
-fn noise(length: usize) -> Vec<u8> {
+pub fn noise(length: usize) -> Vec<u8> {
     let mut state = 0_u64;
     let mut octets = Vec::with_capacity(length);
     while octets.len() < length {
@@ -323,7 +323,7 @@ impl Other {
 }
 
 /// As Debian configures it, without logging requests.
-fn nginx(host: &LabHost, dir: &Path, root: &Path) -> Result<Command> {
+pub fn nginx(host: &LabHost, dir: &Path, root: &Path) -> Result<Command> {
     let place = dir.display();
     let config = format!(
         "daemon off;\nuser root;\nworker_processes auto;\npid {place}/pid;\n\
