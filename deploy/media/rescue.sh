@@ -72,7 +72,8 @@ mount -t squashfs -o loop,ro /memory/root.squashfs /lower &&
     again "cannot mount $image"
 
 # The installer of root archives downloads with it.
-install -D /bin/muster-agent /system/usr/lib/muster/muster-agent
+mkdir /system/usr/lib/muster
+cp /bin/muster-agent /system/usr/lib/muster/
 (umask 077 && cat /tmp/answer >/system/etc/rescue/machine.sh)
 arguments nameserver | sed 's/^/nameserver /' >/system/etc/resolv.conf
 [ -z "$card" ] || echo "::respawn:/bin/busybox udhcpc -f -i $card -s /etc/rescue/lease" >>/system/etc/inittab

@@ -39,12 +39,17 @@ pub fn dangling(state: &State, machine: &Machine) -> Vec<String> {
     macs.into_iter().map(network_warning).collect()
 }
 
-/// The CNAMEs that would no longer reach a machine after a rename, each with its zone.
-pub fn broken_cnames<'a>(state: &'a State, old: &str, new: &str) -> Vec<(&'a Zone, String)> {
+/// The names of the DNS records that would no longer reach a machine after a rename, each with its zone.
+pub fn broken_records<'a>(state: &'a State, old: &str, new: &str) -> Vec<(&'a Zone, String)> {
     let names = |name: &str| [vec![name.to_ascii_lowercase()], state.names_in_zones(name)].concat();
     let (mut lost, kept) = (names(old), names(new));
     lost.retain(|name| !kept.contains(name));
-    let of_zone = |zone: &'a Zone| zone.aliases_of(&lost).into_iter().map(move |it| (zone, it));
+    let of_zone = |zone: &'a Zone| {
+        Vec::from_iter(
+            zone.records_to(&lost)
+                .map(|it| (zone, it.name_in(&zone.name))),
+        )
+    };
     state.all::<Zone>().flat_map(of_zone).collect()
 }
 

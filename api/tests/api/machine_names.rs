@@ -207,12 +207,19 @@ async fn a_rename_is_refused_while_it_would_break_a_cname() {
     let (old, new) = ("web1.other.example", "web2.other.example");
     rename("web1.corp.example", old).await.expect(200);
     let refusal = rename(old, new).await.expect(409).text;
-    assert!(refusal.contains("CNAME `www.lab.example`"), "{refusal}");
+    assert!(refusal.contains("record `www.lab.example`"), "{refusal}");
     let records = json!({"records": [{"name": "www", "type": "CNAME", "value": "web2"}]});
     api.patch("/api/v1/zones/lab.example", &records)
         .await
         .expect(200);
     rename(old, new).await.expect(200);
+    for (record_type, value) in [("MX", "10 web2"), ("SRV", "0 0 389 web2.lab.example.")] {
+        let records = json!({"records": [{"name": "a", "type": record_type, "value": value}]});
+        api.patch("/api/v1/zones/lab.example", &records)
+            .await
+            .expect(200);
+        rename(new, old).await.expect(409);
+    }
 }
 
 #[tokio::test]

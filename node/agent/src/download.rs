@@ -13,7 +13,7 @@ mod sources;
 mod store;
 
 use std::fs::File;
-use std::io::{self, BufReader, Read};
+use std::io::{self, BufReader, Read, Write as _};
 use std::os::fd::AsFd as _;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -28,6 +28,9 @@ use store::PieceStore;
 
 /// How far a download runs ahead of its reader, in bytes, if the machine does not keep the whole image.
 const READ_AHEAD: u64 = 16 << 20;
+
+/// How many bytes are taken from the store at a time.
+const BUFFER: usize = 256 << 10;
 
 /// Where an image goes.
 #[derive(Clone, Copy)]
@@ -47,6 +50,8 @@ pub enum Destination<'a> {
 pub enum DownloadError {
     #[error("MUSTER_URLS must have URLs such as http://192.0.2.11:8091")]
     Urls,
+    #[error("the nodes have no {0}; see `muster media list` and `muster artifacts list`")]
+    Missing(String),
     #[error("no node could send {0}")]
     Unsent(String),
     #[error("the image is damaged: {0}; add it to the cluster again")]
@@ -61,7 +66,7 @@ impl DownloadError {
     /// Scripts tell by this whether another attempt may succeed, which it may only with 2.
     pub fn exit_status(&self) -> u8 {
         match self {
-            Self::Urls | Self::Unsent(_) | Self::Unwritten(_) => 2,
+            Self::Urls | Self::Missing(_) | Self::Unsent(_) | Self::Unwritten(_) => 2,
             Self::Damaged(_) => 3,
             Self::TooLarge => 4,
         }
@@ -131,23 +136,25 @@ fn deliver(image: &Image, store: &PieceStore, to: Destination<'_>) -> Result<(),
     // `Stdout` would search all of it for the ends of lines.
     let output = || io::stdout().as_fd().try_clone_to_owned().map(File::from);
     match to {
-        Destination::Output => _ = io::copy(&mut buffered(store), &mut output()?)?,
-        Destination::UnpackedOutput => {
-            io::copy(&mut unpacked(image, store)?, &mut output()?)?;
-        }
-        Destination::File(_) => store.wait_until_whole()?,
-        Destination::Disk(disk) => disk::write(unpacked(image, store)?, disk)?,
+        Destination::Output => copy(store.reader(), output()?),
+        Destination::UnpackedOutput => copy(unpacked(image, store)?, output()?),
+        Destination::File(_) => store.wait_until_whole(),
+        Destination::Disk(disk) => disk::write(unpacked(image, store)?, disk),
+    }
+}
+
+/// `io::copy` would not tell a damaged image from an output that has failed.
+fn copy(mut image: impl Read, mut output: File) -> Result<(), DownloadError> {
+    let mut buffer = vec![0; BUFFER];
+    while let length @ 1.. = disk::fill(&mut image, &mut buffer)? {
+        output.write_all(&buffer[..length])?;
     }
     Ok(())
 }
 
-fn buffered(store: &PieceStore) -> BufReader<impl Read + Send + '_> {
-    BufReader::with_capacity(256 << 10, store.reader())
-}
-
 /// Each of these readers ends only after the last byte of the store, and so after the last check.
 fn unpacked<'a>(image: &Image, store: &'a PieceStore) -> io::Result<Box<dyn Read + Send + 'a>> {
-    let packed = buffered(store);
+    let packed = BufReader::with_capacity(BUFFER, store.reader());
     Ok(match image.path.rsplit_once('.') {
         Some((_, "gz")) => Box::new(flate2::bufread::MultiGzDecoder::new(packed)),
         Some((_, "zst")) => {

@@ -30,11 +30,13 @@ const USAGE: &str = "usage: muster-agent hardware           prints what this mac
        muster-agent check              prints its version, if a node accepts its login
        muster-agent fetch PATH         prints a file of this machine, which it gets by HTTPS
        muster-agent download IMAGE [--unpack | --file FILE | --disk DISK | --pin]
-                                       gets a public image and checks it; --pin prints its path with its digest
+                                       gets an artifact or /media/NAME/FILE, checks it, and prints it
+                                       --unpack and --disk unpack .gz and .zst; --pin prints only its path and digest
 
 `discover`, `install`, `start` and `fetch` read MUSTER_NODES (URLs with commas between them), MUSTER_CA_SHA256 and
 MUSTER_TOKEN; the last three also MUSTER_MACHINE. `muster machines enroll` prints a command that sets them.
-`download` reads MUSTER_URLS. With MUSTER_TOKEN it shares the image with other machines.";
+`download` reads MUSTER_URLS. With MUSTER_TOKEN it shares the image with other machines.
+Its status is 3 if the image is damaged, 4 if the disk is too small, and 2 after any other error.";
 
 type AgentError = Box<dyn std::error::Error>;
 
@@ -55,7 +57,7 @@ fn main() -> ExitCode {
             // By this a script tells whether its agent can fetch.
             ["fetch", "--help"] => writeln!(io::stdout(), "{USAGE}").map_err(AgentError::from),
             ["fetch", path] => fetch(path),
-            ["download", image, flags @ ..] => download(image, flags),
+            ["download", image, flags @ ..] if !image.starts_with('-') => download(image, flags),
             ["serve"] => service::run(),
             ["step"] => script::runner::run(),
             ["check"] => service::check().map(|()| version()),

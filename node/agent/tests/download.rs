@@ -249,6 +249,15 @@ fn a_disk_does_not_boot_with_a_damaged_or_too_large_image() {
 }
 
 #[test]
+fn an_image_that_cannot_be_unpacked_is_called_damaged() {
+    let output = agent(&[&Server::of(b"no zstd")])
+        .args(["a.zst", "--unpack"])
+        .output()
+        .unwrap();
+    assert_eq!(output.status.code(), Some(3), "{}", said(&output));
+}
+
+#[test]
 fn a_node_of_the_last_release_can_send_an_image() {
     let image = image();
     let older = Server {

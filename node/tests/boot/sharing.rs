@@ -89,6 +89,8 @@ async fn a_download_is_one_step_of_the_timeline() {
             }))
         };
         until("the step", || downloads() == [(received, peer, 2, 1)]).await;
+        // Another step comes between the reports.
+        site.get("/artifacts/lab/initrd.img").await.ok_text();
     }
 }
 

@@ -219,7 +219,7 @@ fn people_get_statuses_and_programs_the_released_columns() {
     desk.check(
         "machines timeline web1 -o csv",
         0,
-        "at,node,fact,boots,attempt,address,name,path,phase,why,times\n",
+        "at,node,fact,boots,attempt,address,name,path,phase,why,times,download.received,download.size,download.bytes_per_sec,download.peer\n",
     );
     let text = words(&desk.done("machines describe web1 web2"));
     for part in [

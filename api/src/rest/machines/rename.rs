@@ -56,7 +56,7 @@ pub struct RenameRequest<'a> {
     pub if_match: Option<Revision>,
     /// The set whose files have the new name already.
     pub by_set: Option<&'a SetName>,
-    /// Whether another machine gets the old name next, and with it the CNAMEs to that name.
+    /// Whether another machine gets the old name next, and with it the DNS records that point to it.
     pub passes_name_on: bool,
 }
 
@@ -92,7 +92,7 @@ async fn try_rename(
     let permissions = caller.permissions();
     let (machine, read, mut warnings) = caller.read_written(app, |state| {
         let machine = lookup::machine(permissions, state, key)?;
-        check_cnames(permissions, state, machine, request)?;
+        check_records(permissions, state, machine, request)?;
         let record = state.object(ObjectKind::Machine, &machine.name);
         let read = record.map(|record| record.revision).unwrap_or_default();
         Ok::<_, Problem>((
@@ -135,26 +135,26 @@ async fn try_rename(
     })
 }
 
-/// Refuses to break a CNAME. Whether it should follow the machine or wait for another one, only its owner knows.
-fn check_cnames(
+/// Refuses to break a DNS record. Whether it should follow the machine or wait for another one, only its owner knows.
+fn check_records(
     permissions: &Permissions,
     state: &muster_storage::State,
     machine: &Machine,
     request: RenameRequest<'_>,
 ) -> Result<(), Problem> {
     let (old, new) = (&machine.name, request.name);
-    let broken = machine_references::broken_cnames(state, old, new);
+    let broken = machine_references::broken_records(state, old, new);
     let Some((zone, alias)) = broken.first().filter(|_| !request.passes_name_on) else {
         return Ok(());
     };
     let record = state.object(ObjectKind::Zone, &zone.name);
     let target = record.map(|record| AccessTarget::object(state, &record.object));
-    let cname = match target.is_some_and(|target| permissions.may(Verb::Read, &target)) {
-        true => format!("the CNAME `{alias}` in zone `{}`", zone.name),
-        false => "a CNAME in a zone that you may not read".to_owned(),
+    let record = match target.is_some_and(|target| permissions.may(Verb::Read, &target)) {
+        true => format!("the record `{alias}` in zone `{}`", zone.name),
+        false => "a record in a zone that you may not read".to_owned(),
     };
     let detail =
-        format!("{cname} points to `{old}`, and would stop working; point it to `{new}` first");
+        format!("{record} points to `{old}`, and would stop working; point it to `{new}` first");
     Err(Problem::new(Code::Conflict, detail))
 }
 

@@ -160,7 +160,7 @@ fn is_zero(block: &[u8]) -> bool {
 }
 
 /// Fills the buffer, unless the image ends. Returns how many bytes it has read.
-fn fill(image: &mut impl Read, buffer: &mut [u8]) -> Result<usize, DownloadError> {
+pub fn fill(image: &mut impl Read, buffer: &mut [u8]) -> Result<usize, DownloadError> {
     let mut filled = 0;
     while filled < buffer.len() {
         match image.read(&mut buffer[filled..]) {

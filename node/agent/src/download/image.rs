@@ -52,15 +52,22 @@ impl Image {
         };
         let target = format!("{folder}{given}");
         let (path, _) = target.split_once('?').unwrap_or((&target, ""));
-        let ask = |node: &NodeUrl| {
-            let (_, head) = ask(node, &format!("HEAD {target}")).ok()?;
-            Some(Self {
-                path: path.to_owned(),
-                sha256: head.etag.parse().ok().filter(|_| head.status == 200)?,
-                size: head.length,
-            })
+        let round = || {
+            let mut missing = 0;
+            for (_, head) in nodes
+                .iter()
+                .filter_map(|node| ask(node, &format!("HEAD {target}")).ok())
+            {
+                if let (200, Ok(sha256)) = (head.status, head.etag.parse()) {
+                    let (path, size) = (path.to_owned(), head.length);
+                    return Some(Ok(Self { path, sha256, size }));
+                }
+                // A node asks a quorum before it says that.
+                missing += usize::from(matches!(head.status, 400 | 404));
+            }
+            (missing == nodes.len()).then(|| Err(DownloadError::Missing(target.clone())))
         };
-        match in_rounds(path, || nodes.iter().find_map(ask))? {
+        match in_rounds(path, round)?? {
             Self { size: 0, .. } => Err(DownloadError::Damaged("it is empty".to_owned())),
             image => Ok(image),
         }

@@ -15,7 +15,21 @@ use crate::{CliError, Context};
 pub const COLUMNS: &[&str] = &["at", "step", "detail", "node"];
 
 const CSV_COLUMNS: &[&str] = &[
-    "at", "node", "fact", "boots", "attempt", "address", "name", "path", "phase", "why", "times",
+    "at",
+    "node",
+    "fact",
+    "boots",
+    "attempt",
+    "address",
+    "name",
+    "path",
+    "phase",
+    "why",
+    "times",
+    "download.received",
+    "download.size",
+    "download.bytes_per_sec",
+    "download.peer",
 ];
 
 pub async fn print(context: &Context, machines: &Machines) -> Result<(), CliError> {

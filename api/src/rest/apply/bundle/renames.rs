@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_input::Draft;
-use muster_site::machine_references::broken_cnames;
+use muster_site::machine_references::broken_records;
 use muster_site::prepare::{self, Warning};
 use muster_storage::State;
 use muster_storage::access::Permissions;
@@ -219,11 +219,11 @@ impl<'a> Renaming<'a> {
     }
 }
 
-/// The new names of the renames that no CNAME stops. One that is stopped takes no name, which may stop the next.
+/// The new names of the renames that no DNS record stops. One that is stopped takes no name, which may stop the next.
 fn taken_names<'a>(state: &State, renames: &'a [Rename]) -> BTreeSet<&'a str> {
     let mut taken = BTreeSet::from_iter(renames.iter().map(|rename| &*rename.wanted));
-    let has_cname = |it: &&Rename| !broken_cnames(state, &it.current, &it.wanted).is_empty();
-    let mut at_risk = Vec::from_iter(renames.iter().filter(has_cname));
+    let has_records = |it: &&Rename| !broken_records(state, &it.current, &it.wanted).is_empty();
+    let mut at_risk = Vec::from_iter(renames.iter().filter(has_records));
     while let Some(stopped) = at_risk.iter().position(|it| !taken.contains(&*it.current)) {
         taken.remove(&*at_risk.swap_remove(stopped).wanted);
     }

@@ -210,8 +210,7 @@ impl State {
             timeline.under_way = self.under_way(&timeline, before, at, &step, context.at);
         }
         self.note_address6(&mut timeline, &step);
-        let last = timeline.facts.last_mut();
-        match last.filter(|last| last.node == node && is_same(&last.step, &step)) {
+        match repeated_fact(&mut timeline.facts, node, &step) {
             Some(last) => {
                 let is_repeated = !matches!(step, TimelineStep::Download(_));
                 last.times = last.times.saturating_add(is_repeated.into());
@@ -385,6 +384,24 @@ fn reason(step: &TimelineStep) -> Option<&str> {
         TimelineStep::Script { why, .. } if !why.is_empty() => Some(why),
         _ => None,
     }
+}
+
+/// The fact that a step adds to. That is the last one, but a download goes on beside other steps of its boot.
+fn repeated_fact<'a>(
+    facts: &'a mut [Fact],
+    node: Option<NodeId>,
+    step: &TimelineStep,
+) -> Option<&'a mut Fact> {
+    let TimelineStep::Download(_) = step else {
+        return facts
+            .last_mut()
+            .filter(|last| last.node == node && is_same(&last.step, step));
+    };
+    let mut of_boot = facts
+        .iter_mut()
+        .rev()
+        .take_while(|it| !matches!(it.step, TimelineStep::Script { .. }));
+    of_boot.find(|fact| is_same(&fact.step, step))
 }
 
 /// Whether a step repeats the last one. A script that is read again can have a newer revision, and a download goes on.

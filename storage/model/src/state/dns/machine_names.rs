@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use super::host_names::{first_label, os_host_name, with_os_label};
 use crate::state::table::State;
-use crate::{Machine, Object, RecordType, RecordValue, Timestamp, Zone, is_host_name};
+use crate::{Machine, Object, RecordType, RecordValue, Timestamp, Zone, ZoneRecord, is_host_name};
 
 /// The param with the domain of an OS.
 const DOMAIN: &str = "domain";
@@ -107,23 +107,37 @@ impl State {
 impl Zone {
     /// The names of the CNAME records that point to one of these names.
     pub fn aliases_of(&self, names: &[String]) -> Vec<String> {
-        // A zone can have thousands of records, so only those are read that begin with the right label.
-        let may_fit = |value: &str| {
-            let label = first_label(value.trim());
+        let aliases = self
+            .records_to(names)
+            .filter(|record| record.record_type == RecordType::Cname);
+        aliases.map(|record| record.name_in(&self.name)).collect()
+    }
+
+    /// The CNAME, MX and SRV records that point to one of these names.
+    pub fn records_to(&self, names: &[String]) -> impl Iterator<Item = &ZoneRecord> {
+        // A zone can have thousands of records, so only those are read that end with a name with the right label.
+        let may_fit = move |record: &&ZoneRecord| {
+            let label = first_label(
+                record
+                    .value
+                    .split_whitespace()
+                    .next_back()
+                    .unwrap_or_default(),
+            );
             names
                 .iter()
                 .any(|name| first_label(name).eq_ignore_ascii_case(label))
         };
-        let records = self.records.iter();
-        records
-            .filter(|record| record.record_type == RecordType::Cname && may_fit(&record.value))
-            .filter(|record| match record.read(&self.name) {
-                Ok(RecordValue::Cname(target)) => {
-                    names.iter().any(|name| name.eq_ignore_ascii_case(&target))
-                }
+        self.records
+            .iter()
+            .filter(may_fit)
+            .filter(move |record| match record.read(&self.name) {
+                Ok(
+                    RecordValue::Cname(target)
+                    | RecordValue::Mx(_, target)
+                    | RecordValue::Srv(_, target),
+                ) => names.iter().any(|name| name.eq_ignore_ascii_case(&target)),
                 _ => false,
             })
-            .map(|record| record.name_in(&self.name))
-            .collect()
     }
 }
