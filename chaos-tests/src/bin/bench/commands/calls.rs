@@ -50,5 +50,5 @@ apply -f changed.yaml
 GET events?limit=100
 GET search/machines?fields=name,uuid,macs,labels,bootenv,install,locked,available,bmc,status,status_flag,disk,in_use&limit=5000
 GET boots?limit=5000
-GET pooled?limit=5000
+GET pooled
 GET leases?limit=5000";
