@@ -8,7 +8,7 @@ use muster_model::state::MachineStatus;
 use muster_types::health::MachineHealth;
 use muster_types::lifecycle::{DiskContents, DiskState, DisklessOs, StatusFlag};
 use muster_types::machines::{Install, Lock};
-use muster_types::objects::{GET_OBJECT, SEARCH};
+use muster_types::objects::{GET_OBJECT, Matches, SEARCH, SearchQuery};
 use muster_types::power::Power;
 use muster_types::selector::quoted;
 use muster_types::values::Time;
@@ -17,7 +17,6 @@ use serde_json::{Value, json};
 
 use crate::output::{Layout, plain};
 use crate::requests::{pages, read};
-use crate::resource::list::Listing;
 use crate::{CliError, Context};
 
 const FIELDS: &str = "name,uuid,macs,labels,bootenv,available,address,addresses6,last_seen,install,locked,in_use,power,health,\
@@ -232,7 +231,7 @@ pub async fn fields_by(
 }
 
 /// The searches for the machines whose `name` or `uuid` is one of these.
-pub fn searches_by(field: &str, keys: &[String]) -> Vec<Listing> {
+pub fn searches_by(field: &str, keys: &[String]) -> Vec<ApiCall<Matches, (), SearchQuery>> {
     let search = |some: &[String]| {
         let values: Vec<String> = some.iter().map(|key| quoted(key)).collect();
         ApiCall::to(&SEARCH, &["machines"])

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{NONE, silent, verdict, ways};
 use crate::common::Api;
 
-const UNREADABLE: &[&str] = &["payroll", "52:54", "purpose", "slot"];
+const UNREADABLE: &[&str] = &["payroll", "52:54:00", "purpose", "slot"];
 
 /// A site, and a user who has nothing but `params.motd` and `options` of machines.
 async fn site() -> (Api, String) {

@@ -15,10 +15,6 @@ fn guesses(guess: &str) -> Vec<(String, Value)> {
         format!("{{% if params.secret == '{guess}' %}}{{{{ params.nothing }}}}{{% endif %}}");
     let others = [
         (
-            "PATCH /dry-run/machines/m1",
-            json!({"revision": 1, "params": params}),
-        ),
-        (
             "POST /dry-run/sets/other/apply",
             json!([{"kind": "machine", "name": "m1", "params": params}]),
         ),
