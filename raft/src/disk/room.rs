@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::{fs, io};
 
-use muster_common::reserve::{DiskSpace, reserve_of};
+use muster_common::reserve::{DiskSpace, RESERVE};
 use tokio::sync::watch;
 
 use crate::ClusterError;
@@ -93,9 +93,9 @@ impl Room {
     }
 }
 
-/// How many more bytes of artifacts fit on a disk of this size.
-pub fn room_for_artifacts(size: u64, free: u64) -> u64 {
-    free.saturating_sub(reserve_of(size))
+/// How many more bytes of artifacts fit on a disk with so many free bytes.
+pub fn room_for_artifacts(free: u64) -> u64 {
+    free.saturating_sub(RESERVE)
 }
 
 /// Checks that `more` bytes of an artifact fit on the disk without using the space that is reserved for the log.
@@ -103,9 +103,8 @@ pub fn room_for_artifacts(size: u64, free: u64) -> u64 {
 /// # Errors
 /// Returns `StorageFull` if they do not fit, or the I/O error if the free space cannot be read.
 pub fn check_for_artifact(dir: &Path, more: u64) -> io::Result<()> {
-    let DiskSpace { all, left } = DiskSpace::of(dir)?;
-    let spared = reserve_of(all);
-    if left.saturating_sub(more) >= spared {
+    let left = DiskSpace::of(dir)?.left;
+    if left.saturating_sub(more) >= RESERVE {
         return Ok(());
     }
     Err(io::Error::new(
@@ -114,7 +113,7 @@ pub fn check_for_artifact(dir: &Path, more: u64) -> io::Result<()> {
             "the disk has {} MiB left, and the last {} MiB are not available for artifacts; make room on the \
              disk of the data directory",
             mebibytes(left),
-            mebibytes(spared)
+            mebibytes(RESERVE)
         ),
     ))
 }

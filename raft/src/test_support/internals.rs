@@ -26,9 +26,9 @@ pub mod digests {
     pub use crate::digests::{DigestVerdict, judge};
 }
 pub mod disk_room {
-    pub use muster_common::reserve::{DiskSpace, RESERVE_MIN, reserve_of};
+    pub use muster_common::reserve::{DiskSpace, RESERVE};
 
-    pub use crate::disk::room::{ENOUGH, Room, check_for_artifact, check_for_start, mebibytes};
+    pub use crate::disk::room::{ENOUGH, Room, check_for_artifact, check_for_start};
 }
 pub mod disk_stall {
     pub use crate::disk::stall::Pending;

@@ -4,8 +4,7 @@ use std::{fs, io};
 
 use futures::FutureExt;
 use muster_raft::test_support::internals::disk_room::{
-    DiskSpace, ENOUGH, RESERVE_MIN, Room, check_for_artifact, check_for_start, mebibytes,
-    reserve_of,
+    DiskSpace, ENOUGH, RESERVE, Room, check_for_artifact, check_for_start,
 };
 
 #[test]
@@ -52,11 +51,8 @@ async fn who_waits_goes_on_with_room_and_is_told_when_there_will_be_none() {
 
 #[test]
 fn artifacts_leave_more_to_the_log_than_it_needs_to_go_on() {
-    // Size of the disk in MiB, and what is spared of it.
-    for (all, expected) in [(0, 96), (192, 96), (768, 192), (1024, 256), (1 << 30, 256)] {
-        assert_eq!(mebibytes(reserve_of(all << 20)), expected, "{all}");
-    }
-    const { assert!(RESERVE_MIN > ENOUGH) };
+    // Both stores may begin a new write-ahead log, and write a table, at the same time.
+    const { assert!(RESERVE > ENOUGH + 4 * (36 << 20)) };
     let dir = tempfile::tempdir().unwrap();
     let DiskSpace { left, .. } = DiskSpace::of(dir.path()).unwrap();
     let refused = check_for_artifact(dir.path(), left).unwrap_err();

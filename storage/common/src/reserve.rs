@@ -6,11 +6,8 @@
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
-/// The reserve is a quarter of the disk, within these bounds.
-const SHARE: u64 = 4;
-/// The smallest reserve.
-pub const RESERVE_MIN: u64 = 96 << 20;
-const RESERVE_MAX: u64 = 256 << 20;
+/// Its size on any disk. RocksDB takes room in steps of 35 MiB for each of the two stores, and as much again for a flush.
+pub const RESERVE: u64 = 256 << 20;
 
 /// How many bytes pass between two checks.
 const CHECK_EVERY: u64 = 1 << 20;
@@ -34,11 +31,6 @@ impl DiskSpace {
     }
 }
 
-/// The reserve of a disk of this size.
-pub fn reserve_of(size: u64) -> u64 {
-    (size / SHARE).clamp(RESERVE_MIN, RESERVE_MAX)
-}
-
 /// Keeps what is written into a directory out of the reserve of a data directory.
 #[derive(Clone, Debug)]
 pub struct ReserveGuard {
@@ -60,8 +52,7 @@ impl ReserveGuard {
         ) else {
             return Ok(());
         };
-        let reserve = reserve_of(data.all);
-        if data.left.max(target.left).saturating_sub(more) >= reserve {
+        if data.left.max(target.left).saturating_sub(more) >= RESERVE {
             return Ok(());
         }
         Err(io::Error::new(
@@ -69,7 +60,7 @@ impl ReserveGuard {
             format!(
                 "the disk is nearly full, and its last {} MiB are reserved for the node in {}; make room, or write to \
                  another disk",
-                reserve >> 20,
+                RESERVE >> 20,
                 self.data_dir.display()
             ),
         ))

@@ -186,9 +186,7 @@ async fn room(app: &App, node: &NodeStatus) -> Option<u64> {
         forwarders: false,
     };
     let facts = app.node.ask(node.id, question).await.ok()?;
-    let disk = &facts["host"]["disk"];
-    Some(room_for_artifacts(
-        disk["size"].as_u64()?,
-        disk["free"].as_u64()?,
-    ))
+    facts["host"]["disk"]["free"]
+        .as_u64()
+        .map(room_for_artifacts)
 }

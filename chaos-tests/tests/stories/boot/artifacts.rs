@@ -50,7 +50,6 @@ fn every_node_serves_what_one_was_given() -> Result<()> {
     })
 }
 
-/// A disk of this size spares 192 MiB for the log.
 const DISK: u64 = 768 << 20;
 /// This much free space is too little for artifacts, and plenty for the log.
 const LEFT: u64 = 150 << 20;

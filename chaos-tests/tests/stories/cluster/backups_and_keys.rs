@@ -22,7 +22,7 @@ fn passphrase_file(cluster: &LabCluster) -> Result<String> {
 #[ignore = "needs the lab"]
 fn a_backup_fails_before_it_fills_the_disk_of_its_node() -> Result<()> {
     let lab = Lab::new()?;
-    let disk = LoopDisk::of_size(&lab, "n1", 256 << 20)?;
+    let disk = LoopDisk::of_size(&lab, "n1", 768 << 20)?;
     let cluster = LabCluster::found_in(lab, 1)?;
     with_logs(&cluster, || {
         let (node, image) = (cluster.node(0), cluster.lab().dir().join("image"));
@@ -34,7 +34,7 @@ fn a_backup_fails_before_it_fills_the_disk_of_its_node() -> Result<()> {
         let dir = node.data_dir().join("backups");
         fs::create_dir(&dir)?;
         // RocksDB allocates room for its log while it runs, so that must be taken when the disk is filled.
-        let filled = disk.fill_but(105 << 20)?;
+        let filled = disk.fill_but(265 << 20)?;
         node.stop(TIMEOUT)?;
 
         let (dir_text, passphrase) = (dir.display().to_string(), passphrase_file(&cluster)?);
