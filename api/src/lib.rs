@@ -23,6 +23,9 @@ use muster_types::{Code, Problem};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
+/// How many objects are checked while writes wait. Each takes up to a tenth of a millisecond.
+const UNDER_LOCK_MAX: usize = 64;
+
 /// What every handler has at hand.
 pub struct App {
     /// The cluster, through the node that serves this API.
@@ -114,9 +117,8 @@ impl App {
         }
     }
 
-    /// As [`App::read_for`], for the checks of an apply. These need no leases, and take a tenth of a millisecond for each object.
+    /// As [`App::read_for`], for the checks of an apply. These need no leases.
     pub(crate) fn read_objects<T>(&self, objects: usize, read: impl FnOnce(&State) -> T) -> T {
-        const UNDER_LOCK_MAX: usize = 200;
         match objects > UNDER_LOCK_MAX {
             true => read(self.cluster.read(State::dry_run).state()),
             false => self.cluster.read(read),

@@ -60,6 +60,7 @@ pub struct Agents {
     turns: Arc<ConcurrencyLimit>,
     wrong_hosts: hosts::Alerted,
     files: files::Announced,
+    group_cache: Arc<muster_render::template::GroupCache>,
     /// The logs of the scripts that they are running.
     pub logs: LiveLogs,
     /// When they last called.
@@ -150,6 +151,7 @@ impl Agents {
             turns: Arc::default(),
             wrong_hosts: hosts::Alerted::default(),
             files: files::Announced::default(),
+            group_cache: Arc::default(),
             logs: LiveLogs::default(),
             calls: Calls::default(),
         }

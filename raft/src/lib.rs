@@ -109,6 +109,6 @@ pub use refound::Refounded;
 pub use status::{NodeStatus, Peer, RaftStatus, Role, UnreachableAddresses};
 pub use store::{Damage, Inspection, damages};
 pub use telemetry::describe_metrics;
-pub use threads::{run_aside, runtime};
+pub use threads::{aside, run_aside, runtime};
 pub use tls::crypto;
 pub use upgrade::Upgrade;

@@ -34,8 +34,8 @@ pub enum Payload {
     /// Nothing.
     #[default]
     Nothing,
-    /// A JSON value.
-    Json(Value),
+    /// A JSON text.
+    Json(String),
     /// A part of a file.
     Part(FilePart),
 }
@@ -45,7 +45,7 @@ impl Payload {
     pub(super) async fn length(&self) -> u64 {
         match self {
             Self::Nothing => 0,
-            Self::Json(value) => value.to_string().len() as u64,
+            Self::Json(text) => text.len() as u64,
             Self::Part(part) => part.body().await.map_or(0, |(length, _)| length),
         }
     }
@@ -143,7 +143,7 @@ impl<A, B, Q> ApiCall<A, B, Q> {
     where
         B: Serialize,
     {
-        self.payload(Payload::Json(to_json(body)))
+        self.payload(Payload::Json(muster_types::values::to_json_text(body)))
     }
 
     /// Adds the parameters that are set.

@@ -295,7 +295,7 @@ impl ApiClient {
         &self,
         call: ApiCall<A, B, Q>,
     ) -> Result<A, ClientError> {
-        Ok(self.ask_with_json(call).await?.0)
+        self.json_of(self.send(call).await?).await
     }
 
     /// As [`ApiClient::ask`]. The JSON also has the fields that only newer nodes know.
@@ -315,19 +315,23 @@ impl ApiClient {
         self.json_of(self.send(call).await?).await
     }
 
-    async fn json_of(&self, response: Response) -> Result<Value, ClientError> {
+    async fn json_of<A: DeserializeOwned>(&self, response: Response) -> Result<A, ClientError> {
         if response.status() == StatusCode::NO_CONTENT {
-            return Ok(Value::Null);
+            return A::deserialize(Value::Null).map_err(ClientError::Unreadable);
         }
         let target = response.url().origin().ascii_serialization();
-        response
-            .json()
-            .await
-            .map_err(|error| ClientError::Unreachable {
-                target,
-                problem: cause::told(&error),
-                advice: advice(&error, self.way),
-            })
+        response.json().await.map_err(|error| {
+            let of_json = std::error::Error::source(&error)
+                .and_then(|it| it.downcast_ref::<serde_json::Error>());
+            match of_json.filter(|it| it.is_data()) {
+                Some(unfit) => ClientError::Unreadable(serde::de::Error::custom(unfit)),
+                None => ClientError::Unreachable {
+                    target,
+                    problem: cause::told(&error),
+                    advice: advice(&error, self.way),
+                },
+            }
+        })
     }
 
     async fn attempt(&self, index: usize, call: &ApiCall, deadline: Instant) -> Attempt {
@@ -412,7 +416,7 @@ impl ApiClient {
         }
         Ok(match &call.payload {
             Payload::Nothing => request,
-            Payload::Json(value) => request.body(value.to_string()),
+            Payload::Json(text) => request.body(text.clone()),
             Payload::Part(part) => {
                 let (length, body) = part.body().await?;
                 request.header(header::CONTENT_LENGTH, length).body(body)

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use muster_model::{HIDDEN, Object, ObjectKind, Revision, Sealed, WorkflowStep, parse_uuid};
+use muster_model::{
+    HIDDEN, Object, ObjectKind, Revision, Sealed, SharedParams, WorkflowStep, parse_uuid,
+};
 use muster_types::fields::{ADDED, CLAIM, INSTALL, LOCKED};
 use muster_types::nearest::{advice, nearest};
 use muster_types::{Code, Problem, ProblemReason};
@@ -42,6 +44,8 @@ pub struct Draft {
     pub is_partial: bool,
     /// Its secrets in plain text that nobody has sent.
     pub restored: RestoredSecrets,
+    /// The stored params of a machine, in place of the same ones in `fields`.
+    pub same_params: Option<SharedParams>,
     /// Stored secrets of params or headers that were put back.
     pub(crate) sealed: BTreeMap<String, Sealed>,
     /// The stored secret outside of params, if it was put back.
@@ -148,6 +152,7 @@ impl Draft {
                 read_at: None,
                 is_partial: false,
                 restored: RestoredSecrets::Nothing,
+                same_params: None,
                 sealed: BTreeMap::new(),
                 own_sealed: None,
                 needs_password: false,
@@ -278,6 +283,9 @@ impl Draft {
             *params.sealed = self.sealed;
         } else if let Object::Webhook(webhook) = &mut object {
             webhook.headers_sealed = self.sealed;
+        }
+        if let (Object::Machine(machine), Some(params)) = (&mut object, self.same_params) {
+            machine.params = params;
         }
         Ok(object)
     }

@@ -1,5 +1,6 @@
 //! Answers hide secrets, so a write may leave them out. This puts the stored ones back, and says when it cannot.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use muster_model::{
@@ -81,9 +82,13 @@ impl Draft {
         if stored.params().is_some() && stored.bmc().is_none() {
             return None;
         }
-        let (known, mut stored) = (Value::Object(stored.fields()), stored.clone());
+        let (known, mut stored) = (
+            Value::Object(stored.without_machine_params().fields()),
+            stored.clone(),
+        );
         let secret = stored.secret()?;
-        let sent = Value::Object(self.fields.clone());
+        let sent = self.fields.iter().filter(|(name, _)| *name != "params");
+        let sent = Value::from_iter(sent.map(|(name, value)| (name.clone(), value.clone())));
         // A digest has several spellings.
         let is_same = |field: &&str| match (lookup(&sent, field), lookup(&known, field)) {
             (Value::String(one), Value::String(other)) if field.ends_with("certificate") => {
@@ -211,21 +216,19 @@ fn lacking_in_texts(state: &State, object: &Object) -> Vec<Problem> {
 
 /// The fields and params of an object that have a text with a hidden part.
 fn with_hidden_parts(object: &Object) -> Vec<String> {
-    let mut fields = object.fields();
+    let mut fields = object.without_machine_params().fields();
     fields.remove("params");
     if object.kind() == ObjectKind::Webhook {
         // The check of the URL says so.
         fields.remove("url");
     }
-    let mut params = object
-        .params()
-        .map(|params| params.plain.clone())
-        .unwrap_or_default();
+    let none = BTreeMap::new();
+    let mut params = Cow::Borrowed(object.params().map_or(&none, |params| params.plain));
     for setting in object
         .sealed()
         .filter_map(|(name, _)| bios_passwords::setting_of(name))
     {
-        bios_passwords::remove(params.get_mut(BIOS_PARAM), setting);
+        bios_passwords::remove(params.to_mut().get_mut(BIOS_PARAM), setting);
     }
     let params = params
         .iter()

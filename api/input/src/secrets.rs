@@ -58,7 +58,9 @@ pub fn hide_inside(name: &str, value: &mut Value) {
         Value::String(text) if name == BIOS_PARAM && names::has_password_setting(text) => {
             HIDDEN.clone_into(text)
         }
-        Value::String(text) => *text = masked(text, syntax_of(name, text)),
+        Value::String(text) if may_have_credential(name, text) => {
+            *text = masked(text, syntax_of(name, text))
+        }
         Value::Array(items) => items.iter_mut().for_each(|item| hide_inside(name, item)),
         Value::Object(settings) if name == BIOS_PARAM => {
             for (setting, value) in settings {
@@ -70,8 +72,19 @@ pub fn hide_inside(name: &str, value: &mut Value) {
             }
         }
         Value::Object(fields) => hide_fields(fields),
-        Value::Null | Value::Bool(_) | Value::Number(_) => {}
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
     }
+}
+
+/// A quick test, because a list has a million texts. A credential is a token or a part of a URL.
+fn may_have_credential(name: &str, text: &str) -> bool {
+    text.contains(":/") || text.contains(r":\") || bearer::has_token(text) || names_proxy(name)
+}
+
+fn names_proxy(name: &str) -> bool {
+    name.as_bytes()
+        .array_windows::<5>()
+        .any(|part| part.eq_ignore_ascii_case(b"proxy"))
 }
 
 /// Whether [`hide_inside`] would take something out of this value.
@@ -113,10 +126,7 @@ fn syntax_of(name: &str, text: &str) -> Syntax {
         || CODE_MARKS.iter().any(|mark| text.contains(mark))
     {
         Syntax::Code
-    } else if name.to_ascii_lowercase().contains("proxy")
-        && !text.contains("://")
-        && !text.contains(char::is_whitespace)
-    {
+    } else if names_proxy(name) && !text.contains("://") && !text.contains(char::is_whitespace) {
         Syntax::BareUrl
     } else {
         Syntax::Plain

@@ -268,8 +268,10 @@ impl Schemas {
     /// The visible params of an object that do not fit: where, and why.
     pub fn unfit(&self, object: &Object) -> Vec<(String, String)> {
         let values = object.params().into_iter().flat_map(|params| params.plain);
-        let checked =
-            values.filter(|(name, value)| self.0.contains_key(*name) && !is_hidden(name, value));
+        let checked = values.filter(|(name, value)| {
+            let check = self.0.get(*name);
+            check.is_some_and(|check| !check.fitting.has(value)) && !is_hidden(name, value)
+        });
         let unfit = checked.filter_map(|(name, value)| {
             let field = format!("params.{name}");
             self.check(&field, name, value).err()

@@ -15,6 +15,7 @@ mod compile;
 mod context;
 mod engine;
 mod families;
+mod groups;
 mod inspection;
 mod limits;
 mod option_token;
@@ -33,6 +34,7 @@ mod worker;
 pub use crate::nodes::{NodeView, boot_address6, nodes_for, put_unreachable_last};
 pub use compile::{Compiled, Problem, Sources, compile};
 pub use context::RenderContext;
+pub use groups::GroupCache;
 pub use option_token::options_with_token;
 pub use preview::{Preview, Previewed, preview_all};
 pub use reader::{
@@ -363,7 +365,11 @@ fn render_all(jobs: &[RenderJob]) -> Vec<Result<String, Problem>> {
         let wanted: Vec<_> = group
             .iter()
             .filter(|job| job.plain().is_none())
-            .map(|job| (&*job.seen.variables, &job.what))
+            .map(|job| worker::WantedText {
+                variables: &job.seen.variables,
+                groups: job.seen.groups.as_ref(),
+                what: &job.what,
+            })
             .collect();
         let Some(sources) = group.first().map(|job| &job.sources) else {
             continue;
@@ -372,10 +378,12 @@ fn render_all(jobs: &[RenderJob]) -> Vec<Result<String, Problem>> {
             true => Vec::new(),
             false => worker::render(sources, &wanted).unwrap_or_else(|| {
                 let compiled = sources.compiled();
-                let wanted = wanted.iter();
-                wanted
-                    .map(|(seen, what)| render_here(&compiled, Variables::of(seen)?, what))
-                    .collect()
+                let render = |text: &worker::WantedText<'_>| {
+                    let groups = text.groups.map(|json| variables::read_groups(json));
+                    let variables = Variables::of(text.variables)?.with_groups(groups.transpose()?);
+                    render_here(&compiled, variables, text.what)
+                };
+                wanted.iter().map(render).collect()
             }),
         };
         let mut texts = texts.into_iter();

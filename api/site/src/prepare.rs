@@ -41,4 +41,4 @@ pub use seal::{
 pub use size::weight;
 pub use steps::{check_outputs, step_warnings};
 pub use user_data::read_user_data;
-pub use warnings::{Warning, told, warnings, warnings_for};
+pub use warnings::{Warning, told, warnings, warnings_for, warnings_for_many};

@@ -83,7 +83,18 @@ fn given_values(
 }
 
 pub fn check_size(values: &Values) -> Result<(), Problem> {
-    if json_len(values) > PARAMS_MAX {
+    // A text counts as it was written, without the escapes of JSON.
+    let size = |value: &Value| value.as_str().map_or_else(|| json_len(value), str::len);
+    let names = values
+        .keys()
+        .filter(|name| *name != MachineClaim::USER_DATA);
+    if values
+        .values()
+        .map(size)
+        .chain(names.map(String::len))
+        .sum::<usize>()
+        > PARAMS_MAX
+    {
         let why = format!(
             "can have at most {PARAMS_MAX} bytes with the keys and the user data; upload large files as artifacts"
         );

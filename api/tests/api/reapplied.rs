@@ -103,3 +103,19 @@ async fn a_file_that_newly_names_the_installer_is_told_how_the_install_ended() {
         assert!(warning.contains(command), "{warning}");
     }
 }
+
+#[tokio::test]
+async fn params_that_a_file_repeats_stay_those_of_the_file() {
+    let api = site(Cluster::solo().await).await;
+    let params = json!({"a": 1, "b": {"c": [2]}});
+    let with = |rack: &str, params: &Value| m1(json!({"labels": {"rack": rack}, "params": params}));
+    apply(&api, &with("r1", &params)).await;
+    assert_eq!(became(&apply(&api, &with("r1", &params)).await), UNCHANGED);
+    let moved = apply(&api, &with("r2", &params)).await;
+    assert_eq!(became(&moved).1, ["labels.rack"]);
+    assert_eq!(api.get(M1).await.json()["params"], params);
+
+    let fewer = json!({"a": 1});
+    apply(&api, &with("r2", &fewer)).await;
+    assert_eq!(api.get(M1).await.json()["params"], fewer);
+}

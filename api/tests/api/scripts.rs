@@ -480,3 +480,16 @@ async fn groups_have_a_limit() {
     let refusal = api.post(DRY_RUN, &order).await.expect(409).text;
     assert!(refusal.contains("more than 5000 machines"), "{refusal}");
 }
+
+#[tokio::test]
+async fn each_machine_of_a_dry_run_gets_the_groups_of_its_own_rack() {
+    let api = site().await;
+    let script = "{% for it in groups.rack %}{{ it.name }};{% endfor %}";
+    let task = json!({"groups": {"rack": "rack={{ machine.labels.rack }}"}, "script": script});
+    let mut order = write(&api, task, vec![json!({})]).await;
+    order["machines"] = json!(["m1", "m2", "m3"]);
+    let job = api.post(DRY_RUN, &order).await.expect(200).json();
+    let previews = job["preview"].as_array().unwrap().iter();
+    let scripts = Vec::from_iter(previews.map(|it| it["steps"][0]["script"].as_str().unwrap()));
+    assert_eq!(scripts, ["m1;m3;", "m2;", "m1;m3;"]);
+}

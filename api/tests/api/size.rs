@@ -1,6 +1,8 @@
 //! How large objects and pages of them may be.
 
 use crate::common::Api;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use muster_storage::Command;
 use muster_storage::command::PutMode;
 use serde_json::{Value, json};
@@ -97,4 +99,34 @@ async fn a_page_ends_with_its_octets_and_says_where_to_go_on() {
         }
         assert!(seen.len() >= count, "{list}: {}", seen.len());
     }
+}
+
+#[tokio::test]
+async fn a_spreadsheet_can_have_ten_mebibytes() {
+    let api = Api::new().await;
+    let import = async |bytes: usize| {
+        let mut sheet = b"name,mac\nm1,52:54:00:00:00:01\n".to_vec();
+        let empty_row = [vec![b' '; 999], vec![b'\n']].concat();
+        sheet.extend(empty_row.iter().cycle().take(bytes - sheet.len()));
+        let body = json!({"file": STANDARD.encode(sheet)});
+        api.post("/api/v1/import/machines", &body).await
+    };
+    let (_, detail) = import(10 * MIB + 1).await.problem(413);
+    assert!(detail.contains("10 MiB"), "{detail}");
+    import(10 * MIB).await.expect(200);
+}
+
+#[tokio::test]
+async fn raid_volumes_that_cannot_be_applied_are_refused_unless_they_are_stored() {
+    let api = Api::new().await;
+    let volumes = json!({"raid-volumes": [{"level": 1, "drives": ["a", "b".repeat(1000)]}]});
+    let profile = json!({"name": "p", "params": volumes});
+    let (_, detail) = api.post("/api/v1/profiles", &profile).await.problem(422);
+    assert!(detail.contains("must be a short text"), "{detail}");
+
+    let object = serde_json::from_value(json!({ "profile": profile })).unwrap();
+    let mode = PutMode::Apply;
+    api.propose(Command::Put { object, mode }).await;
+    let change = json!({"description": "still writable"});
+    api.patch("/api/v1/profiles/p", &change).await.expect(200);
 }

@@ -208,3 +208,12 @@ async fn the_limit_on_aliases_holds_for_all_parts_together() {
         .await
         .expect(200);
 }
+
+#[tokio::test]
+async fn line_ends_count_once_towards_the_limit() {
+    let api = site(2).await;
+    let script = format!("#!/bin/sh\n{}", ":\n".repeat(((256 << 10) - 10) / 2));
+    assert_eq!(stored(&api, &script).await, script);
+    let refused = api.post("/api/v1/claims", &order(&(script + "\n"))).await;
+    assert!(refused.problem(422).1.contains("262144 bytes"));
+}

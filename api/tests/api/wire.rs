@@ -49,7 +49,7 @@ async fn root_uses_the_socket_and_others_use_https() {
 
     let root = socket_client(dir.path(), TIMEOUT);
     let body = json!({"name": "eve", "password": "long-secret", "roles": ["admin"]});
-    let create = ApiCall::new(Method::POST, &["users"]).payload(Payload::Json(body));
+    let create = ApiCall::new(Method::POST, &["users"]).payload(Payload::Json(body.to_string()));
     root.json(create.clone()).await.unwrap();
     match root.json(create).await {
         Err(ClientError::Problem {
@@ -59,7 +59,7 @@ async fn root_uses_the_socket_and_others_use_https() {
     }
     let token = ApiCall::new(Method::POST, &["users", "eve", "tokens"]);
     let token = root
-        .json(token.payload(Payload::Json(json!({"ttl_secs": 60}))))
+        .json(token.payload(Payload::Json(json!({"ttl_secs": 60}).to_string())))
         .await
         .unwrap();
     let token = token["token"].as_str().unwrap().to_owned();

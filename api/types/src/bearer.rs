@@ -72,7 +72,7 @@ fn is_random(secret: &str) -> bool {
 
 /// Whether a text has a token.
 pub fn has_token(text: &str) -> bool {
-    tokens_in(text).next().is_some()
+    text.len() >= LENGTH_MIN && tokens_in(text).next().is_some()
 }
 
 /// Whether a text has a token as [`masked`] leaves it.

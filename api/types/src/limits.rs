@@ -10,6 +10,9 @@ pub const BUNDLE_OBJECTS_MAX: usize = 250_000;
 /// See [`BUNDLE_OBJECTS_MAX`].
 pub const BUNDLE_BYTES_MAX: usize = 128 << 20;
 
+/// The most bytes of a spreadsheet. It fits into a request as base64.
+pub const SHEET_MAX: usize = 10 << 20;
+
 /// Items on a page when the client does not say.
 pub const PAGE_DEFAULT: usize = 1000;
 

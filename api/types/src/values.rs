@@ -230,6 +230,11 @@ impl<T: Default> Page<T> {
     }
 }
 
+/// A value as the text of JSON. Null if it has no such form.
+pub fn to_json_text(value: &impl Serialize) -> String {
+    serde_json::to_string(value).unwrap_or_else(|_| Value::Null.to_string())
+}
+
 /// Everything in a value that is neither a list nor a map.
 pub fn leaves(value: &Value) -> Vec<&Value> {
     match value {

@@ -6,13 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{ArgGroup, Args};
-use muster_client::ApiCall;
+use muster_client::{ApiCall, ClientError};
 use muster_model::NameOrder;
 use muster_types::machines::{InventoryHost, LIST_HOSTS, PoolState};
 use muster_types::selector::quoted;
-use serde_json::{Map, Value, json};
+use serde::{Serialize, Serializer};
+use serde_json::{Value, json};
 
-use crate::requests::{pages, read};
+use crate::requests::each_page;
 use crate::resource::Selector;
 use crate::{CliError, Context};
 
@@ -54,8 +55,12 @@ pub async fn run(context: &Context, options: &InventoryOptions) -> Result<(), Cl
     let call = condition
         .into_iter()
         .fold(call, |call, it| call.query("where", it));
-    let items = pages(context, call, None).await?;
-    let hosts: Vec<InventoryHost> = items.iter().map(read).collect::<Result<_, _>>()?;
+    let mut hosts = Vec::new();
+    let take = |more| {
+        hosts.extend(more);
+        Ok(())
+    };
+    each_page(context, call, (None, usize::MAX), AnsibleHost::new, take).await?;
     let answer = match &options.host {
         None => {
             if hosts.is_empty() {
@@ -72,63 +77,105 @@ pub async fn run(context: &Context, options: &InventoryOptions) -> Result<(), Cl
             })
         })?,
     };
-    context.printer.text(&format!("{answer}\n"))
+    context.printer.text(&(answer + "\n"))
 }
 
-/// A host with the name of a group would give its variables to the whole group, and `localhost` would get the tasks that
-/// are meant for the host of Ansible. So such a machine gets another name.
-pub fn inventory(hosts: &[InventoryHost], has_cobbler_groups: bool) -> Value {
-    let machines = BTreeSet::from_iter(hosts.iter().map(|host| host.name.as_str()));
-    let mut groups = BTreeMap::<String, BTreeSet<&str>>::new();
-    for host in hosts {
-        let profiles = host.profiles.iter().map(|it| format!("profile_{it}"));
-        let labels = host
-            .labels
-            .iter()
-            .map(|(name, value)| match value.as_str() {
-                "" => format!("label_{name}"),
-                value => format!("label_{name}_{value}"),
-            });
-        let mut names = Vec::from_iter(profiles.chain(labels).chain(["muster".to_owned()]));
-        if has_cobbler_groups {
-            let labels = COBBLER_LABELS.iter().filter_map(|it| host.labels.get(*it));
-            let values = labels
-                .flat_map(|it| it.split(','))
-                .chain(host.profiles.iter().map(String::as_str));
-            let values = values
-                .map(|it| it.to_lowercase().replace(' ', ""))
-                .filter(|it| !it.is_empty());
-            names.extend(
-                values
-                    .map(|it| format!("cobbler_{it}"))
-                    .chain(["cobbler".to_owned()]),
-            );
-        }
-        // These groups give way to a machine with their name, so that no claim or install renames a host.
-        let of_status = status(host)
-            .map(|(name, value)| group_name(&format!("{name}_{value}")))
-            .filter(|name| !machines.contains(name.as_str()));
-        for name in names.iter().map(|name| group_name(name)).chain(of_status) {
-            groups.entry(name).or_default().insert(&host.name);
-        }
+/// A machine, with its variables as JSON. Its params are in those only, because a site has a million values.
+pub struct AnsibleHost {
+    machine: InventoryHost,
+    variables: String,
+}
+
+impl AnsibleHost {
+    /// Moves the params of a machine into its variables.
+    pub fn new(mut machine: InventoryHost) -> Result<Self, CliError> {
+        let variables = variables(&mut machine).map_err(ClientError::Unreadable)?;
+        Ok(Self { machine, variables })
     }
-    let is_taken = |name: &str| TAKEN.contains(&name) || groups.contains_key(name);
-    let host_name = |machine: &str| {
+}
+
+/// The inventory as JSON.
+pub fn inventory(hosts: &[AnsibleHost], has_cobbler_groups: bool) -> String {
+    let groups = Groups::of(hosts, has_cobbler_groups);
+    let entry = |name: &str, json: &str| format!("{}:{json}", json!(name));
+    let variables = hosts
+        .iter()
+        .map(|host| entry(&groups.host_name(&host.machine.name), &host.variables));
+    let meta = format!(
+        r#"{{"hostvars":{{{}}}}}"#,
+        Vec::from_iter(variables).join(",")
+    );
+    let members = groups.members.iter().map(|(name, members)| {
+        let mut members = Vec::from_iter(members.iter().copied());
+        members.sort_by(|one, other| NameOrder::Numbers.compare(one, other));
+        let hosts = Vec::from_iter(members.into_iter().map(|name| groups.host_name(name)));
+        entry(name, &json!({"hosts": hosts}).to_string())
+    });
+    let entries = Vec::from_iter([entry("_meta", &meta)].into_iter().chain(members));
+    format!("{{{}}}", entries.join(","))
+}
+
+/// The names of all machines, and those in each group.
+struct Groups<'a> {
+    machines: BTreeSet<&'a str>,
+    members: BTreeMap<String, BTreeSet<&'a str>>,
+}
+
+impl<'a> Groups<'a> {
+    fn of(hosts: &'a [AnsibleHost], has_cobbler_groups: bool) -> Self {
+        let machines = BTreeSet::from_iter(hosts.iter().map(|host| host.machine.name.as_str()));
+        let mut members = BTreeMap::<String, BTreeSet<&str>>::new();
+        for AnsibleHost { machine, .. } in hosts {
+            // These groups give way to a machine with their name, so that no claim or install renames a host.
+            let of_status = status(machine)
+                .map(|(name, value)| group_name(&format!("{name}_{value}")))
+                .filter(|name| !machines.contains(name.as_str()));
+            let lasting = lasting_groups(machine, has_cobbler_groups);
+            for name in lasting.iter().map(|name| group_name(name)).chain(of_status) {
+                members.entry(name).or_default().insert(&machine.name);
+            }
+        }
+        Self { machines, members }
+    }
+
+    /// A host with the name of a group would give its variables to the whole group, and `localhost` would get the tasks that
+    /// are meant for the host of Ansible. So such a machine gets another name.
+    fn host_name(&self, machine: &str) -> String {
+        let is_taken = |name: &str| TAKEN.contains(&name) || self.members.contains_key(name);
         let mut name = machine.to_owned();
-        while is_taken(&name) || (name != machine && machines.contains(name.as_str())) {
+        while is_taken(&name) || (name != machine && self.machines.contains(name.as_str())) {
             name.push_str(RENAMED);
         }
         name
-    };
-    let hostvars = Map::from_iter(hosts.iter().map(|it| (host_name(&it.name), variables(it))));
-    let groups = groups.iter().map(|(name, members)| {
-        let mut members = Vec::from_iter(members.iter().copied());
-        members.sort_by(|one, other| NameOrder::Numbers.compare(one, other));
-        let hosts = Vec::from_iter(members.into_iter().map(host_name));
-        (name.clone(), json!({"hosts": hosts}))
-    });
-    let meta = Value::from_iter([("hostvars", hostvars)]);
-    groups.chain([("_meta".to_owned(), meta)]).collect()
+    }
+}
+
+/// The groups that a machine is in by its profiles and labels.
+fn lasting_groups(host: &InventoryHost, has_cobbler_groups: bool) -> Vec<String> {
+    let profiles = host.profiles.iter().map(|it| format!("profile_{it}"));
+    let labels = host
+        .labels
+        .iter()
+        .map(|(name, value)| match value.as_str() {
+            "" => format!("label_{name}"),
+            value => format!("label_{name}_{value}"),
+        });
+    let mut names = Vec::from_iter(profiles.chain(labels).chain(["muster".to_owned()]));
+    if has_cobbler_groups {
+        let labels = COBBLER_LABELS.iter().filter_map(|it| host.labels.get(*it));
+        let values = labels
+            .flat_map(|it| it.split(','))
+            .chain(host.profiles.iter().map(String::as_str));
+        let values = values
+            .map(|it| it.to_lowercase().replace(' ', ""))
+            .filter(|it| !it.is_empty());
+        names.extend(
+            values
+                .map(|it| format!("cobbler_{it}"))
+                .chain(["cobbler".to_owned()]),
+        );
+    }
+    names
 }
 
 fn group_name(text: &str) -> String {
@@ -150,60 +197,76 @@ fn status(host: &InventoryHost) -> impl Iterator<Item = (&'static str, &str)> {
 }
 
 /// The variables of the machine with a name, or else of the host that the inventory calls so.
-pub fn variables_of(
-    name: &str,
-    hosts: &[InventoryHost],
-    has_cobbler_groups: bool,
-) -> Option<Value> {
-    if let Some(host) = hosts.iter().find(|it| it.name == name) {
-        return Some(variables(host));
-    }
-    let all = inventory(hosts, has_cobbler_groups);
-    all["_meta"]["hostvars"].get(name).cloned()
+pub fn variables_of(name: &str, hosts: &[AnsibleHost], has_cobbler_groups: bool) -> Option<String> {
+    let own = hosts.iter().find(|host| host.machine.name == name);
+    let renamed = || {
+        let groups = Groups::of(hosts, has_cobbler_groups);
+        hosts
+            .iter()
+            .find(|host| groups.host_name(&host.machine.name) == name)
+    };
+    Some(own.or_else(renamed)?.variables.clone())
 }
 
-fn variables(host: &InventoryHost) -> Value {
-    let mut variables = Map::new();
-    if let Some(address) = host.address.as_ref().or(host.addresses6.first()) {
-        variables.insert("ansible_host".to_owned(), json!(address));
-    }
-    if !host.addresses6.is_empty() {
-        variables.insert("muster_addresses6".to_owned(), json!(host.addresses6));
-    }
-    for (name, value) in [
+/// The variables as JSON. It takes the params out of the host.
+fn variables(host: &mut InventoryHost) -> serde_json::Result<String> {
+    let mut texts = vec![
         ("name", json!(host.name)),
         ("uuid", json!(host.uuid)),
         ("macs", json!(host.macs)),
         ("profiles", json!(host.profiles)),
         ("labels", json!(host.labels)),
-        ("params", host.params.0.clone()),
-    ] {
-        variables.insert(format!("muster_{name}"), as_text(value));
-    }
-    if let Some(params) = &host.site_params {
-        variables.insert("muster_site_params".to_owned(), as_text(params.0.clone()));
-    }
-    if let Some(reason) = &host.status_reason {
-        variables.insert("muster_status_reason".to_owned(), as_text(json!(reason)));
-    }
-    for (name, value) in status(host) {
-        variables.insert(format!("muster_{name}"), as_text(value.into()));
-    }
-    variables.into()
+        ("params", host.params.0.take()),
+    ];
+    texts.extend(
+        host.site_params
+            .take()
+            .map(|params| ("site_params", params.0)),
+    );
+    texts.extend(
+        host.status_reason
+            .as_ref()
+            .map(|reason| ("status_reason", json!(reason))),
+    );
+    texts.extend(status(host).map(|(name, value)| (name, value.into())));
+    let texts = texts
+        .iter()
+        .map(|(name, value)| (format!("muster_{name}"), AsText(value)));
+    serde_json::to_string(&HostVariables {
+        ansible_host: host.address.as_ref().or(host.addresses6.first()),
+        muster_addresses6: &host.addresses6,
+        texts: texts.collect(),
+    })
+}
+
+#[derive(Serialize)]
+struct HostVariables<'a> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ansible_host: Option<&'a String>,
+    #[serde(skip_serializing_if = "<[String]>::is_empty")]
+    muster_addresses6: &'a [String],
+    #[serde(flatten)]
+    texts: BTreeMap<String, AsText<'a>>,
 }
 
 /// Marks all texts, so that Ansible does not evaluate them. A key cannot be marked. So those are left out that could be
 /// a part of a template, or a mark of Ansible's own.
-fn as_text(value: Value) -> Value {
-    match value {
-        Value::String(text) => Value::from_iter([("__ansible_unsafe", text)]),
-        Value::Array(items) => items.into_iter().map(as_text).collect(),
-        Value::Object(fields) => {
-            let plain = fields.into_iter().filter(|(key, _)| {
-                !key.contains('{') && !key.starts_with("__ansible") && !key.starts_with("#jinja2")
-            });
-            plain.map(|(key, value)| (key, as_text(value))).collect()
+struct AsText<'a>(&'a Value);
+
+impl Serialize for AsText<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self.0 {
+            Value::String(text) => serializer.collect_map([("__ansible_unsafe", text)]),
+            Value::Array(items) => serializer.collect_seq(items.iter().map(AsText)),
+            Value::Object(fields) => {
+                let plain = fields.iter().filter(|(key, _)| {
+                    !key.contains('{')
+                        && !key.starts_with("__ansible")
+                        && !key.starts_with("#jinja2")
+                });
+                serializer.collect_map(plain.map(|(key, value)| (key, AsText(value))))
+            }
+            other => other.serialize(serializer),
         }
-        other => other,
     }
 }

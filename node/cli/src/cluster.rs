@@ -190,7 +190,7 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), CliEr
             })
         }
         ClusterCommand::RotateKeys { force } => {
-            let call = ApiCall::to(&ROTATE_KEYS, &[]).payload(Payload::Json(json!({})));
+            let call = ApiCall::to(&ROTATE_KEYS, &[]).payload(Payload::Json(json!({}).to_string()));
             let call = requests::forced(call, force).patience(ca_rotation::RESEALING);
             printer.object(&client.json(call).await?)
         }

@@ -1,5 +1,6 @@
 //! What the commands for resources share: pages, warnings and columns.
 
+use futures::future::OptionFuture;
 use muster_client::{ApiCall, ClientError};
 use muster_model::ObjectKind;
 use muster_types::fields::DERIVED;
@@ -8,6 +9,8 @@ use muster_types::values::Page;
 use muster_types::writes::Told;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use serde_json::value::RawValue;
+use tokio::task::spawn_blocking;
 
 use crate::{CliError, Context};
 
@@ -124,21 +127,49 @@ pub async fn pages_up_to<A, B, Q>(
     after: Option<String>,
     enough: usize,
 ) -> Result<Vec<Value>, CliError> {
-    let call: ApiCall<Page<Value>> = call.cast();
     let mut all = Vec::new();
-    let mut next = after;
-    loop {
-        let page = match &next {
-            Some(after) => call.clone().query("after", after),
-            None => call.clone(),
-        };
-        let page = context.client.ask(page).await?;
-        next = page.next;
-        all.extend(page.items);
-        if next.is_none() || all.len() >= enough {
-            return Ok(all);
-        }
+    let take = |items| {
+        all.extend(items);
+        Ok(())
+    };
+    each_page(context, call, (after, enough), Ok::<Value, _>, take).await?;
+    Ok(all)
+}
+
+/// Gives `take` what `convert` makes of the items of each page, from a cursor on and until there are enough. The node makes the
+/// next page meanwhile.
+pub async fn each_page<A, B, Q, Item: DeserializeOwned, Converted: Send + 'static>(
+    context: &Context,
+    call: ApiCall<A, B, Q>,
+    (after, enough): (Option<String>, usize),
+    convert: impl Fn(Item) -> Result<Converted, CliError> + Copy + Send + 'static,
+    mut take: impl FnMut(Vec<Converted>) -> Result<(), CliError>,
+) -> Result<(), CliError> {
+    let call: ApiCall<Page<Box<RawValue>>> = call.cast();
+    let ask = |after: Option<String>| {
+        let call = after
+            .iter()
+            .fold(call.clone(), |call, after| call.query("after", after));
+        context.client.ask(call)
+    };
+    let (mut page, mut count) = (Some(ask(after).await?), 0);
+    while let Some(Page { items, next, .. }) = page {
+        count += items.len();
+        let converted = spawn_blocking(move || {
+            let read =
+                |item: &RawValue| serde_json::from_str(item.get()).map_err(ClientError::Unreadable);
+            items
+                .iter()
+                .map(|item| convert(read(item)?))
+                .collect::<Result<Vec<_>, CliError>>()
+        });
+        let next = OptionFuture::from(next.filter(|_| count < enough).map(|next| ask(Some(next))));
+        let (next, converted) = tokio::join!(next, converted);
+        // No request is open while this waits for a pager.
+        take(converted.map_err(|error| CliError::Failed(error.to_string()))??)?;
+        page = next.transpose()?;
     }
+    Ok(())
 }
 
 pub fn items(mut page: Value) -> Vec<Value> {

@@ -55,7 +55,16 @@ pub fn one_line(text: &str) -> String {
 
 fn spelled_out(text: &str, kept: &[char]) -> String {
     let mut shown = String::with_capacity(text.len());
-    for character in text.chars() {
+    let mut rest = text;
+    // A list can have tens of megabytes, and nearly all of it is printable ASCII.
+    while let Some(plain) = rest.bytes().position(|byte| !matches!(byte, b' '..=b'~')) {
+        let (plain, others) = rest.split_at(plain);
+        shown.push_str(plain);
+        let mut others = others.chars();
+        let Some(character) = others.next() else {
+            break;
+        };
+        rest = others.as_str();
         match character {
             _ if !is_obeyed(character) || kept.contains(&character) => shown.push(character),
             '\n' | '\r' | '\t' => shown.extend(character.escape_default()),
@@ -64,5 +73,5 @@ fn spelled_out(text: &str, kept: &[char]) -> String {
             }
         }
     }
-    shown
+    shown + rest
 }

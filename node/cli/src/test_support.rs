@@ -2,7 +2,7 @@
 #![allow(missing_docs)]
 
 pub mod ansible {
-    pub use crate::ansible::{InventoryOptions, inventory, variables_of};
+    pub use crate::ansible::{AnsibleHost, InventoryOptions, inventory, variables_of};
 }
 pub mod completion_line {
     pub use crate::completion::line::CompletionLine;

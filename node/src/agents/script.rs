@@ -43,6 +43,7 @@ pub(super) async fn render(
             run,
             task,
             is_preview: false,
+            group_cache: &agents.group_cache,
         };
         let runs = state.runs(job.id).map(AsRef::as_ref);
         let (rendering, named) = step.prepare(runs, state, &context, &keyring);

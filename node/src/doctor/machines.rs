@@ -162,52 +162,29 @@ fn failing_releases(state: &State) -> Vec<(String, String)> {
         .collect()
 }
 
-fn lapsed_installs(state: &State) -> Vec<(String, String)> {
-    let lapse = |machine: &Machine| {
-        let install = state.active_install(machine.uuid);
-        let lapse =
-            state.lapse_of_install(install.filter(|install| !install.started)?, state.time())?;
-        Some((machine.name.clone(), view::lapse(&lapse)))
-    };
-    state.all_listed::<Machine>().filter_map(lapse).collect()
+fn lapse_of_install(state: &State, machine: &Machine) -> Option<String> {
+    let install = state
+        .active_install(machine.uuid)
+        .filter(|install| !install.started)?;
+    Some(view::lapse(&state.lapse_of_install(install, state.time())?))
 }
 
-fn failed_diskless_boots(state: &State) -> Vec<(String, String)> {
-    let failure = |machine: &Machine| {
-        let why = view::boot_failure(state.diskless_boot(machine.uuid)?)?;
-        state
-            .is_diskless(state.bootenv_of(machine))
-            .then(|| (machine.name.clone(), why))
-    };
-    state.all_listed().filter_map(failure).collect()
+fn diskless_failure(state: &State, machine: &Machine) -> Option<String> {
+    let why = view::boot_failure(state.diskless_boot(machine.uuid)?)?;
+    state.is_diskless(state.bootenv_of(machine)).then_some(why)
 }
 
 /// Machines that a pool has set aside, or could not release, have findings of their own.
-fn failed_installs(state: &State) -> Vec<(String, String)> {
-    let failure = |machine: &Machine| {
-        let install = state
-            .install(machine.uuid)
-            .filter(|install| install.phase == InstallPhase::Failed)?;
-        let (ended, pooled) = (install.ended.as_ref()?, state.pooled(machine.uuid));
-        let is_told_by_pool =
-            pooled.is_some_and(|pooled| pooled.is_set_aside() || pooled.phase == PoolPhase::Failed);
-        let why = view::reported_reason(state, machine.uuid, ended.at)
-            .unwrap_or_else(|| ended.why.clone());
-        (state.machine_status(machine).0 == MachineStatus::Failed && !is_told_by_pool)
-            .then(|| (machine.name.clone(), why))
-    };
-    state.all_listed().filter_map(failure).collect()
-}
-
-fn stalled(state: &State) -> Vec<String> {
-    let is_late = |machine: &&Machine| {
-        view::status_flag(state, machine, |_| true, || true) == Some(StatusFlag::Late)
-    };
-    state
-        .all_listed()
-        .filter(is_late)
-        .map(|machine: &Machine| machine.name.clone())
-        .collect()
+fn install_failure(state: &State, machine: &Machine) -> Option<String> {
+    let install = state
+        .install(machine.uuid)
+        .filter(|install| install.phase == InstallPhase::Failed)?;
+    let (ended, pooled) = (install.ended.as_ref()?, state.pooled(machine.uuid));
+    let is_told_by_pool =
+        pooled.is_some_and(|pooled| pooled.is_set_aside() || pooled.phase == PoolPhase::Failed);
+    let why =
+        view::reported_reason(state, machine.uuid, ended.at).unwrap_or_else(|| ended.why.clone());
+    (state.machine_status(machine).0 == MachineStatus::Failed && !is_told_by_pool).then_some(why)
 }
 
 /// A BMC that cannot be used has a finding of its own.
@@ -233,7 +210,21 @@ fn failed_power_actions(state: &State) -> Vec<(String, String)> {
 }
 
 impl Machines {
-    /// Reads them.
+    /// Adds what is wrong with one machine.
+    pub fn add(&mut self, state: &State, machine: &Machine) {
+        let named = |why| (machine.name.clone(), why);
+        self.failed_installs
+            .extend(install_failure(state, machine).map(named));
+        self.lapsed_installs
+            .extend(lapse_of_install(state, machine).map(named));
+        self.failed_diskless_boots
+            .extend(diskless_failure(state, machine).map(named));
+        if view::status_flag(state, machine, |_| true, || true) == Some(StatusFlag::Late) {
+            self.stalled.push(machine.name.clone());
+        }
+    }
+
+    /// Reads those that [`Machines::add`] does not.
     pub fn of(state: &State) -> Self {
         let (mut facts, mut by_address) = (
             Self::default(),
@@ -290,11 +281,7 @@ impl Machines {
                 .filter(|(_, it)| it.phase == JobPhase::Paused)
                 .map(|(job, it)| (job.id, view::why_of_job(it)))
                 .collect(),
-            failed_installs: failed_installs(state),
             failing_releases: failing_releases(state),
-            lapsed_installs: lapsed_installs(state),
-            failed_diskless_boots: failed_diskless_boots(state),
-            stalled: stalled(state),
             failed_power_actions: failed_power_actions(state),
             without_agent: without_agent(state),
             set_aside: set_aside(state),

@@ -17,6 +17,7 @@ use super::facts::{
     SiteFacts, Subnet, Unavailable, Unhealthy, Unheard,
 };
 use super::ipv6::{self, NodeIpv6};
+use super::machines::Machines;
 use super::{alerts, host};
 use crate::backups::Backups;
 use crate::boot::loaders::names;
@@ -30,7 +31,7 @@ use muster_config::ServeOptions;
 const HOST: Duration = Duration::from_secs(5);
 
 /// How many objects are read before the state is released for others.
-const LOOK_MAX: usize = 1024;
+const LOOK_MAX: usize = 64;
 
 /// How many objects of one sort are reported.
 const TOLD_MAX: usize = 200;
@@ -195,12 +196,12 @@ impl Inspector {
                     }),
             }
         });
-        let mut site = SiteFacts {
+        let mut site = muster_raft::aside(|| SiteFacts {
             cluster: Some(self.cluster()),
             access: Access::of(&self.cluster, self.cluster.now()),
-            machines: self.cluster.read(super::machines::Machines::of),
+            machines: machines(&self.cluster),
             ..SiteFacts::default()
-        };
+        });
         let (answers, consoles, held_unknown) = tokio::join!(
             futures::future::join_all(asked),
             muster_bmc_service::consoles::problems(&self.cluster),
@@ -399,10 +400,12 @@ fn served(state: &State) -> Vec<Subnet> {
 
 /// Goes through all objects of a kind. There may be many, so it releases the state in between.
 fn each(cluster: &Cluster, kind: ObjectKind, mut look: impl FnMut(&State, &Object)) {
-    let mut after: Option<String> = None;
+    let (order, mut after) = (cluster.read(State::name_order), None::<String>);
     loop {
         let seen = cluster.read(|state| {
-            let page = state.objects_after(kind, after.as_deref()).take(LOOK_MAX);
+            let page = state
+                .listed_after(kind, order, after.as_deref())
+                .take(LOOK_MAX);
             page.fold((0, None), |(seen, _), record| {
                 look(state, &record.object);
                 (seen + 1, Some(record.object.key()))
@@ -413,6 +416,16 @@ fn each(cluster: &Cluster, kind: ObjectKind, mut look: impl FnMut(&State, &Objec
             _ => return,
         }
     }
+}
+
+fn machines(cluster: &Cluster) -> Machines {
+    let mut facts = cluster.read(Machines::of);
+    each(cluster, ObjectKind::Machine, |state, object| {
+        if let Object::Machine(machine) = object {
+            facts.add(state, machine);
+        }
+    });
+    facts
 }
 
 /// Names of the loaders from the loader directory that machines, profiles and subnets use.

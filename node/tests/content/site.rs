@@ -118,8 +118,11 @@ impl ContentTestSite {
 
     fn put(&self, kind: &str, object: Value) {
         let call = ApiCall::new(Method::PUT, &[kind, object["name"].as_str().unwrap()]);
-        self.send(call.query("force", "true").payload(Payload::Json(object)))
-            .unwrap();
+        self.send(
+            call.query("force", "true")
+                .payload(Payload::Json(object.to_string())),
+        )
+        .unwrap();
     }
 
     /// Replaces the machine, and ends its install if it has one.
@@ -142,7 +145,7 @@ impl ContentTestSite {
             ApiCall::new(Method::POST, &["machines", MACHINE, "install"])
                 .query("reinstall", "true")
                 .query("give_up", MACHINE)
-                .payload(Payload::Json(bootenv.clone()))
+                .payload(Payload::Json(bootenv.to_string()))
         };
         let mut machine = merged(machine, &json!({"bootenv": "local"}));
         // Otherwise the user data would count as that of the OS before, which may be Talos.
@@ -171,7 +174,7 @@ impl ContentTestSite {
     pub fn evaluate(&self, text: &str) -> String {
         let call =
             ApiCall::new(Method::POST, &["machines", MACHINE, "render"]).query("template", "draft");
-        self.send(call.payload(Payload::Json(json!({"contents": text}))))
+        self.send(call.payload(Payload::Json(json!({"contents": text}).to_string())))
             .unwrap()
     }
 

@@ -354,3 +354,32 @@ fn a_refused_reboot_fails_its_step() {
         .check("jobs get 1 -o json", 0, "an inhibitor blocks it");
     assert!(job.contains("\"failed\""), "{job}");
 }
+
+#[test]
+fn the_groups_of_a_script_follow_the_site_during_a_step() {
+    let lab = Lab::new();
+    let listing = r#"
+- {kind: machine, name: web7, macs: ['52:54:00:00:00:07'], labels: {rack: r2}}
+- {kind: machine, name: web8, macs: ['52:54:00:00:00:08'], labels: {rack: r1}}
+- kind: task
+  name: hosts
+  groups: {rack: "rack={{ machine.labels.rack }}"}
+  script: "{% for it in groups.rack %}{{ it.name }} {% endfor %}"
+- {kind: task, name: none, script: "{{ groups | length }}"}
+- {kind: workflow, name: list, steps: [{task: hosts}, {task: none}]}
+"#;
+    fs::write(lab.desk.path("listing.yaml"), listing).unwrap();
+    lab.desk.done("apply -f listing.yaml");
+    lab.desk.done("machines label web3 rack=r1");
+    lab.desk.done("machines label web6 rack=r1");
+    let [web3, web6, web7, web8] = ["web3", "web6", "web7", "web8"].map(|it| lab.enrolled(it));
+    lab.desk.done("run list web3 web6 web7 web8 --yes");
+    let first = web3.script();
+    assert_eq!(first["text"], "web3 web6 web8 ");
+    assert_eq!(web7.script()["text"], "web7 ");
+    assert_eq!(web6.script()["text"], "web3 web6 web8 ");
+    lab.desk.done("machines label web7 rack=r1");
+    assert_eq!(web8.script()["text"], "web3 web6 web7 web8 ");
+    web3.end(&first, json!({}));
+    assert_eq!(web3.script()["text"], "0");
+}

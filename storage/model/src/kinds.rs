@@ -320,6 +320,16 @@ macro_rules! kinds {
                 }
             }
 
+            /// A copy of a machine has no params, which are most of it. For code that needs only the other fields.
+            #[must_use]
+            pub fn without_machine_params(&self) -> Self {
+                let mut copy = self.clone();
+                if let Self::Machine(machine) = &mut copy {
+                    machine.params = Default::default();
+                }
+                copy
+            }
+
             /// Its fields, as they are stored.
             pub fn fields(&self) -> Map<String, Value> {
                 let fields = match self {

@@ -23,15 +23,19 @@ pub(super) enum Unread {
 
 /// Reads a short JSON text with one value.
 pub fn json(bytes: &[u8]) -> Result<Value, InputFault> {
-    json_within(bytes, SMALL_ROOM)
+    json_within(bytes, SMALL_ROOM).map(Value::from)
 }
 
-/// Reads a JSON text with one value, which may take about `room` bytes of memory.
-pub fn json_within(bytes: &[u8], room: usize) -> Result<Value, InputFault> {
+/// Reads a JSON text with one value, which may take about `room` bytes of memory. The result has no line numbers.
+pub fn json_within(bytes: &[u8], room: usize) -> Result<InputNode, InputFault> {
     let text = text(bytes)?;
     // The fast way gives no line numbers. They are only needed for errors.
     let reader = serde_json::Deserializer::from_str(&text);
-    whole(&JsonSource::new(&text, room), reader).or_else(|_| {
+    let without_lines = JsonSource {
+        seen: Cell::new((0, 0)),
+        ..JsonSource::new(&text, room)
+    };
+    whole(&without_lines, reader).or_else(|_| {
         let source = JsonSource::new(&text, room);
         whole(&source, serde_json::Deserializer::from_reader(&source))
     })
@@ -41,12 +45,12 @@ pub fn json_within(bytes: &[u8], room: usize) -> Result<Value, InputFault> {
 fn whole<'a>(
     source: &JsonSource<'_>,
     mut reader: serde_json::Deserializer<impl serde_json::de::Read<'a>>,
-) -> Result<Value, InputFault> {
+) -> Result<InputNode, InputFault> {
     let node = source.outer().deserialize(&mut reader).map_err(no_json)?;
     reader.end().map_err(no_json)?;
     match source.faults.take().into_iter().next() {
         Some(fault) => Err(fault),
-        None => Ok(node.into()),
+        None => Ok(node),
     }
 }
 
@@ -185,9 +189,11 @@ impl Reading<'_> {
     }
 
     fn number<E>(self, value: impl Into<Value>) -> Result<InputNode, E> {
-        let typed = self.source.number();
         let value = value.into();
-        Ok(self.node(Content::Plain { typed, value }))
+        Ok(self.node(match self.source.number() {
+            None => InputNode::from(value).content,
+            typed => Content::Plain { typed, value },
+        }))
     }
 }
 

@@ -173,6 +173,11 @@ impl From<InputNode> for Value {
 /// Removes fields that are defined twice, and reports them: otherwise one of the values would be lost silently.
 /// `advice` says what may be the cause.
 pub(super) fn each_once(fields: &mut Vec<Field>, advice: &str, faults: &mut Vec<InputFault>) {
+    let mut names = Vec::from_iter(fields.iter().map(|field| &field.name));
+    names.sort_unstable();
+    if names.is_sorted_by(|one, next| one != next) {
+        return;
+    }
     let mut known: HashMap<String, usize> = HashMap::with_capacity(fields.len());
     let mut twice: Vec<(String, usize, usize)> = Vec::new();
     fields.retain(|field| match known.get(&field.name) {

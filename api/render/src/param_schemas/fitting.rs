@@ -17,14 +17,24 @@ pub struct FittingValues {
 }
 
 impl FittingValues {
+    /// Whether a value has passed before.
+    pub fn has(&self, value: &Value) -> bool {
+        let hash = self.hash(value);
+        self.hashes.lock().contains(&hash)
+    }
+
+    fn hash(&self, value: &Value) -> u64 {
+        // The hash of a `Value` is the same for numbers with the same bits.
+        self.hasher.hash_one(serde_json::to_vec(value).ok())
+    }
+
     /// Checks a value, unless it has passed before.
     pub fn unless_known<E>(
         &self,
         value: &Value,
         check: impl FnOnce() -> Result<(), E>,
     ) -> Result<(), E> {
-        // The hash of a `Value` is the same for numbers with the same bits.
-        let hash = self.hasher.hash_one(value.to_string());
+        let hash = self.hash(value);
         if self.hashes.lock().contains(&hash) {
             return Ok(());
         }

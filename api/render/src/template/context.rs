@@ -49,6 +49,8 @@ pub(super) const MEDIUM: &str = "medium";
 #[derive(Clone, Debug)]
 pub(super) struct Seen {
     pub variables: Arc<Value>,
+    /// One more variable, which only scripts have.
+    pub groups: Option<super::groups::GroupsJson>,
     pub secrets: Vec<Secret>,
     /// The names of the secrets that the machine's pool does not share. They are in neither.
     pub withheld: BTreeSet<String>,
@@ -348,6 +350,7 @@ impl RenderContext<'_> {
         variables.insert(PARAMS.to_owned(), Value::Object(params));
         Seen {
             variables: Arc::new(Value::Object(variables)),
+            groups: None,
             secrets,
             withheld,
             artifacts: Artifacts::of(state),

@@ -9,13 +9,14 @@ use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
 use muster_storage::access::Permissions;
 use muster_storage::model::{
-    self, HIDDEN, Machine, MachinePool, ObjectKind, Output, OutputValue, Run, Task,
+    self, HIDDEN, Machine, MachinePool, ObjectKind, Output, OutputValue, Run, Selector, Task,
 };
 use muster_storage::state::{ERASE_DISKS, Kept, Owner, ParamValue};
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
 use super::context::{OUTPUTS, PARAMS, Secret, Seen, harmless};
+use super::groups::{GROUPS, GroupCache, GroupsJson, GroupsKey};
 use super::others::{Others, addresses_in_job, permissions_of};
 use super::preview::{LATER, Preview};
 use super::set_params::SetParam;
@@ -41,6 +42,8 @@ pub struct StepScript<'a> {
     pub task: &'a Task,
     /// Whether secrets are hidden, and outputs made up.
     pub is_preview: bool,
+    /// Where it may find its groups.
+    pub group_cache: &'a GroupCache,
 }
 
 impl StepScript<'_> {
@@ -120,6 +123,7 @@ impl StepScript<'_> {
             withheld: BTreeSet::new(),
         };
         let added = view.add_to(Arc::make_mut(&mut seen.variables), context.machine);
+        let added = added.map(|groups| seen.groups = groups);
         let what = match added.and_then(|()| self.check_needs(&seen)) {
             Ok(()) => What::Text(script_as_template(&self.task.script)),
             Err(why) => What::Refusal(why),
@@ -366,7 +370,12 @@ struct JobView<'a> {
 }
 
 impl JobView<'_> {
-    fn add_to(&mut self, variables: &mut Value, machine: Option<&Machine>) -> Result<(), String> {
+    /// Returns the groups, which scripts share.
+    fn add_to(
+        &mut self,
+        variables: &mut Value,
+        machine: Option<&Machine>,
+    ) -> Result<Option<GroupsJson>, String> {
         let StepScript { job, run, .. } = *self.script;
         let state = self.others.state;
         let own = match self.texts.have(OUTPUTS) {
@@ -393,13 +402,14 @@ impl JobView<'_> {
             variables[RESERVATIONS] = reservations.into();
         }
         let Some(machine) = machine else {
-            return Ok(());
+            return Ok(None);
         };
         if let Some(delegate) = self.delegate(machine) {
             variables["delegate"] = delegate;
         }
-        variables["groups"] = self.groups(machine)?.into();
-        Ok(())
+        variables[GROUPS] = json!({});
+        let has_groups = self.texts.have(GROUPS) && !self.script.task.groups.is_empty();
+        has_groups.then(|| self.groups(machine)).transpose()
     }
 
     /// The plain ones of these outputs, and the secret ones that are `named`.
@@ -479,18 +489,44 @@ impl JobView<'_> {
         Some(made_up)
     }
 
-    fn groups(&mut self, machine: &Machine) -> Result<Map<String, Value>, String> {
-        let StepScript { job, run, task, .. } = *self.script;
-        let mut groups = Map::new();
-        if !self.texts.have("groups") {
+    fn groups(&mut self, machine: &Machine) -> Result<GroupsJson, String> {
+        let StepScript {
+            job,
+            run,
+            task,
+            group_cache,
+            ..
+        } = *self.script;
+        let state = self.others.state;
+        let selectors = task.groups.iter().map(|(name, written)| {
+            let filled = state.fill_in(written, job, run.step, machine);
+            let selector = filled.and_then(|text| state.selector_of_job(job, &text));
+            selector.map_err(|why| format!("group `{name}`: {why}"))
+        });
+        let key = GroupsKey {
+            // A dry run shows one moment.
+            site_changed: (!self.script.is_preview).then(|| state.site_changed()),
+            job: job.id,
+            user: state.user_of_job(job).0.clone(),
+            step: run.step,
+            selectors: selectors.collect::<Result<_, _>>()?,
+        };
+        // Outputs come during a step, and each script must hide the secret ones.
+        if self.their_outputs.is_some() {
+            return self.describe_groups(&key.selectors);
+        }
+        if let Some(groups) = group_cache.get(&key) {
             return Ok(groups);
         }
-        let mut count = 0;
-        for (name, written) in &task.groups {
-            let filled = self.others.state.fill_in(written, job, run.step, machine);
-            let selector = filled.and_then(|text| self.others.state.selector_of_job(job, &text));
-            let selector = selector.map_err(|why| format!("group `{name}`: {why}"))?;
-            let selected = self.others.selected(&selector).into_iter();
+        let groups = self.describe_groups(&key.selectors)?;
+        group_cache.keep(key, &groups);
+        Ok(groups)
+    }
+
+    fn describe_groups(&mut self, selectors: &[Selector]) -> Result<GroupsJson, String> {
+        let (mut groups, mut count) = (Map::new(), 0);
+        for (name, selector) in self.script.task.groups.keys().zip(selectors) {
+            let selected = self.others.selected(selector).into_iter();
             count += selected.len();
             if count > GROUPED_MAX {
                 return Err(format!(
@@ -502,7 +538,7 @@ impl JobView<'_> {
                 selected.map(|it| self.machine(it, false)).collect(),
             );
         }
-        Ok(groups)
+        Ok(Value::from(groups).to_string().into())
     }
 }
 

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use super::groups::GROUPS;
 use super::{Problem, artifacts};
 
 /// How the variables of a text differ from those of the text before.
@@ -30,6 +31,13 @@ impl<'a> Changes<&'a str, &'a Value> {
     }
 }
 
+/// The variable `groups`, from its JSON.
+pub(super) fn read_groups(json: &str) -> Result<tera::Value, Problem> {
+    let groups: Value =
+        serde_json::from_str(json).map_err(|it| Problem::message(it.to_string()))?;
+    tera::Value::try_from_serializable(&groups).map_err(|error| Problem::from_tera(&error))
+}
+
 /// What a template sees.
 #[derive(Clone, Default)]
 pub(super) struct Variables {
@@ -45,6 +53,13 @@ impl Variables {
             all.set(name, value)?;
         }
         Ok(all)
+    }
+
+    pub fn with_groups(mut self, groups: Option<tera::Value>) -> Self {
+        if let Some(groups) = groups {
+            self.context.insert_value(GROUPS, groups);
+        }
+        self
     }
 
     pub fn change(&mut self, changes: &Changes<String, Value>) -> Result<(), Problem> {

@@ -21,7 +21,8 @@ use serde_json::Value;
 use tokio::runtime::{Handle, RuntimeFlavor};
 
 use super::compile::{Compiled, Problem, Sources};
-use super::variables::{Changes, Variables};
+use super::groups::GroupsJson;
+use super::variables::{Changes, Variables, read_groups};
 use super::{OUTPUT_MAX, TURNS_MAX, What, render_here};
 
 /// The subcommand that starts the program as a worker.
@@ -53,18 +54,35 @@ static PROGRAM: OnceLock<PathBuf> = OnceLock::new();
 /// Idle workers.
 static IDLE: Mutex<Vec<Worker>> = Mutex::new(Vec::new());
 
+/// A text to render.
+pub(super) struct WantedText<'a> {
+    pub variables: &'a Value,
+    pub groups: Option<&'a GroupsJson>,
+    pub what: &'a What,
+}
+
+/// The groups of a text. A worker keeps the last ones from one order to the next.
+#[derive(Serialize, Deserialize)]
+enum OrderedGroups<Json> {
+    None,
+    Last,
+    New(Json),
+}
+
 #[derive(Serialize)]
 struct Order<'a> {
     /// All templates, unless they are the same as in the previous order.
     texts: Option<Vec<(&'a str, &'a str)>>,
-    wanted: Vec<(Changes<&'a str, &'a Value>, &'a What)>,
+    wanted: Vec<OrderedText<&'a str, &'a Value, &'a What>>,
 }
 
 #[derive(Deserialize)]
 struct Received {
     texts: Option<Vec<(String, String)>>,
-    wanted: Vec<(Changes<String, Value>, What)>,
+    wanted: Vec<OrderedText<String, Value, What>>,
 }
+
+type OrderedText<Text, V, W> = (Changes<Text, V>, OrderedGroups<Text>, W);
 
 /// The result for a text.
 type Rendered = Result<String, Problem>;
@@ -75,7 +93,7 @@ pub fn isolate(program: &Path) {
 }
 
 /// Renders texts in workers. `None` when [`isolate`] was not called, and texts are rendered in this process.
-pub(super) fn render(sources: &Sources, wanted: &[(&Value, &What)]) -> Option<Vec<Rendered>> {
+pub(super) fn render(sources: &Sources, wanted: &[WantedText<'_>]) -> Option<Vec<Rendered>> {
     let program = PROGRAM.get()?;
     let end = Instant::now() + ALL;
     let mut rendered = Vec::with_capacity(wanted.len());
@@ -100,7 +118,12 @@ pub(super) fn inquire(sources: &Sources, what: &What) -> Option<Rendered> {
     let nothing = Value::Object(serde_json::Map::new());
     without_holding_up_tasks(|| {
         let _turn = TURN.lock();
-        render(sources, &[(&nothing, what)])?.pop()
+        let wanted = WantedText {
+            variables: &nothing,
+            groups: None,
+            what,
+        };
+        render(sources, &[wanted])?.pop()
     })
 }
 
@@ -116,7 +139,7 @@ fn without_holding_up_tasks<T>(wait: impl FnOnce() -> T) -> T {
 fn ask(
     program: &Path,
     sources: &Sources,
-    wanted: &[(&Value, &What)],
+    wanted: &[WantedText<'_>],
     end: Instant,
     rendered: &mut Vec<Rendered>,
 ) -> Result<(), WorkerFailure> {
@@ -198,6 +221,8 @@ struct Worker {
     connection: BufReader<WorkerConnection>,
     /// The templates that it has.
     sources: Option<Sources>,
+    /// The groups that it has.
+    groups: Option<GroupsJson>,
 }
 
 impl Worker {
@@ -220,6 +245,7 @@ impl Worker {
             child,
             connection: BufReader::with_capacity(READ_BYTES, connection),
             sources: None,
+            groups: None,
         })
     }
 
@@ -227,7 +253,7 @@ impl Worker {
     fn ask(
         &mut self,
         sources: &Sources,
-        wanted: &[(&Value, &What)],
+        wanted: &[WantedText<'_>],
         end: Instant,
         rendered: &mut Vec<Rendered>,
     ) -> Result<(), WorkerFailure> {
@@ -237,11 +263,9 @@ impl Worker {
             .as_ref()
             .is_some_and(|known| known.same(sources));
         let mut before = None;
-        let changed = wanted.iter().map(|(variables, what)| {
-            (
-                Changes::between(before.replace(*variables), variables),
-                *what,
-            )
+        let changed = wanted.iter().map(|text| {
+            let changes = Changes::between(before.replace(text.variables), text.variables);
+            (changes, self.order_groups(text.groups), text.what)
         });
         let order = Order {
             texts: (!known).then(|| sources.texts().collect()),
@@ -261,8 +285,8 @@ impl Worker {
             end += began.elapsed();
             self.sources = Some(sources.clone());
         }
-        for (_, what) in wanted {
-            let patience = match what {
+        for text in wanted {
+            let patience = match text.what {
                 What::Check(_) | What::Problems => COMPILE,
                 What::Named(_)
                 | What::Trial(_)
@@ -280,6 +304,16 @@ impl Worker {
             rendered.push(answer);
         }
         Ok(())
+    }
+
+    fn order_groups<'a>(&mut self, groups: Option<&'a GroupsJson>) -> OrderedGroups<&'a str> {
+        let Some(groups) = groups else {
+            return OrderedGroups::None;
+        };
+        match self.groups.replace(Arc::clone(groups)) {
+            Some(last) if last == *groups => OrderedGroups::Last,
+            _ => OrderedGroups::New(groups),
+        }
     }
 
     fn keep(self) {
@@ -321,6 +355,7 @@ pub fn work() -> io::Result<()> {
     limit(Resource::RLIMIT_CORE, 0)?;
     let (mut orders, mut answers) = (io::stdin().lock(), io::stdout().lock());
     let mut compiled = Arc::new(Compiled::default());
+    let mut last_groups = None;
     while let Some(order) = read_frame(&mut orders)? {
         let order: Received = serde_json::from_slice(&order)?;
         if let Some(texts) = &order.texts {
@@ -330,10 +365,19 @@ pub fn work() -> io::Result<()> {
             write_frame(&mut answers, &[])?;
         }
         let mut variables = Variables::default();
-        for (changes, what) in &order.wanted {
+        for (changes, groups, what) in &order.wanted {
             // The texts after it would see wrong variables. JSON has no value that the engine refuses.
             variables.change(changes).map_err(io::Error::other)?;
-            let answer: Rendered = render_here(&compiled, variables.clone(), what);
+            let groups = match groups {
+                OrderedGroups::None => None,
+                OrderedGroups::Last => last_groups.clone(),
+                OrderedGroups::New(json) => {
+                    last_groups = Some(read_groups(json).map_err(io::Error::other)?);
+                    last_groups.clone()
+                }
+            };
+            let variables = variables.clone().with_groups(groups);
+            let answer: Rendered = render_here(&compiled, variables, what);
             write_frame(&mut answers, &serde_json::to_vec(&answer)?)?;
         }
     }

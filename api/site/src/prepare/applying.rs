@@ -1,6 +1,7 @@
 //! Applies the objects of a file. Each result is merged from the file, the stored object, and what the last
 //! apply wrote.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use muster_input::merge::{Before, Digest, MergedFields, changes, edited, left, merge, remembered};
@@ -10,7 +11,7 @@ use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{
     Applied, AppliedBootenv, AppliedFields, BIOS_PARAM, Bmc, LOCAL, Object, ObjectKind, SetName,
-    Settings, StoredRecord, bios_passwords,
+    Settings, SharedParams, StoredRecord, bios_passwords,
 };
 use muster_storage::{Command, Revision, State};
 use muster_types::apply::{AppliedObject, Became};
@@ -37,6 +38,7 @@ const OWNERS: [&str; 6] = [
 ];
 
 const BOOTENV: &str = "bootenv";
+const PARAMS: &str = "params";
 
 /// The advice when two files of one set have the same object.
 const KEEP_BOTH: &str = "to keep both, put them into one file, or give each file its own set with `muster apply --set NAME`";
@@ -130,16 +132,24 @@ impl Applying {
         let others: Vec<_> = others.cloned().collect();
         let mut own = last
             .as_ref()
-            .map(|last| last.fields.clone())
+            .map(|last| Cow::Borrowed(&last.fields))
             .unwrap_or_default();
         for other in &others {
             // The other set needs an object that is complete.
-            own = subtract(own, &other.fields)
+            let left = subtract(own.into_owned(), &other.fields)
                 .into_iter()
-                .filter(|(name, _)| !required(kind).contains(name) && name != PASSWORD_HASH)
-                .collect();
+                .filter(|(name, _)| !required(kind).contains(name) && name != PASSWORD_HASH);
+            own = Cow::Owned(left.collect());
         }
+        // Params are most of a machine, and most applies change those of few machines.
+        let same_params = known
+            .as_deref()
+            .and_then(|known| same_params(&known.object, &file));
+        let params_aside = same_params.as_ref().and_then(|_| file.remove_entry(PARAMS));
         let mut fields = match &known {
+            Some(record) if same_params.is_some() => {
+                editable(permissions, state, &record.object.without_machine_params())
+            }
             Some(record) => editable(permissions, state, &record.object),
             None => MergedFields::new(),
         };
@@ -150,6 +160,7 @@ impl Applying {
         }
         name_options_alike(kind, &mut file, &fields);
         merge(&mut fields, &file, Some(&own));
+        file.extend(params_aside);
         // An edited copy is a change by hand. It must not bring its object into a set, which could then prune it.
         let is_by_hand = is_limited
             || read_at.is_some() && known.is_some() && last.is_none() && set.is_default();
@@ -177,6 +188,7 @@ impl Applying {
         applying.settle_urls(&mut fields);
         let mut merged = Draft::of_fields(kind, fields)?;
         merged.read_at = read_at;
+        merged.same_params = same_params;
         Ok((applying, merged))
     }
 
@@ -452,11 +464,23 @@ impl Applying {
                 blank: &blank,
                 digest: &|path, value| digest.as_ref().map_or(0, |(_, digest)| digest(path, value)),
             };
-            for change in changes(
-                &digests.look_into(known),
-                &digests.look_into_change(known, object),
-                &before,
-            ) {
+            let has_same_params = known
+                .params()
+                .zip(object.params())
+                .is_some_and(|(old, new)| {
+                    std::ptr::eq(old.plain, new.plain)
+                        && old.sealed.is_empty()
+                        && new.sealed.is_empty()
+                });
+            let [known, object] = [known, object].map(|it| match has_same_params {
+                true => it.without_machine_params(),
+                false => it.clone(),
+            });
+            let (old, new) = (
+                digests.look_into(&known),
+                digests.look_into_change(&known, &object),
+            );
+            for change in changes(&old, &new, &before) {
                 if change.over_others && !(self.by_install && change.field == BOOTENV) {
                     became.over.push(change.field.clone());
                 }
@@ -506,12 +530,15 @@ impl Applying {
             // An install may have changed it.
             written.insert(BOOTENV.to_owned(), bootenv.said.clone().into());
         }
-        let mut file = self.file.clone();
-        file.remove(kind.key_field());
         let named = match digests.of(kind, key, digests.newest()) {
-            Some(digest) => remembered(&file, &written, &digest),
-            None => remembered(&file, &written, &|_, _| 0),
+            Some(digest) => remembered(&self.file, &written, &digest),
+            None => remembered(&self.file, &written, &|_, _| 0),
         };
+        let named = AppliedFields::from_iter(
+            named
+                .into_iter()
+                .filter(|(name, _)| name != kind.key_field()),
+        );
         match self.known.as_deref().filter(|_| self.was_read) {
             Some(known) => {
                 let last = self.last.as_deref();
@@ -523,6 +550,19 @@ impl Applying {
             None => named,
         }
     }
+}
+
+/// The params of a stored machine, if the file has exactly these. Then a merge would not change them.
+fn same_params(known: &Object, file: &MergedFields) -> Option<SharedParams> {
+    let Object::Machine(machine) = known else {
+        return None;
+    };
+    let said = file.get(PARAMS)?.as_object()?;
+    let is_same = said.len() == machine.params.len()
+        && said
+            .iter()
+            .all(|(name, value)| machine.params.get(name) == Some(value));
+    (is_same && machine.sealed.is_empty()).then(|| machine.params.clone())
 }
 
 /// The fields of a stored object that changes are merged into. A hidden machine is given by its UUID.

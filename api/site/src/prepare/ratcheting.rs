@@ -9,7 +9,8 @@ use muster_input::{lacking, missing_secret, no_value, options6};
 use muster_render::template::options_with_token;
 use muster_storage::State;
 use muster_storage::model::{
-    HIDDEN, Listed as _, Mac, Object, ObjectKind, Param, Settings, StoredRecord,
+    HIDDEN, Listed as _, Mac, Object, ObjectKind, Param, RAID_PARAM, RaidVolume, Settings,
+    StoredRecord,
 };
 use muster_types::{Problem, bearer};
 use serde_json::Value;
@@ -101,6 +102,7 @@ fn odd(state: &State, object: &Object) -> Vec<Violation> {
             .into_iter()
             .flat_map(|params| hidden(params.plain)),
     );
+    odd.extend(wrong_raid_volumes(object));
     odd.extend(options_with_token(object));
     let options = options::written(object).into_iter();
     odd.extend(options.filter_map(|(place, key, value)| {
@@ -154,6 +156,14 @@ fn odd_fields(object: &Object) -> Vec<Violation> {
         }
         _ => Vec::new(),
     }
+}
+
+fn wrong_raid_volumes(object: &Object) -> Option<Violation> {
+    let value = object.params()?.plain.get(RAID_PARAM)?;
+    let why = RaidVolume::read_all(value)
+        .err()
+        .filter(|_| !value.is_null())?;
+    Some((format!("params.{RAID_PARAM}"), why))
 }
 
 fn odd_bmc_settings(settings: &Settings) -> Vec<Violation> {

@@ -5,12 +5,11 @@ use std::fmt;
 
 use muster_input::outdated_advice;
 use muster_input::secrets;
+use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::access::{AccessTarget, Permissions, Verb};
 use muster_storage::model::bios_passwords::hidden_in;
-use muster_storage::model::{
-    BIOS_PARAM, LOCAL, Object, ObjectKind, RAID_PARAM, RaidVolume, Reference, Settings, Webhook,
-};
+use muster_storage::model::{BIOS_PARAM, LOCAL, Object, ObjectKind, Reference, Settings, Webhook};
 use muster_types::fields;
 
 use super::param_typos::ParamTypos;
@@ -20,6 +19,9 @@ use crate::{view, visible};
 
 /// How many warnings one answer includes.
 const TOLD_MAX: usize = 100;
+
+/// So many objects are checked in a few milliseconds.
+const OBJECTS_PER_TURN: usize = 64;
 
 /// How many spellings of a name are followed at a time. So many similar names cannot make a write slow.
 const SPELLINGS_MAX: usize = 8;
@@ -69,16 +71,6 @@ fn bios_passwords(state: &State, object: &Object) -> Vec<String> {
     )]
 }
 
-fn wrong_raid_volumes(_: &State, object: &Object) -> Vec<String> {
-    let value = object
-        .params()
-        .and_then(|params| params.plain.get(RAID_PARAM));
-    let problem = value
-        .filter(|value| !value.is_null())
-        .and_then(|value| RaidVolume::read_all(value).err());
-    Vec::from_iter(problem.map(|why| format!("{RAID_PARAM}: {why}")))
-}
-
 fn has_no_erase(state: &State, object: &Object) -> Vec<String> {
     let Object::MachinePool(pool) = object else {
         return Vec::new();
@@ -92,7 +84,6 @@ fn has_no_erase(state: &State, object: &Object) -> Vec<String> {
 const RULES: &[WarningRule] = &[
     ratcheting::warnings,
     bios_passwords,
-    wrong_raid_volumes,
     install_params::warnings,
     has_unused_network_parts,
     newer_params::warnings,
@@ -131,6 +122,26 @@ pub fn warnings_for<'a>(
     let objects = Vec::from_iter(objects);
     let mut warnings = of_each(permissions, state, objects.iter().copied());
     warnings.extend(bootenv::without_install(permissions, state, &objects));
+    warnings
+}
+
+/// As [`warnings_for`], but writes get their turns in between.
+pub fn warnings_for_many(
+    permissions: &Permissions,
+    cluster: &Cluster,
+    objects: &[Object],
+) -> Vec<Warning> {
+    if objects.len() <= OBJECTS_PER_TURN {
+        return cluster.read(|state| warnings_for(permissions, state, objects));
+    }
+    let of_some = |some: &[Object]| cluster.read(|state| of_each(permissions, state, some));
+    let mut warnings = Vec::from_iter(objects.chunks(OBJECTS_PER_TURN).flat_map(of_some));
+    let copy = cluster.read(State::dry_run);
+    warnings.extend(bootenv::without_install(
+        permissions,
+        copy.state(),
+        &Vec::from_iter(objects),
+    ));
     warnings
 }
 

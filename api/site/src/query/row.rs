@@ -400,7 +400,7 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
 impl ItemRow {
     /// Gives the value of each field. The whole record is turned into JSON only if that is needed, and only once.
     pub fn values(&self) -> impl Fn(&Field) -> Value {
-        let whole = OnceCell::new();
+        let (whole, without_params) = (OnceCell::new(), OnceCell::new());
         move |field| {
             let (top, rest) = field.split();
             if let Some(joined) = self.joined.get(top) {
@@ -412,7 +412,19 @@ impl ItemRow {
             let in_whole = |make: &dyn Fn() -> Value| lookup(whole.get_or_init(make), &field.path);
             match &self.item {
                 Item::Object(record) => common(record, top, rest, self.hides_credentials)
-                    .unwrap_or_else(|| in_whole(&|| self.stored_object(record))),
+                    .unwrap_or_else(|| {
+                        if top == "params" {
+                            return in_whole(&|| self.stored_object(record));
+                        }
+                        let small = || StoredRecord {
+                            object: record.object.without_machine_params(),
+                            ..**record
+                        };
+                        lookup(
+                            without_params.get_or_init(|| self.stored_object(&small())),
+                            &field.path,
+                        )
+                    }),
                 Item::Lease(record) => of_lease(&record.object, &field.path)
                     .unwrap_or_else(|| in_whole(&|| to_json(&view::stored_lease(record)))),
                 Item::Node(node) => lookup(&node.1, &field.path),
@@ -466,6 +478,11 @@ fn common(
         (Object::Machine(machine), "uuid", "") => Some(machine.uuid.to_string().into()),
         (Object::Machine(machine), "macs", "") => {
             Some(machine.macs.iter().map(ToString::to_string).collect())
+        }
+        (Object::Machine(machine), "labels", "")
+            if !hides_credentials && !machine.labels.is_empty() =>
+        {
+            Some(to_json(&machine.labels))
         }
         (_, _, "") => None,
         (Object::Machine(machine), "labels", name) => {

@@ -18,7 +18,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, header};
 use muster_input::read::{Content, InputNode};
 use muster_input::{Draft, Repeated};
-use muster_site::prepare::{self, Applying, Digests, Warning, warnings_for};
+use muster_site::prepare::{self, Applying, Digests, Warning, warnings_for_many};
 use muster_storage::access::Permissions;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, SetName};
@@ -543,10 +543,9 @@ impl Bundle<'_> {
             }
             revision = cluster.read(muster_storage::State::revision).0;
         } else {
-            for objects in prepared.objects.chunks(Command::MANY_MAX) {
-                let warnings = cluster.read(|state| warnings_for(permissions, state, objects));
-                prepared.told.extend(warnings);
-            }
+            prepared
+                .told
+                .extend(warnings_for_many(permissions, cluster, &prepared.objects));
         }
         let hurts = [
             self.caller.use_warnings.take(),

@@ -8,8 +8,8 @@ use muster_storage::model::{Mac, Object, ObjectKind, SetName};
 use muster_storage::state::DryRunState;
 use muster_storage::{Rejection, State};
 use muster_types::apply::Expectation;
+use muster_types::values::to_json_text;
 use muster_types::{Code, Problem};
-use serde_json::Value;
 
 use super::bundle::{dropped, turn};
 use super::merged::merged;
@@ -62,14 +62,8 @@ impl Sent {
         let Ok(draft) = &mut self.draft else {
             return;
         };
-        let json = draft.fields.get(PARAMS).map(Value::to_string);
-        // Some fractions change in their last digit.
-        self.packed_params = json.filter(|json| {
-            serde_json::from_str::<Value>(json).ok().as_ref() == draft.fields.get(PARAMS)
-        });
-        if self.packed_params.is_some() {
-            draft.fields.remove(PARAMS);
-        }
+        let params = draft.fields.remove(PARAMS);
+        self.packed_params = params.as_ref().map(to_json_text);
     }
 
     /// A copy of the draft, with its params.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_raft::Keyring;
-use muster_render::template::{self, Previewed, RenderContext, StepScript, nodes_for};
+use muster_render::template::{self, GroupCache, Previewed, RenderContext, StepScript, nodes_for};
 use muster_storage::State;
 use muster_storage::access::Permissions;
 use muster_storage::model::{self, Job, Machine, Run, StepWork, Task};
@@ -65,8 +65,9 @@ pub async fn try_scripts(
     }
     let mut scripts = BTreeMap::new();
     let (mut errors, mut reported) = (ScriptErrors::new(), BTreeSet::new());
+    let group_cache = GroupCache::default();
     for piece in wanted.chunks(TRIED_AT_ONCE) {
-        let results = render(app, caller, keyring, (job, runs), piece).await?;
+        let results = render(app, caller, keyring, (job, runs), &group_cache, piece).await?;
         for (WantedScript { run, task, .. }, result) in piece.iter().zip(results) {
             match result {
                 Ok(Previewed { script, lacking }) => {
@@ -129,6 +130,7 @@ async fn render(
     caller: &Caller,
     keyring: &Keyring,
     (job, runs): (&Job, &[Run]),
+    group_cache: &GroupCache,
     piece: &[WantedScript<'_>],
 ) -> Result<Vec<Result<Previewed, template::Problem>>, Problem> {
     let (node, nodes) = nodes_for(&app.cluster, None);
@@ -147,6 +149,7 @@ async fn render(
                 run: &wanted.run,
                 task: wanted.task,
                 is_preview: true,
+                group_cache,
             };
             script.preview(caller.permissions(), runs.iter(), state, &context, keyring)
         })

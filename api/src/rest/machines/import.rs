@@ -21,6 +21,7 @@ use muster_storage::model::{Object, ObjectKind};
 use muster_types::discovery::{
     self as api, Import, Imported, ImportedColumn, ImportedRow, RowResult,
 };
+use muster_types::limits::SHEET_MAX;
 use muster_types::query::Force;
 use muster_types::values::OpenFields;
 use muster_types::writes::Told;
@@ -95,9 +96,7 @@ async fn import(
     let items = rows.collect();
     let warnings = match &caller.dry_run {
         Some(dry_run) => dry_run.result(permissions, &objects).0,
-        None => app
-            .cluster
-            .read(|state| prepare::warnings_for(permissions, state, &objects)),
+        None => prepare::warnings_for_many(permissions, &app.cluster, &objects),
     };
     sheet.notes.truncate(TOLD_MAX);
     sheet.notes.extend(prepare::told_of_hurts(&hurts));
@@ -276,6 +275,13 @@ async fn read(
     let bytes = STANDARD
         .decode(request.file.trim())
         .map_err(|_| Problem::invalid("file", "is not base64"))?;
+    if bytes.len() > SHEET_MAX {
+        let detail = format!(
+            "a spreadsheet can have at most {} MiB; split it",
+            SHEET_MAX >> 20
+        );
+        return Err(Problem::new(Code::TooLarge, detail));
+    }
     let read = tokio::task::spawn_blocking(move || muster_sheet::read(&bytes, &columns)).await;
     read.map_err(|_| Problem::invalid("file", "is a damaged workbook; save it again"))
 }

@@ -110,7 +110,7 @@ fn document(parts: &Parts, body: Bytes) -> Result<InputNode, Problem> {
     };
     // JSON is read whatever type the client gives, as it always was. `curl -d` calls it a form.
     let fault = match read::json_within(&body, room) {
-        Ok(value) => return Ok(value.into()),
+        Ok(node) => return Ok(node),
         Err(fault) => fault,
     };
     let unreadable =

@@ -183,7 +183,7 @@ fn check_and_seal(
     if let Some((_, problem)) = found.find(|(_, it)| !is_about_restored_placeholder(it)) {
         return Err(problem);
     }
-    let (affected, sealing) = app.cluster.read(|state| {
+    let (affected, sealing) = app.read_objects(objects.len(), |state| {
         let all = prepare::unpacked(objects);
         (
             param_schemas::affected(permissions, state, &all),

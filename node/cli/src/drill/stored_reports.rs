@@ -39,7 +39,7 @@ pub async fn announce(context: &Context, name: &str) -> Result<(), CliError> {
 pub async fn save(context: &Context, report: &DrillReport) -> Result<(), CliError> {
     let path = path_of(&report.name);
     let call: ApiCall = ApiCall::to(&UPLOAD_ARTIFACT, &[&path]).cast();
-    let call = call.payload(Payload::Json(json!(report)));
+    let call = call.payload(Payload::Json(json!(report).to_string()));
     let saved = (|| context.client.send(call.clone()))
         .retry(KEEPING)
         .when(|error| !matches!(error, ClientError::Problem { status: ..500, .. }))

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use clap::Args;
 use muster_client::ApiCall;
 use muster_types::discovery::{IMPORT_MACHINES, Import, Imported, ImportedRow, RowResult};
-use muster_types::limits::BODY_MAX;
+use muster_types::limits::SHEET_MAX;
 use muster_types::values::OpenFields;
 
 use crate::output::{plain, with_header};
@@ -18,9 +18,6 @@ use crate::{CliError, Context, files};
 
 /// How long a node may take. It may have to ask every BMC.
 const IMPORT_WAIT: Duration = Duration::from_secs(30 * 60);
-
-/// The largest file, so that it fits into a request as base64.
-const FILE_MAX: usize = BODY_MAX / 3 * 2;
 
 /// What `import` takes.
 #[derive(Debug, Args)]
@@ -54,7 +51,7 @@ fn column(text: &str) -> Result<(String, String), &'static str> {
 }
 
 pub async fn run(context: &Context, options: ImportOptions) -> Result<(), CliError> {
-    let bytes = files::bytes(&options.file, FILE_MAX)?;
+    let bytes = files::bytes(&options.file, SHEET_MAX)?;
     let import = Import {
         file: STANDARD.encode(bytes),
         columns: options.columns.into_iter().collect(),

@@ -4,12 +4,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use muster_client::{ApiCall, ClientError};
+use muster_client::{ApiCall, ClientError, Payload};
 use muster_model::SetName;
 use muster_types::apply::{APPLY, APPLY_SET, Applied, AppliedObject, Became, Bundle, Pruning};
 use muster_types::headers::{EXPORT_HEADER, FILES_HEADER, Files, ORIGINS_HEADER};
 use muster_types::limits::{BUNDLE_OBJECTS_MAX, DELETIONS_DEFAULT};
 use muster_types::objects::GET_OBJECT;
+use muster_types::values::to_json_text;
 use muster_types::writes::{ObjectKey, ProblemBody};
 use serde_json::Value;
 
@@ -325,7 +326,7 @@ impl ApplyOptions {
         let call = call
             .header(FILES_HEADER, Files::header(&written.file_names()))
             .header(ORIGINS_HEADER, Files::header(&written.origins()))
-            .body(&Bundle(written.objects.clone()));
+            .payload(Payload::Json(to_json_text(&written.objects)));
         self.mode.of(forced(call, self.site.file.force))
     }
 }

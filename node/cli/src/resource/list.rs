@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use clap::Args;
-use muster_client::ApiCall;
+use muster_client::{ApiCall, ClientError};
 use muster_types::fields::ADDRESSES6;
 use muster_types::limits::PAGE_MAX;
-use muster_types::objects::{LIST_OBJECTS, Match, Matches, SEARCH, SearchQuery};
+use muster_types::objects::{LIST_OBJECTS, Matches, SEARCH, SearchQuery};
 use muster_types::values::to_json;
 use serde_json::Value;
 
 use super::select::Selector;
 use super::tables::ObjectTable;
 use crate::output::yaml;
-use crate::requests::{columns, pages};
+use crate::requests::{columns, each_page, pages};
 use crate::{CliError, Context, overview};
 
 /// How long a node may search for one page. Searches give way to all other work.
@@ -112,22 +112,33 @@ async fn print(context: &Context, call: &Listing, columns: &[&str]) -> Result<()
     if !printer.for_programs() {
         return printer.list(pages(context, call.clone(), None).await?, columns);
     }
-    let (mut next, mut is_empty) = (Some(call.clone()), true);
-    while let Some(asked) = next {
-        let page = context.client.ask(asked).await?.page;
-        next = page.next.map(|after| call.clone().query("after", after));
+    let (is_json, mut is_empty) = (printer.is_json(), true);
+    let as_item = move |item: Value| match is_json {
+        true => {
+            let text = serde_json::to_string_pretty(&item).map_err(ClientError::Unreadable)?;
+            Ok(format!("\n{text}").replace('\n', "\n  "))
+        }
+        false => Ok(yaml(&Value::Array(vec![item]))),
+    };
+    let print_page = |items: Vec<String>| {
         let mut text = String::new();
-        for Match(item) in page.items {
-            if printer.is_json() {
+        for item in items {
+            if is_json {
                 text += if is_empty { "[" } else { "," };
-                text += &format!("\n{item:#}").replace('\n', "\n  ");
-            } else {
-                text += &yaml(&Value::Array(vec![item]));
             }
+            text += &item;
             is_empty = false;
         }
-        printer.text(&text)?;
-    }
+        printer.text(&text)
+    };
+    each_page(
+        context,
+        call.clone(),
+        (None, usize::MAX),
+        as_item,
+        print_page,
+    )
+    .await?;
     printer.text(match (is_empty, printer.is_json()) {
         (true, _) => "[]\n",
         (false, true) => "\n]\n",

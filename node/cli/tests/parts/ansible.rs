@@ -1,9 +1,21 @@
 //! Tests of `ansible.rs`.
 
 use clap::Args as _;
-use muster_cli::test_support::ansible::{InventoryOptions, inventory, variables_of};
+use muster_cli::test_support::ansible::{self, AnsibleHost, InventoryOptions, variables_of};
 use muster_types::machines::InventoryHost;
-use serde_json::json;
+use serde_json::{Value, json};
+
+fn read(hosts: &[InventoryHost]) -> Vec<AnsibleHost> {
+    Vec::from_iter(
+        hosts
+            .iter()
+            .map(|host| AnsibleHost::new(host.clone()).unwrap()),
+    )
+}
+
+fn inventory(hosts: &[InventoryHost]) -> Value {
+    serde_json::from_str(&ansible::inventory(&read(hosts), false)).unwrap()
+}
 
 #[test]
 fn no_host_has_a_name_that_means_something_else_to_ansible() {
@@ -12,7 +24,7 @@ fn no_host_has_a_name_that_means_something_else_to_ansible() {
         name: name.to_owned(),
         ..InventoryHost::default()
     });
-    let found = inventory(&hosts, false);
+    let found = inventory(&hosts);
     let expected = [
         "all.machine.machine",
         "all.machine",
@@ -24,7 +36,10 @@ fn no_host_has_a_name_that_means_something_else_to_ansible() {
     for (host, machine) in expected.into_iter().zip(names) {
         let name = &found["_meta"]["hostvars"][host]["muster_name"];
         assert_eq!(name["__ansible_unsafe"], machine);
-        let alone = variables_of(host, &hosts, false).unwrap();
+        let alone: Value = variables_of(host, &read(&hosts), false)
+            .unwrap()
+            .parse()
+            .unwrap();
         assert_eq!(alone["muster_name"], *name);
     }
 }
@@ -39,7 +54,7 @@ fn the_status_and_the_params_of_the_site_have_names_of_their_own() {
         site_params: Some(muster_types::values::OpenFields(json!({"port": 80}))),
         ..InventoryHost::default()
     }];
-    let found = inventory(&hosts, false);
+    let found = inventory(&hosts);
     for group in ["status_failed", "label_status_active"] {
         assert_eq!(found[group]["hosts"], json!(["m1"]), "{group}");
     }
@@ -58,7 +73,7 @@ fn a_claim_renames_no_host() {
         holder: Some("db".to_owned()),
         ..InventoryHost::default()
     };
-    let found = inventory(&[host], false);
+    let found = inventory(&[host]);
     assert_eq!(found["muster"]["hosts"], json!(["holder_db"]));
     assert_eq!(found.get("holder_db"), None);
 }

@@ -165,7 +165,12 @@ fn text_in(fields: &Map<String, Value>, key: &str) -> Result<Option<String>, Str
 
 fn read_drives(value: &Value) -> Result<RaidDrives, String> {
     let drives = match value {
-        Value::Array(items) => Option::from_iter(items.iter().map(text_of)).map(RaidDrives::Named),
+        Value::Array(items) => {
+            let names = Option::from_iter(items.iter().map(text_of));
+            Some(RaidDrives::Named(names.ok_or(
+                "each id or serial in `drives` must be a short text",
+            )?))
+        }
         count => text_of(count)
             .and_then(|text| text.parse().ok())
             .map(RaidDrives::Count),

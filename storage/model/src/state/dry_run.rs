@@ -14,7 +14,7 @@ use crate::{Install, Object, ObjectKind, Revision, StateChange, StoredRecord, Ti
 pub struct DryRunState(State);
 
 impl State {
-    /// Begins a rehearsal with the present objects.
+    /// Begins a rehearsal with the present objects. The large tables are copied later, and only if they are changed.
     pub fn dry_run(&self) -> DryRunState {
         let mut copy = Self::default();
         copy.meta.clone_from(&self.meta);
@@ -40,6 +40,7 @@ impl State {
         copy.pools.clone_from(&self.pools);
         copy.reservations.clone_from(&self.reservations);
         copy.spent = self.spent;
+        copy.site_changed = self.site_changed;
         DryRunState(copy)
     }
 }

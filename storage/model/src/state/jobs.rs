@@ -342,7 +342,7 @@ impl State {
             runs,
             log_octets,
             ..
-        } = &self.jobs;
+        } = &*self.jobs;
         let oldest = statuses
             .values()
             .take(statuses.len().saturating_sub(1))

@@ -68,6 +68,7 @@ impl PartialState {
             });
         }
         self.state.load_leases(self.leases);
+        self.state.site_changed = self.state.revision();
         Ok(self.state)
     }
 }

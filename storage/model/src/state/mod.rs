@@ -24,6 +24,7 @@ mod power;
 mod read;
 mod row;
 mod schema_9;
+mod shared_table;
 mod table;
 mod uses;
 

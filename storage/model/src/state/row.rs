@@ -201,6 +201,23 @@ pub struct RowWrite {
 }
 
 impl RowKey {
+    /// Whether a change of its row counts for [`State::site_changed`](super::State::site_changed).
+    pub(super) fn is_of_site(&self) -> bool {
+        let is_of_job = matches!(
+            self,
+            Self::Job(_) | Self::JobStatus(_) | Self::Run(..) | Self::Output(..) | Self::Agents(_)
+        );
+        let is_history = matches!(
+            self,
+            Self::Event(..)
+                | Self::Remembered(_)
+                | Self::Tail(..)
+                | Self::JournalFile(..)
+                | Self::Delivery(_)
+        );
+        !is_of_job && !is_history && !matches!(self, Self::Meta | Self::Token(_))
+    }
+
     /// The stored form of the key.
     pub fn encode(&self) -> Vec<u8> {
         let table = |octet: u8, rest: &[u8]| [&[octet], rest].concat();

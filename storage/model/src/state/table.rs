@@ -22,6 +22,7 @@ use super::lifecycle::LifecycleTables;
 use super::objects::label_index::LabelIndex;
 use super::power::PowerTable;
 use super::row::{Digest, RowKey, RowWrite, StateRow};
+use super::shared_table::SharedTable;
 use crate::command::{Actor, RequestId};
 use crate::event::{ChangeAction, StateChange, Subject};
 use crate::journal::Origin;
@@ -38,6 +39,8 @@ pub const EVENTS_MAX: usize = 20_000;
 /// The most bytes of events that are kept. They are in memory and in every snapshot.
 pub const EVENTS_OCTETS_MAX: usize = 64 << 20;
 
+type ByKindAndKey<T> = BTreeMap<ObjectKind, BTreeMap<String, Arc<T>>>;
+
 /// The replicated state: all data that the cluster stores. It is the same on
 /// all nodes. Only [`State::apply`] changes it.
 #[derive(Clone, Debug, Default)]
@@ -49,27 +52,27 @@ pub struct State {
     pub(super) blocked_addresses: BTreeMap<Ipv4Addr, BlockedAddress>,
     pub(super) join_tokens: BTreeMap<Sha256, JoinToken>,
     pub(super) tokens: BTreeMap<Sha256, Token>,
-    pub(super) objects: BTreeMap<ObjectKind, BTreeMap<String, Arc<StoredRecord<Object>>>>,
+    pub(super) objects: SharedTable<ByKindAndKey<StoredRecord<Object>>>,
     pub(super) leases: BTreeMap<Ipv4Addr, Arc<StoredRecord<Lease>>>,
     pub(super) reports: BTreeMap<Uuid, BootReport>,
-    pub(super) installs: BTreeMap<Uuid, Arc<Install>>,
-    pub(super) locks: BTreeMap<Uuid, Arc<Lock>>,
-    pub(super) timelines: BTreeMap<Uuid, Arc<Timeline>>,
-    pub(super) applied: BTreeMap<ObjectKind, BTreeMap<String, Arc<Applied>>>,
+    pub(super) installs: SharedTable<BTreeMap<Uuid, Arc<Install>>>,
+    pub(super) locks: SharedTable<BTreeMap<Uuid, Arc<Lock>>>,
+    pub(super) timelines: SharedTable<BTreeMap<Uuid, Arc<Timeline>>>,
+    pub(super) applied: SharedTable<ByKindAndKey<Applied>>,
     pub(super) events: VecDeque<Event>,
     events_octets: usize,
     pub(super) remembered: ProposalMemory,
     pub(super) journal: Journal,
-    pub(super) power: PowerTable,
-    pub(super) discovery: DiscoveryTables,
-    pub(super) jobs: JobTables,
-    pub(super) claims: ClaimTables,
-    pub(super) lifecycles: LifecycleTables,
-    pub(super) networks: NetworkIndex,
+    pub(super) power: SharedTable<PowerTable>,
+    pub(super) discovery: SharedTable<DiscoveryTables>,
+    pub(super) jobs: SharedTable<JobTables>,
+    pub(super) claims: SharedTable<ClaimTables>,
+    pub(super) lifecycles: SharedTable<LifecycleTables>,
+    pub(super) networks: SharedTable<NetworkIndex>,
     pub(super) provider_keys: BTreeMap<String, ProviderKeys>,
     // The fields from here on are computed from the rows by `index`.
-    pub(crate) machines_by_mac: BTreeMap<Mac, String>,
-    pub(crate) machines_by_uuid: BTreeMap<Uuid, String>,
+    pub(crate) machines_by_mac: SharedTable<BTreeMap<Mac, String>>,
+    pub(crate) machines_by_uuid: SharedTable<BTreeMap<Uuid, String>>,
     pub(super) labels: LabelIndex,
     /// The objects again, with the numbers in their keys in the order of their values.
     pub(super) listed: BTreeMap<ObjectKind, BTreeMap<NameKey, Arc<StoredRecord<Object>>>>,
@@ -85,14 +88,16 @@ pub struct State {
     /// Machines that boot now, in the order of their last progress.
     pub(super) boots_under_way: BTreeSet<(Timestamp, Uuid)>,
     /// The machines that have addresses from other DHCP servers, by these addresses.
-    pub(super) external_leases: BTreeMap<Ipv4Addr, Uuid>,
+    pub(super) external_leases: SharedTable<BTreeMap<Ipv4Addr, Uuid>>,
     /// The names of the IPv6 subnets, by their prefixes.
     pub(super) subnets6_by_prefix: BTreeMap<Ipv6Addr, String>,
     pub(super) pools: Pools,
-    pub(super) reservations: Reservations,
+    pub(super) reservations: SharedTable<Reservations>,
     pub(super) host_names: HostNames,
     pub(super) spent: Spent,
     digest: Digest,
+    /// See [`State::site_changed`].
+    pub(super) site_changed: Revision,
     // What the present entry has changed so far.
     pending: Vec<RowWrite>,
     pub(super) undo: Vec<(RowKey, Option<StateRow>)>,
@@ -360,6 +365,11 @@ impl State {
         self.meta.revision
     }
 
+    /// A revision since which only jobs, tokens and histories have changed. Nodes may differ in it, so it serves only caches.
+    pub fn site_changed(&self) -> Revision {
+        self.site_changed
+    }
+
     /// The time of the last log entry. This is the cluster's time.
     pub fn time(&self) -> Timestamp {
         self.meta.time
@@ -460,6 +470,9 @@ impl State {
             octets: value.len(),
             digest: Digest::of_row(&encoded, value),
         });
+        if key.is_of_site() {
+            self.site_changed = self.meta.revision;
+        }
         let digest = self.kept_digest(&key);
         self.spent.charge(row.as_ref());
         let before = self.index(&key, row, stored.unwrap_or_default());

@@ -9,13 +9,12 @@
   import Notice from '../../parts/Notice.svelte';
   import { to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
-  import { size } from '../../site/words';
+  import { binarySize } from '../../site/words';
   import { importSheet, importing } from './plan';
   import Preview from './Preview.svelte';
   import { columnsOf, outcomeOf } from './sheet';
 
-  /** As base64, it must fit into a request of 16 MiB. */
-  const FILE_MAX = 11e6;
+  const FILE_MAX_MIB = 10;
   const unsaid = () => ({ columns: '', user: '', password: '', acceptsCertificates: false });
 
   let input = $state<HTMLInputElement>();
@@ -32,7 +31,8 @@
 
   const base64 = (chosen: File) =>
     new Promise<string>((resolve, reject) => {
-      if (chosen.size > FILE_MAX) throw new Error(`A spreadsheet can have at most ${size(FILE_MAX)}. Split this one.`);
+      if (chosen.size > FILE_MAX_MIB * 2 ** 20)
+        throw new Error(`A spreadsheet can have at most ${binarySize(FILE_MAX_MIB)}. Split this one.`);
       const reader = new FileReader();
       reader.onload = () => resolve(String(reader.result).split(',')[1] ?? '');
       reader.onerror = () => reject(new Error('The file cannot be read. Choose it again.'));

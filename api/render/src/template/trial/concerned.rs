@@ -140,9 +140,20 @@ impl<'a> Overlay<'a> {
                 || machine.options.values().any(|value| names_one(value))
                 || (!by_subnet.is_empty() && self.subnets(machine).into_iter().any(is_in))
         };
+        // A quick form of `has_texts`: to find the subnets of each machine takes longer than all the rest.
+        let with_texts = self.those(ObjectKind::Subnet, |object| {
+            Subnet::of(object).is_some_and(|it| it.options.values().any(|value| is_template(value)))
+        });
+        let may_have_texts = |machine: &Machine| {
+            !with_texts.is_empty()
+                || !machine.options.is_empty()
+                || self.has_bootenv_with_texts(machine)
+        };
         let machines = self.state.all::<Machine>().take(LOOKED_AT_MAX);
         machines
-            .filter(|machine| is_concerned(machine) && self.has_texts(machine))
+            .filter(|machine| {
+                may_have_texts(machine) && is_concerned(machine) && self.has_texts(machine)
+            })
             .collect()
     }
 
@@ -157,9 +168,12 @@ impl<'a> Overlay<'a> {
     }
 
     pub(super) fn has_texts(&self, machine: &Machine) -> bool {
+        self.has_bootenv_with_texts(machine) || self.options(machine).next().is_some()
+    }
+
+    fn has_bootenv_with_texts(&self, machine: &Machine) -> bool {
         let bootenv = self.get::<Bootenv>(self.bootenv_of(machine));
         bootenv.is_some_and(|it| it.templates().next().is_some() || it.kernel_args.contains('{'))
-            || self.options(machine).next().is_some()
     }
 }
 

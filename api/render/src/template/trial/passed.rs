@@ -73,6 +73,8 @@ impl PassedTrials {
 fn hash_seen(seen: &Seen, hasher: &mut impl Hasher) {
     let Seen {
         variables,
+        // Only scripts have them.
+        groups: _,
         secrets,
         withheld,
         artifacts,

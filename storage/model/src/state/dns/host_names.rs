@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 use crate::state::indexes::{replace, short_hash, update};
+use crate::state::shared_table::SharedTable;
 use crate::{Lease, LeaseState, Object, ObjectKind, is_host_name};
 
 #[derive(Clone, Debug, Default)]
 pub(in crate::state) struct HostNames {
     /// A name in lower case from right to left, and the kind and key of its object. A name with dots is also here by
     /// its first part, and one with underscores also by its spelling with hyphens.
-    objects: BTreeSet<(String, ObjectKind, String)>,
+    objects: SharedTable<BTreeSet<(String, ObjectKind, String)>>,
     /// Bound leases, by a hash of the first part of their host name. There can be a million.
     leases: BTreeSet<(u32, Ipv4Addr)>,
 }
