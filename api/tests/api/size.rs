@@ -123,6 +123,8 @@ async fn raid_volumes_that_cannot_be_applied_are_refused_unless_they_are_stored(
     let profile = json!({"name": "p", "params": volumes});
     let (_, detail) = api.post("/api/v1/profiles", &profile).await.problem(422);
     assert!(detail.contains("must be a short text"), "{detail}");
+    let declared = json!({"name": "raid-volumes", "default": volumes["raid-volumes"]});
+    api.post("/api/v1/params", &declared).await.problem(422);
 
     let object = serde_json::from_value(json!({ "profile": profile })).unwrap();
     let mode = PutMode::Apply;

@@ -86,12 +86,20 @@ fn a_text_is_stored_as_it_was_typed() {
         "",
     );
     let values = "{release: 1.10, install-disk: {serial: 210412E00123}, other: 1.1}";
-    apply(
-        &user,
-        "{kind: profile, name: p, params: {other: [1.10]}}",
-        1,
-        "params.other: a number in it would lose digits",
-    );
+    for value in [
+        "[1.10]",
+        "0.12345678901234567890123",
+        "12345678901234567890123",
+    ] {
+        let profile =
+            format!(r#"{{"kind": "profile", "name": "p", "params": {{"other": {value}}}}}"#);
+        apply(
+            &user,
+            &profile,
+            1,
+            "params.other: a number in it would lose digits",
+        );
+    }
     apply(
         &user,
         &format!("{{kind: profile, name: p, params: {values}}}"),

@@ -159,11 +159,19 @@ fn odd_fields(object: &Object) -> Vec<Violation> {
 }
 
 fn wrong_raid_volumes(object: &Object) -> Option<Violation> {
-    let value = object.params()?.plain.get(RAID_PARAM)?;
+    let (field, value) = match object {
+        Object::Param(param) if param.name == RAID_PARAM => {
+            ("default".to_owned(), param.default.as_ref()?)
+        }
+        _ => (
+            format!("params.{RAID_PARAM}"),
+            object.params()?.plain.get(RAID_PARAM)?,
+        ),
+    };
     let why = RaidVolume::read_all(value)
         .err()
         .filter(|_| !value.is_null())?;
-    Some((format!("params.{RAID_PARAM}"), why))
+    Some((field, why))
 }
 
 fn odd_bmc_settings(settings: &Settings) -> Vec<Violation> {

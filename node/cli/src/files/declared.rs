@@ -56,7 +56,7 @@ impl ObjectsInFiles {
             faults.extend(altered.iter().map(|field| {
                 let why = format!(
                     "{field}: a number in it would lose digits, as 1.10 becomes 1.1; put it in quotes if it is text, or leave out \
-                     the extra zeros"
+                     the extra digits"
                 );
                 place.tell(Some(field), &why)
             }));
@@ -69,7 +69,7 @@ impl ObjectsInFiles {
     }
 }
 
-/// Whether a value has a number that would lose its last zeros, such as the version 1.10.
+/// Whether a value has a number that would lose its last zeros, such as the version 1.10, or has too many digits to be stored.
 fn loses_digits(node: &InputNode) -> bool {
     match &node.content {
         Content::Plain {
@@ -77,12 +77,20 @@ fn loses_digits(node: &InputNode) -> bool {
             value: Value::Number(number),
         } => {
             let stored = number.to_string();
-            typed
+            let loses_zeros = typed
                 .strip_prefix(stored.as_str())
-                .is_some_and(|rest| !rest.is_empty() && rest.chars().all(|digit| digit == '0'))
+                .is_some_and(|rest| !rest.is_empty() && rest.chars().all(|digit| digit == '0'));
+            loses_zeros
+                || number.is_f64() && significant_digits(typed) != significant_digits(&stored)
         }
         Content::Plain { .. } | Content::Text(_) => false,
         Content::List(items) => items.iter().any(loses_digits),
         Content::Map(fields) => fields.iter().any(|field| loses_digits(&field.value)),
     }
+}
+
+fn significant_digits(number: &str) -> String {
+    let mantissa = number.chars().take_while(|it| !matches!(it, 'e' | 'E'));
+    let digits = String::from_iter(mantissa.filter(char::is_ascii_digit));
+    digits.trim_matches('0').to_owned()
 }
