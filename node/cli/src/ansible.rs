@@ -96,7 +96,7 @@ impl AnsibleHost {
 
 /// The inventory as JSON.
 pub fn inventory(hosts: &[AnsibleHost], has_cobbler_groups: bool) -> String {
-    let groups = Groups::of(hosts, has_cobbler_groups);
+    let groups = AnsibleGroups::of(hosts, has_cobbler_groups);
     let entry = |name: &str, json: &str| format!("{}:{json}", json!(name));
     let variables = hosts
         .iter()
@@ -116,12 +116,12 @@ pub fn inventory(hosts: &[AnsibleHost], has_cobbler_groups: bool) -> String {
 }
 
 /// The names of all machines, and those in each group.
-struct Groups<'a> {
+struct AnsibleGroups<'a> {
     machines: BTreeSet<&'a str>,
     members: BTreeMap<String, BTreeSet<&'a str>>,
 }
 
-impl<'a> Groups<'a> {
+impl<'a> AnsibleGroups<'a> {
     fn of(hosts: &'a [AnsibleHost], has_cobbler_groups: bool) -> Self {
         let machines = BTreeSet::from_iter(hosts.iter().map(|host| host.machine.name.as_str()));
         let mut members = BTreeMap::<String, BTreeSet<&str>>::new();
@@ -200,7 +200,7 @@ fn status(host: &InventoryHost) -> impl Iterator<Item = (&'static str, &str)> {
 pub fn variables_of(name: &str, hosts: &[AnsibleHost], has_cobbler_groups: bool) -> Option<String> {
     let own = hosts.iter().find(|host| host.machine.name == name);
     let renamed = || {
-        let groups = Groups::of(hosts, has_cobbler_groups);
+        let groups = AnsibleGroups::of(hosts, has_cobbler_groups);
         hosts
             .iter()
             .find(|host| groups.host_name(&host.machine.name) == name)
